@@ -12,8 +12,12 @@ def main() -> int:
     # The system has no default for process 1 of a container: unheard, SIGTERM would be lost.
     signal.signal(signal.SIGTERM, lambda *_: os._exit(128 + signal.SIGTERM))
     # Imported late: it takes seconds, in which we may be told to leave.
-    from gossip_price_operator import app  # noqa: PLC0415  see above
+    try:
+        from gossip_price_operator import app  # noqa: PLC0415  # see above
+    except ModuleNotFoundError as error:
+        from gossip_price.extras import report_missing  # noqa: PLC0415  # rarely needed
 
+        return report_missing(error, "gossip-price-operator", ["operator"])
     return app.main()
 
 

@@ -122,7 +122,7 @@ def test_an_image_gets_its_own_requirements_and_no_others(extra: str, absent: st
         [sys.executable, script, extra], cwd=ROOT, check=True, capture_output=True, text=True
     ).stdout.splitlines()
     assert listed == [*PROJECT["dependencies"], *PROJECT["optional-dependencies"][extra]]
-    assert not any(line.startswith((absent, "psutil", "rich")) for line in listed)
+    assert not any(line.startswith((absent, "psutil", "web3")) for line in listed)
 
 
 def test_an_extra_that_is_not_there_is_refused_with_those_that_are() -> None:
@@ -131,4 +131,4 @@ def test_an_extra_that_is_not_there_is_refused_with_those_that_are() -> None:
         [sys.executable, script, "nodes"], cwd=ROOT, check=False, capture_output=True, text=True
     )
     assert done.returncode == 2
-    assert "no extra nodes; there are: node, local, push, operator, dev" in done.stderr
+    assert "no extra nodes; there are: node, local, push, operator, all, dev" in done.stderr

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import importlib
-import sys
 from collections.abc import Callable, Sequence
 from typing import Final, Protocol
 
@@ -26,14 +25,19 @@ COMMANDS: Final = {
     "simulate": "try bad days in a simulated network",
     "feed": "serve simulated prices in Coinbase's format",
 }
-#: Which extra, beside `node`, brings what a command lacks.
-_EXTRAS: Final = {
-    "psutil": "local",
-    "rich": "local",
-    "eth_account": "push",
-    "web3": "push",
+#: The extras that a command needs. `verify` needs its extra only with --database.
+EXTRAS: Final = {
+    "up": ("node", "local"),
+    "node": ("node",),
+    "status": ("node",),
+    "sources": ("node",),
+    "verify": ("node",),
+    "migrate": ("node",),
+    "deploy": ("node", "push"),
+    "push": ("node", "push"),
+    "simulate": ("local",),
+    "feed": ("node",),
 }
-_MISSING: Final = 2
 
 
 class Command(Protocol):
@@ -50,26 +54,23 @@ def run(arguments: Sequence[str]) -> int:
 
     Modules are imported only for the command at hand: all of a node's take a second.
     """
+    chosen = next((word for word in arguments if not word.startswith("-")), "")
+    try:
+        return _dispatch(chosen, arguments)
+    except ModuleNotFoundError as error:  # also from an import made while the command runs
+        from gossip_price.extras import report_missing  # noqa: PLC0415  # rarely needed
+
+        return report_missing(error, f"gossip-price {chosen}", EXTRAS.get(chosen, ()))
+
+
+def _dispatch(chosen: str, arguments: Sequence[str]) -> int:
     parser = Parser(prog="gossip-price", description="A signed price oracle network.")
     parser.add_argument("--version", action="version", version=f"gossip-price {__version__}")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    chosen = next((word for word in arguments if not word.startswith("-")), None)
     for name, summary in COMMANDS.items():
         subparser = add_command(commands, name, summary)
         if name == chosen:
-            try:
-                command: Command = importlib.import_module(f"gossip_price.cli.{name}")
-            except ModuleNotFoundError as error:
-                lacking = (error.name or "").partition(".")[0]
-                if lacking in ("", "gossip_price"):
-                    raise
-                extras = ",".join(("node", *filter(None, [_EXTRAS.get(lacking)])))
-                print(
-                    f"gossip-price {name}: needs {error.name}, which this installation leaves out:"
-                    f" pip install '.[{extras}]' in a checkout of the project",
-                    file=sys.stderr,
-                )
-                return _MISSING
+            command: Command = importlib.import_module(f"gossip_price.cli.{name}")
             command.configure(subparser)
             subparser.set_defaults(run=command.run)
     options = parser.parse_args(arguments)

@@ -6,6 +6,8 @@ import argparse
 import asyncio
 import os
 import sys
+from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
@@ -14,8 +16,8 @@ from gossip_price.network.document import DocumentError
 from gossip_price.ports import ForeignJournalError, JournalError
 from gossip_price.settings import SettingsError, load_settings
 
-#: httpx and what it stands on import these where they are installed, for their own command line and
-#: for other loops: 11 MB in each process.
+#: httpx and httpcore import these if installed, for a command line and an event loop that a node
+#: does not use. They cost 11 MB per process.
 _UNUSED: Final = ("pygments", "rich", "trio")
 
 
@@ -28,19 +30,20 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Run until SIGTERM; exit code 0, 1 after a failure, 2 for what no retry will mend."""
+    if find_spec("libp2p") is None:  # report a missing extra before asking for settings
+        raise ModuleNotFoundError("No module named 'libp2p'", name="libp2p")
     try:
         settings = load_settings(os.environ, options.config)
     except SettingsError as error:
         sys.stderr.write(f"{error}\n")
         return 2
-    for name in _UNUSED:
-        sys.modules.setdefault(name, None)  # type: ignore[arg-type]  # None: as if not installed
     # Imported late: bad settings are told at once, and a bootstrap needs less than a member.
     from gossip_price.adapters.logs import configure_logs  # noqa: PLC0415  # see above
 
     if settings.bootstrap:
         from gossip_price.app import run_bootstrap as run_process  # noqa: PLC0415  # see above
     else:
+        _import_http_client()
         from gossip_price.member import run_member as run_process  # noqa: PLC0415  # see above
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
@@ -54,3 +57,16 @@ def run(options: argparse.Namespace) -> int:
         sys.stderr.write(f"{error}\n")
         return 1
     return 0
+
+
+def _import_http_client() -> None:
+    """Import httpx without its optional dependencies, which stay available to other packages."""
+    hidden = [name for name in _UNUSED if name not in sys.modules]
+    for name in hidden:
+        sys.modules[name] = None  # type: ignore[assignment]  # makes the import fail
+    try:
+        import_module("httpx")
+        import_module("httpcore")
+    finally:
+        for name in hidden:
+            del sys.modules[name]

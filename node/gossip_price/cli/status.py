@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import sys
+from collections.abc import Mapping
 from typing import Final
 
 from rich.console import Console
@@ -17,14 +19,27 @@ UNREACHABLE: Final = 2
 
 #: Where `up` serves its first gossip node; its bootstrap, at 8080, hears no prices.
 DEFAULT_URL: Final = "http://127.0.0.1:8081"
+#: The default of GP_HTTPADDR.
+_NODE_ADDRESS: Final = "0.0.0.0:8080"
+_LOOPBACK: Final = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "[::]": "[::1]"}  # noqa: S104  # not bound
+
+
+def find_default_url(environ: Mapping[str, str]) -> str:
+    """Return the URL of the node that `environ` configures, or DEFAULT_URL if there is none."""
+    address = environ.get("GP_HTTPADDR", "").strip()
+    if not address and not environ.get("GP_IDENTITYKEY_FILE"):
+        return DEFAULT_URL
+    host, _, port = (address or _NODE_ADDRESS).rpartition(":")
+    return f"http://{_LOOPBACK.get(host, host)}:{port}"
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
     parser.add_argument(
         "--url",
-        default=DEFAULT_URL,
-        help="a node's HTTP address (default: %(default)s, the first node of `gossip-price up`)",
+        default=find_default_url(os.environ),
+        help="a node's HTTP address (default: the node that GP_* variables configure, as in a pod;"
+        f" otherwise {DEFAULT_URL}, the first node of `gossip-price up`)",
     )
     parser.add_argument("--json", action="store_true", help="print one JSON object")
     parser.epilog = (

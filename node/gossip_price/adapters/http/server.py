@@ -54,6 +54,7 @@ class AppServer:
 
     def __init__(self, address: str, app: ASGIApp) -> None:
         self._host, self._port = _parse_address(address)
+        self._ready, self._stopping = asyncio.Event(), asyncio.Event()
         self._server = _Server(
             uvicorn.Config(
                 app,
@@ -70,7 +71,9 @@ class AppServer:
                 h11_max_incomplete_event_size=HEAD_BYTES_MAX,
                 timeout_keep_alive=IDLE_S,
                 timeout_graceful_shutdown=GRACE_S,
-            )
+            ),
+            self._ready,
+            self._stopping,
         )
         self._running: asyncio.Task[None] | None = None
 
@@ -102,7 +105,7 @@ class AppServer:
             raise OSError(error.errno, f"cannot listen on {self.address}: {error}") from error
         self._port = listener.getsockname()[1]
         self._running = asyncio.create_task(self._server.serve(sockets=[listener]), name="http")
-        ready = asyncio.create_task(self._server.ready.wait())
+        ready = asyncio.create_task(self._ready.wait())
         await asyncio.wait({ready, self._running}, return_when=asyncio.FIRST_COMPLETED)
         ready.cancel()
         if self._running.done():
@@ -111,7 +114,7 @@ class AppServer:
     async def aclose(self) -> None:
         """Stop listening, let requests under way end, close; at most GRACE_S and a little."""
         if self._running is not None:
-            self._server.leaving.set()
+            self._stopping.set()
             await self._running
             self._running = None
 
@@ -133,22 +136,25 @@ class HttpServer(AppServer):
 
 
 class _Protocol(H11Protocol):
-    """One connection, with the deadlines that uvicorn lacks.
+    """An HTTP connection with the read and write deadlines for which uvicorn has no public API.
 
-    Who serves an endless answer may cut it off: `state["abort"]`. Closing would wait until all is
-    sent, for ever if the reader does not read.
+    H11Protocol is internal to uvicorn: pyproject.toml bounds the version, and every name added
+    here is mangled so that it cannot collide with one of uvicorn's.
+
+    A streaming handler can drop its connection with `state["abort"]`. A normal close would wait
+    indefinitely for a client that does not read.
     """
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]  # as uvicorn's
         super().connection_made(transport)
-        self.app_state = {**self.app_state, "abort": self.cut}
-        self.host = self.client[0] if self.client else ""
-        self.deadline = self.loop.call_later(REQUEST_S, self._cut_if_slow)
+        self.app_state = {**self.app_state, "abort": self.__cut}
+        self.__host = self.client[0] if self.client else ""
+        self.__deadline = self.loop.call_later(REQUEST_S, self.__cut_if_slow)
         if len(self.connections) > CONNECTIONS_MAX:
-            self._make_room()
+            self.__make_room()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self.deadline.cancel()
+        self.__deadline.cancel()
         super().connection_lost(exc)
 
     def handle_events(self) -> None:
@@ -157,23 +163,23 @@ class _Protocol(H11Protocol):
         super().handle_events()
 
     def on_response_complete(self) -> None:
-        self._await_reader()
+        self.__await_reader()
         super().on_response_complete()
 
     def pause_writing(self) -> None:
         """Wait for a reader who is slower than we are; all of them together hold only so much."""
         super().pause_writing()
-        self._await_reader()
-        unread = {one: one.transport.get_write_buffer_size() for one in self._list_all()}
+        self.__await_reader()
+        unread = {one: one.transport.get_write_buffer_size() for one in self.__list_all()}
         if sum(unread.values()) > UNREAD_BYTES_MAX:
-            max(unread, key=lambda one: unread[one]).cut()
+            max(unread, key=lambda one: unread[one]).__cut()
 
     @property
-    def is_served(self) -> bool:
+    def __is_served(self) -> bool:
         """Whether a request has come whole and its answer is not complete yet."""
         return self.cycle is not None and not self.cycle.response_complete
 
-    def cut(self) -> None:
+    def __cut(self) -> None:
         """End the connection at once, whatever waits to be sent."""
         self.connections.discard(self)
         # Else the kernel keeps what it has taken, and asks the reader for minutes whether he reads.
@@ -183,40 +189,44 @@ class _Protocol(H11Protocol):
             )
         self.transport.abort()
 
-    def _await_reader(self) -> None:
-        self.deadline.cancel()
-        self.deadline = self.loop.call_later(ANSWER_S, self._cut_if_slow)
+    def __await_reader(self) -> None:
+        self.__deadline.cancel()
+        self.__deadline = self.loop.call_later(ANSWER_S, self.__cut_if_slow)
 
-    def _cut_if_slow(self) -> None:
+    def __cut_if_slow(self) -> None:
         """Cut it at its deadline, unless it is we who are waited for."""
-        if not self.is_served or self.flow.write_paused:
-            self.cut()
+        if not self.__is_served or self.flow.write_paused:
+            self.__cut()
 
-    def _make_room(self) -> None:
+    def __make_room(self) -> None:
         """Cut one for this one: not served, of the address with the most, the next to be due."""
-        others = [one for one in self._list_all() if one is not self]
-        crowd = Counter(one.host for one in others)
-        min(others, key=lambda one: (one.is_served, -crowd[one.host], one.deadline.when())).cut()
+        others = [one for one in self.__list_all() if one is not self]
+        crowd = Counter(one.__host for one in others)
+        min(
+            others, key=lambda one: (one.__is_served, -crowd[one.__host], one.__deadline.when())
+        ).__cut()
 
-    def _list_all(self) -> list[_Protocol]:
+    def __list_all(self) -> list[_Protocol]:
         return [cast("_Protocol", one) for one in self.connections]
 
 
 class _Server(uvicorn.Server):
     """uvicorn's server as a guest in our loop: signals are the process's, not its own."""
 
-    def __init__(self, config: uvicorn.Config) -> None:
+    def __init__(
+        self, config: uvicorn.Config, ready: asyncio.Event, stopping: asyncio.Event
+    ) -> None:
         super().__init__(config)
-        self.ready = asyncio.Event()
-        self.leaving = asyncio.Event()
+        self.__ready = ready
+        self.__stopping = stopping
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await super().startup(sockets)
-        self.ready.set()
+        self.__ready.set()
 
     async def main_loop(self) -> None:
         """Wait to be told to leave: as shipped it looks ten times a second."""
-        await self.leaving.wait()
+        await self.__stopping.wait()
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         """Close once all that was accepted is there to be closed: asyncio loses who comes later."""

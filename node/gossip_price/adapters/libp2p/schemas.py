@@ -18,7 +18,7 @@ def _load(name: str) -> Any:
     package, _, inner = name.partition(".")
     found = find_spec(package)
     if found is None or not found.submodule_search_locations:
-        raise ImportError(f"{package} is not installed: pip install '.[node]' in a checkout")
+        raise ModuleNotFoundError(f"No module named {package!r}", name=package)
     place = Path(found.submodule_search_locations[0], *inner.split(".")).with_suffix(".py")
     spec = spec_from_file_location(name, place)
     if spec is None or spec.loader is None:

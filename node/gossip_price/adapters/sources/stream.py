@@ -73,35 +73,39 @@ class _Connect(connect):
 
 
 class _BoundedConnection(ClientConnection):
-    """A connection that hangs up on a flood: pings and fragments never get as far as `recv`."""
+    """A connection that aborts when the server floods it.
+
+    Pings and fragments never reach `recv`, so they are counted in hooks that are internal to
+    websockets. pyproject.toml bounds the version.
+    """
 
     def __init__(self, *given: Any, clock: Clock, **options: Any) -> None:
         super().__init__(*given, **options)
         #: Why it has hung up; empty while it has not.
         self.flood = ""
-        self._clock = clock
-        self._second = self._bytes = self._frames = 0
+        self.__clock = clock
+        self.__second = self.__bytes = self.__frames = 0
 
     def data_received(self, data: bytes) -> None:
-        second = self._clock.now().mono_ms // 1_000
-        if second != self._second:
-            self._second, self._bytes, self._frames = second, 0, 0
-        self._bytes += len(data)
+        second = self.__clock.now().mono_ms // 1_000
+        if second != self.__second:
+            self.__second, self.__bytes, self.__frames = second, 0, 0
+        self.__bytes += len(data)
         for start in range(0, len(data), _PIECE_BYTES):
-            self.flood = self.flood or self._find_flood()
+            self.flood = self.flood or self.__find_flood()
             if self.flood:
                 self.transport.abort()
                 return
             super().data_received(data[start : start + _PIECE_BYTES])
 
     def process_event(self, event: Event) -> None:
-        self._frames += 1
+        self.__frames += 1
         super().process_event(event)
 
-    def _find_flood(self) -> str:
-        if self._frames > FRAMES_PER_S_MAX:
+    def __find_flood(self) -> str:
+        if self.__frames > FRAMES_PER_S_MAX:
             return f"over {FRAMES_PER_S_MAX} frames a second"
-        if self._bytes > BYTES_PER_S_MAX:
+        if self.__bytes > BYTES_PER_S_MAX:
             return f"over {BYTES_PER_S_MAX} bytes a second"
         is_unread = self.transport.get_write_buffer_size() > UNSENT_BYTES_MAX
         return "it does not read our answers" if is_unread else ""

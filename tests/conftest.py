@@ -1,16 +1,28 @@
-"""Tests that wait for whole networks come first, so that all others run beside them."""
+"""Random seeds and test order for every suite."""
 
 from __future__ import annotations
 
+import random
 from typing import Final
 
 import pytest
+
+from property_settings import PROFILE, load_profile
+
+load_profile()
 
 _WAITING: Final = frozenset(
     {"test_live_network", "test_live_epochs", "test_real_network", "test_contract_walk"}
 )
 
 
+@pytest.fixture(autouse=True)
+def _seed_random():
+    """Make the jitter and peer selection of in-process code repeatable."""
+    random.seed(0 if PROFILE == "seeded" else None)
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Start the tests that wait for whole networks first, so that the others overlap them."""
     items.sort(key=lambda item: item.path.stem not in _WAITING)

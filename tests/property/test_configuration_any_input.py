@@ -6,7 +6,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
@@ -16,6 +16,7 @@ from gossip_price.network.spec import SpecError, make_document, parse_network, p
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price.settings import Settings, SettingsError, load_settings
 from networks import make_network
+from property_settings import examples
 from spec_cases import NETWORK_ID, make_members, make_raw
 
 NETWORK_FILE = NetworkFile((make_network(4).document,), Peers(("/dns4/a/tcp/1",))).encode()
@@ -85,7 +86,7 @@ def is_reasoned(result: object) -> bool:
     )
 
 
-@settings(max_examples=300, deadline=None)
+@examples(300)
 @given(st.one_of(ANYTHING, st.dictionaries(NAMES, VALUES, max_size=4)))
 def test_any_spec_is_read_or_refused_with_reasons_and_what_is_read_makes_a_document(
     spec: Any,
@@ -101,19 +102,19 @@ def test_any_spec_is_read_or_refused_with_reasons_and_what_is_read_makes_a_docum
     assert document.minimum_signers <= count
 
 
-@settings(max_examples=100, deadline=None)
+@examples(100)
 @given(ANYTHING)
 def test_any_resource_is_read_or_refused(raw: Any) -> None:
     assert is_reasoned(attempt(lambda: parse_network(raw)))
 
 
-@settings(max_examples=200, deadline=None)
+@examples(200)
 @given(st.text(max_size=60))
 def test_any_text_is_a_resource_or_refused(text: str) -> None:
     assert is_reasoned(attempt(lambda: parse_yaml(text)))
 
 
-@settings(max_examples=200, deadline=None)
+@examples(200)
 @given(
     st.dictionaries(
         st.one_of(
@@ -128,7 +129,7 @@ def test_any_environment_is_read_or_refused_with_reasons(environ: dict[str, str]
     assert is_reasoned(attempt(lambda: load_settings(environ)))
 
 
-@settings(max_examples=300, deadline=None)
+@examples(300)
 @given(st.integers(0, len(NETWORK_FILE) - 1), st.binary(min_size=1, max_size=3))
 def test_a_network_file_with_any_bytes_in_any_place_is_read_or_refused(
     place: int, written: bytes

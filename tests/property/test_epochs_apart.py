@@ -5,11 +5,12 @@ from __future__ import annotations
 from itertools import product
 from typing import Final
 
-from hypothesis import event, given, settings
+from hypothesis import event, given
 from hypothesis import strategies as st
 
 from gossip_price.network.overlap import Quorum, find_overlap_problem, is_taken_up
 from gossip_price.network.planner import plan_path
+from property_settings import examples
 
 EVERYBODY: Final = "abcdefgh"
 
@@ -23,7 +24,7 @@ def draw_quorum(draw: st.DrawFn, faulty: int) -> Quorum:
     return Quorum(frozenset(members), signers, faulty)
 
 
-@settings(max_examples=400, deadline=None)
+@examples(400)
 @given(faulty=st.integers(0, 2), data=st.data())
 def test_a_round_is_proven_once_however_few_are_proven_before_the_next_epoch(
     faulty: int, data: st.DataObject

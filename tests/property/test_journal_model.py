@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import msgspec
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.core.events import (
@@ -21,6 +21,7 @@ from gossip_price.core.events import (
 from gossip_price.core.types import Observation
 from gossip_price.ports import JournalError
 from journal_cases import make_id, make_proven, make_vote, open_journal
+from property_settings import examples
 
 ROUNDS = st.integers(0, 6)
 NUMBERS = st.integers(0, 4)
@@ -121,7 +122,7 @@ class Model:
         )
 
 
-@settings(max_examples=60, deadline=None)
+@examples(60)
 @given(st.lists(st.tuples(st.lists(RECORDS, max_size=6), st.booleans()), max_size=8))
 def test_a_journal_holds_what_a_dictionary_would_across_reopening(
     batches: list[tuple[list[Record], bool]],

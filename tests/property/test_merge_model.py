@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.core.quorum import Tally, read_signers
 from gossip_price.core.turns import order_turns
 from gossip_price.core.types import Now
 from networks import make_network
+from property_settings import examples
 
 NETWORK = make_network(7)
 DOCUMENT = NETWORK.document
@@ -18,7 +19,7 @@ REPORT = SIGNED.report
 ID = NETWORK.compute_id(REPORT)
 SIGNATURES = [NETWORK.sign(REPORT, member) for member in range(7)]
 MEMBERS = st.lists(st.integers(0, 6), max_size=20)
-STEADY = settings(derandomize=True, deadline=None, max_examples=150)
+STEADY = examples(150)
 
 
 def merge(*groups: list[int], proposed_at: int = 0) -> Tally:

@@ -12,15 +12,16 @@ from statistics import median_high, median_low
 from typing import Final, NamedTuple
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from gossip_price.core.observations import compute_price, compute_prices, compute_report
 from gossip_price.core.types import PRICE_MAX, unpack_prices
 from networks import make_network
+from property_settings import examples
 
 MEMBERS_MAX: Final = 12
-STEADY = settings(derandomize=True, deadline=None, max_examples=100)
+STEADY = examples(100)
 
 
 class Choice(NamedTuple):

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price_operator.plan import Desired, make_plan
 from gossip_price_operator.values import NodeHealth, Observed, Workload
 from operator_cases import START, make_desired, make_health, make_inputs, make_ready
+from property_settings import examples
 
 INTERVAL = 600
 
@@ -69,7 +70,7 @@ class Cluster:
         return make_health(self.now, INTERVAL)
 
 
-@settings(max_examples=60, deadline=None)
+@examples(60)
 @given(
     count=st.integers(3, 7),
     steps=st.lists(
@@ -113,7 +114,7 @@ def test_no_order_of_failures_lets_a_rollout_take_more_than_the_quorum_spares(
     assert hashes == cluster.desired.templates
 
 
-@settings(max_examples=40, deadline=None)
+@examples(40)
 @given(sizes=st.lists(st.integers(3, 9), min_size=1, max_size=4), ready_late=st.booleans())
 def test_any_way_of_scaling_ends_with_the_wanted_members_and_never_without_a_quorum(
     sizes: list[int], ready_late: bool

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from crafted import Part, make_heartbeat, make_receipt
@@ -15,8 +15,9 @@ from gossip_price.core.types import Observation, SignedReport, pack_prices
 from gossip_price.core.wire import Envelope, decode
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from networks import make_network
+from property_settings import examples
 
-STEADY = settings(derandomize=True, deadline=None, max_examples=60)
+STEADY = examples(60)
 NETWORK = make_network(4)
 REPORT = NETWORK.report()
 RECEIPT = make_receipt(NETWORK, 0, [bytes([number]) * 32 for number in range(256)])

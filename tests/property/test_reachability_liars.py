@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import msgspec
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from crafted import make_heartbeat
@@ -13,8 +13,9 @@ from gossip_price.core.reachability import MemberPresence, find_isolated
 from gossip_price.core.types import Now
 from gossip_price.core.wire import encode_heard
 from networks import make_network
+from property_settings import examples
 
-STEADY = settings(derandomize=True, deadline=None, max_examples=150)
+STEADY = examples(150)
 NETWORKS = {members: make_network(members) for members in (4, 5, 7)}
 TEMPLATES = {
     members: [make_heartbeat(network, index) for index in range(members)]

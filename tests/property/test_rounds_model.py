@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.core.rounds import compute_jitter_ms, is_over, is_too_early
 from gossip_price.core.turns import compute_turn_ms, order_turns, order_writers, rank_members
 from gossip_price.core.types import Now
 from networks import START, SampleNetwork, make_network
+from property_settings import examples
 
-STEADY = settings(derandomize=True, deadline=None, max_examples=150)
+STEADY = examples(150)
 NETWORKS = [make_network(6, interval=interval) for interval in (1, 15, 60, 600, 86_400)]
 networks = st.sampled_from(NETWORKS)
 seconds = st.integers(START, START + 30 * 86_400)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
@@ -10,6 +9,7 @@ from gossip_price.core.limits import POISON_RETRY_MS
 from gossip_price.core.types import Now
 from gossip_price.core.write_queue import Settled, WriteQueue
 from networks import PRICE, START, make_network
+from property_settings import examples
 
 ME, OTHER = b"m" * 20, b"o" * 20
 STORES = (b"S" * 32, b"T" * 32)
@@ -127,7 +127,5 @@ class WriteQueueStory(RuleBasedStateMachine):
         assert self.done == self.added
 
 
-WriteQueueStory.TestCase.settings = settings(
-    derandomize=True, deadline=None, max_examples=40, stateful_step_count=40
-)
+WriteQueueStory.TestCase.settings = examples(40, stateful_step_count=40)
 TestWriting = WriteQueueStory.TestCase

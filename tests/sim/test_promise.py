@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.core.observations import compute_report
@@ -23,6 +23,7 @@ from gossip_price.simulator.facts import Moment, Proven
 from gossip_price.simulator.run import make_law
 from gossip_price.simulator.shown import to_claim, to_row
 from networks import make_network
+from property_settings import examples
 
 PAIRS: Final = ("BTC-USD", "ETH-USD", "SHIB-USD")
 NETWORK: Final = make_network(4, pairs=PAIRS)
@@ -39,7 +40,7 @@ def read(evidence: Evidence, observations: Iterable[Observation]) -> tuple[Seen,
     return evidence.read(data).observations
 
 
-@settings(derandomize=True, deadline=None, max_examples=60)
+@examples(60)
 @given(
     st.lists(
         st.tuples(*(st.integers(0, 3) | st.integers(2**95, 2**95 + 2**89) for _ in PAIRS)),

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
@@ -19,6 +19,7 @@ from gossip_price.core.handovers import compute_handover_digest
 from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.types import Report, StoredRow
 from networks import PAIR, SampleNetwork, make_network
+from property_settings import examples
 
 ROOT = Path(__file__).resolve().parents[2]
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
@@ -226,7 +227,7 @@ def test_too_few_signers_and_those_of_another_network_are_refused() -> None:
         twin.chain.send(twin.address, encode_update(other.document, [row], dict(row.signatures)))
 
 
-@settings(max_examples=150, deadline=None)
+@examples(150)
 @given(st.data())
 def test_whatever_bit_is_changed_the_call_is_refused(data: st.DataObject) -> None:
     network = make_network(4, pairs=("BTC-USD", "ETH-USD"))

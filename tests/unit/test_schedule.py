@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.simulator.schedule import Schedule
@@ -16,7 +16,6 @@ def drain(schedule: Schedule[int], until_ms: int) -> list[tuple[int, int]]:
     return taken
 
 
-@settings(derandomize=True, deadline=None)
 @given(st.lists(st.integers(0, 20), max_size=60), st.integers(0, 20))
 def test_all_happens_once_by_time_and_then_as_it_was_put_in(times: list[int], until: int) -> None:
     schedule: Schedule[int] = Schedule()

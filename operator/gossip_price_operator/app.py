@@ -26,7 +26,7 @@ from gossip_price_operator.metrics import OperatorMetrics
 from gossip_price_operator.metrics import make_registry as make_metrics_registry
 from gossip_price_operator.probes import make_probes
 from gossip_price_operator.reconcile import Reconciler
-from gossip_price_operator.settings import Settings, SettingsError, load_settings
+from gossip_price_operator.settings import DEPRECATED, Settings, SettingsError, load_settings
 from gossip_price_operator.work_queue import Workers
 
 log = logging.getLogger("gossip_price_operator")
@@ -47,12 +47,15 @@ def main() -> int:
         sys.stderr.write(f"gossip-price-operator: the environment cannot be used:\n{error}\n")
         return _BAD_SETTINGS
     configure_logs(settings.log_format, settings.log_level, sys.stderr)
+    for name, reason in DEPRECATED.items():
+        if os.environ.get(name):
+            log.warning("%s is deprecated and ignored: %s", name, reason)
     try:
         asyncio.run(run(settings))
     except NoClusterError as error:
         sys.stderr.write(
-            f"gossip-price-operator: no cluster to speak to: {error}; remedy: run it in a pod that"
-            " has its ServiceAccount's token, or name a kubeconfig with KUBECONFIG\n"
+            f"gossip-price-operator: cannot load the cluster credentials: {error}\n"
+            "Run the operator in a pod with a ServiceAccount token, or set KUBECONFIG.\n"
         )
         return _BAD_SETTINGS
     return 0

@@ -7,6 +7,7 @@ discovery costs a dozen requests and a file in the temporary folder that may be 
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
@@ -15,11 +16,13 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 import aiohttp
+import yaml
 from kubernetes.aio import client as _client
 from kubernetes.aio import config as _config
 from kubernetes.aio import dynamic as _dynamic
 from kubernetes.aio.client.exceptions import ApiException
 
+from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text, require_regular
 from gossip_price_operator.names import FIELD_MANAGER, GROUP, PLURAL
 from gossip_price_operator.values import Manifest
 
@@ -118,6 +121,34 @@ Count = Callable[[str, str, int], None]
 """Called with method, kind and status of each request; status 0 where there was no answer."""
 
 
+def _check_readable(paths: list[str]) -> None:
+    """Raise UserFileError for a file that the client would skip without giving the cause."""
+    missing = []
+    for path in paths:
+        try:
+            expanded = os.path.expanduser(path)  # noqa: PTH111  # Path's raises without a home
+            read_text(expanded, limit=YAML_BYTES_MAX, check=require_regular)
+        except UserFileError as error:
+            if error.errno != errno.ENOENT:
+                raise
+            missing.append(error)
+    if missing and len(missing) == len(paths):
+        raise missing[0]
+
+
+async def _load_kubeconfig(configuration: Any) -> None:
+    """Load the files that KUBECONFIG lists. Raises OSError, ConfigException or NoClusterError."""
+    paths = os.environ.get("KUBECONFIG") or "~/.kube/config"
+    _check_readable([path for path in paths.split(os.pathsep) if path])
+    try:
+        await api_config.load_kube_config(paths, client_configuration=configuration)
+    except (yaml.YAMLError, ValueError, TypeError, KeyError, AttributeError):
+        # The client does not validate the structure, and a parser's message may quote a token.
+        raise NoClusterError(
+            f"{paths}: not a valid kubeconfig in UTF-8; check it with `kubectl config view`"
+        ) from None
+
+
 class Kube:
     """A connection to one API server. Every call ends within REQUEST_TIMEOUT_S."""
 
@@ -143,10 +174,14 @@ class Kube:
             if _SERVICE_ACCOUNT.exists() and "KUBECONFIG" not in os.environ:
                 api_config.load_incluster_config(client_configuration=configuration)
             else:
-                await api_config.load_kube_config(client_configuration=configuration)
+                await _load_kubeconfig(configuration)
         except (api_config.ConfigException, OSError) as error:
             raise NoClusterError(str(error)) from error
-        async with api_client.ApiClient(configuration) as api:
+        try:
+            api = api_client.ApiClient(configuration)
+        except OSError as error:
+            raise NoClusterError(f"cannot load the TLS certificates or key: {error}") from error
+        async with api:
             yield cls(api, count)
 
     async def get(self, kind: Kind, namespace: str, name: str) -> Manifest | None:

@@ -32,6 +32,10 @@ DESCRIPTIONS: Final[Mapping[str, str]] = {
     "GPO_LOGFORMAT": "`text` (default) or `json`",
     "GPO_LOGLEVEL": "`debug`, `info` (default), `warning` or `error`",
 }
+#: Settings of earlier releases that are accepted with a warning, and why each has no effect.
+DEPRECATED: Final[Mapping[str, str]] = {
+    "GPO_EPOCH_LEAD": "the operator chooses when a new epoch starts",
+}
 _FORMATS: Final = ("text", "json")
 _LEVELS: Final = ("debug", "info", "warning", "error")
 _POLICIES: Final = ("IfNotPresent", "Always", "Never")
@@ -66,7 +70,7 @@ def load_settings(environ: Mapping[str, str]) -> Settings:
     problems = [
         Problem(name, "an unknown name", suggest(name, DESCRIPTIONS))
         for name in given
-        if name not in DESCRIPTIONS
+        if name not in DESCRIPTIONS and name not in DEPRECATED
     ]
 
     def seconds(name: str, default: int) -> int:

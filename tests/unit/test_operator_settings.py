@@ -57,13 +57,18 @@ def test_the_documentation_lists_every_setting() -> None:
 def test_without_a_cluster_it_says_what_it_needs(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-m", "gossip_price_operator"],
-        env={"GPO_NODE_IMAGE": "node:1", "KUBECONFIG": str(tmp_path / "none")},
+        env={
+            "GPO_NODE_IMAGE": "node:1",
+            "KUBECONFIG": str(tmp_path / "none"),
+            "GPO_EPOCH_LEAD": "2m",
+        },
         check=False,
         capture_output=True,
         text=True,
         timeout=60,
     )
     assert done.returncode == 2
-    assert "no cluster to speak to" in done.stderr
+    assert "none: No such file or directory" in done.stderr
+    assert "GPO_EPOCH_LEAD is deprecated and ignored" in done.stderr
     assert "KUBECONFIG" in done.stderr
     assert "Traceback" not in done.stderr

@@ -15,7 +15,7 @@ from gossip_price.adapters.http.network_view import NetworkFacts, describe_netwo
 from gossip_price.adapters.live import Deviation
 from gossip_price.adapters.overview.answers import ANSWER_BYTES_MAX
 from gossip_price.cli import run
-from gossip_price.cli.status import DEGRADED, HEALTHY, UNREACHABLE
+from gossip_price.cli.status import DEGRADED, HEALTHY, UNREACHABLE, find_default_url
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from networks import PAIR, START, make_network
@@ -417,3 +417,24 @@ def test_no_clock_is_off_by_minus_nothing(
     node.tell(answers)
     _, out = ask(node, capsys)
     assert out.count(f" {shown} ") == 4
+
+
+def test_status_in_a_pod_queries_that_node(node, monkeypatch):
+    node.tell(HEALTHY_ANSWERS)
+    monkeypatch.setenv("GP_HTTPADDR", f"0.0.0.0:{node.server.server_port}")
+    assert run(["status"]) == 0
+
+
+@pytest.mark.parametrize(
+    ("environ", "url"),
+    [
+        ({}, "http://127.0.0.1:8081"),
+        ({"GP_HTTPADDR": "", "GP_SOURCES": "kraken"}, "http://127.0.0.1:8081"),
+        ({"GP_IDENTITYKEY_FILE": "identity.key"}, "http://127.0.0.1:8080"),
+        ({"GP_HTTPADDR": ":9000"}, "http://127.0.0.1:9000"),
+        ({"GP_HTTPADDR": "[::]:8080"}, "http://[::1]:8080"),
+        ({"GP_HTTPADDR": "192.0.2.1:80"}, "http://192.0.2.1:80"),
+    ],
+)
+def test_default_url_follows_the_node_settings(environ, url):
+    assert find_default_url(environ) == url

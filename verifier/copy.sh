@@ -5,4 +5,4 @@ page=../node/gossip_price/adapters/http/static
 rm -rf vendor
 mkdir vendor
 cp -r "$page/vendor/noble-curves" "$page/vendor/noble-hashes" vendor
-cp "$page/verify.js" .
+cp "$page/verify.js" "$page/verify-input.js" .

@@ -60,6 +60,10 @@ export class Unproven extends Error {
   reason: string;
 }
 
+/** The price could not be checked and may be valid: the JSON is incomplete (`malformed`) or has
+ * lost information (`rounded_price`, `unclear_time`). The message gives the fix. */
+export class Undecided extends Unproven {}
+
 /** Prove a price. `trusted` are hashes of documents that you have from a member of the network;
  * `epochs` lead from there to later ones. Throws Unproven. */
 export function verifyPrice(price: Price, trusted?: string[], epochs?: Epoch[]): Proven;

@@ -68,6 +68,10 @@ class UserFileError(OSError):
         return f"{self.filename}: {self.reason}"
 
 
+class MissingFileError(UserFileError, FileNotFoundError):
+    """The file does not exist."""
+
+
 def read_text(
     path: FilePath,
     *,
@@ -185,7 +189,8 @@ def _reporting(path: FilePath) -> Iterator[None]:
         raise
     except OSError as error:
         fix = _FIXES.get(error.errno or 0, "check that it is a readable file")
-        raise UserFileError(path, f"{error.strerror or error}; {fix}", error.errno) from error
+        kind = MissingFileError if error.errno == errno.ENOENT else UserFileError
+        raise kind(path, f"{error.strerror or error}; {fix}", error.errno) from error
 
 
 def _decode_chunks(file: BinaryIO, name: FilePath) -> Iterator[str]:

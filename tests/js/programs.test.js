@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Unproven, verifyPrice } from "gossip-price-verify";
+import { Undecided, Unproven, verifyPrice } from "gossip-price-verify";
 
-const { price, late, trust, epochs } = JSON.parse(readFileSync(new URL("sample.json", import.meta.url), "utf8"));
+const { price, late, trust, epochs, reserialised } = JSON.parse(readFileSync(new URL("sample.json", import.meta.url), "utf8"));
 
 test("a price is proven by an epoch that one trusts", () => {
   const { signers, isRelative } = verifyPrice(price, [trust]);
@@ -29,6 +29,24 @@ test("keys that have served their time prove nothing any more", () => {
 test("whatever is no price is told as such", () => {
   for (const wrong of [null, {}, { ...price, signatures: [null] }, { ...price, document: [] }])
     assert.throws(() => verifyPrice(wrong, [trust], epochs), Unproven);
+});
+
+for (const [name, [given, expected]] of Object.entries(reserialised.cases)) {
+  test(`${name}: ${expected}`, () => {
+    let verdict = "proven";
+    try {
+      verifyPrice(given, [reserialised.trust]);
+    } catch (error) {
+      verdict = `${error instanceof Undecided ? "undecided" : "false"} ${error.reason}`;
+    }
+    assert.equal(verdict, expected);
+  });
+}
+
+test("re-serialised epochs lead to the same trust", () => {
+  const text = JSON.stringify(epochs).replace(/0x\w{40,}/g, (hex) => hex.toUpperCase());
+  const respelled = JSON.parse(text, (_, value) => (typeof value === "number" ? `${value}` : value));
+  assert.throws(() => verifyPrice(late, [trust.toUpperCase()], respelled), { reason: "epoch_left" });
 });
 
 test("viem recovers the same signers", () => {

@@ -9,6 +9,7 @@ import msgspec
 from crafted import hand_over
 from gossip_price.adapters.price_json import make_epochs, make_price
 from networks import make_network
+from reserialised import CASES, TRUST
 
 NETWORK = make_network(4)
 SECOND = NETWORK.follow(start_index=10)
@@ -25,6 +26,7 @@ SAMPLE = {
     #: Signed when two other epochs had begun, by keys that have served their time.
     "late": make_price(LATE_ROW, NETWORK.document),
     "trust": "0x" + NETWORK.document.hash.hex(),
+    "reserialised": {"cases": CASES, "trust": TRUST},
     **make_epochs(EPOCHS),
 }
 sys.stdout.buffer.write(msgspec.json.encode(SAMPLE))

@@ -24,11 +24,11 @@ from gossip_price.network.keys import (
     generate_secret,
     parse_secret,
 )
+from gossip_price.user_files import UserFileError, read_secret
 
 SIGNING_KEY: Final = "signing.key"
 IDENTITY_KEY: Final = "identity.key"
 NODE_KEYS: Final = (SIGNING_KEY, IDENTITY_KEY)
-_BYTES_MAX: Final = 1024
 
 
 class KeyFileError(Exception):
@@ -48,7 +48,7 @@ def make_keys(folder: Path) -> Member:
     Where either file is there already, nothing is written.
     """
     for name in NODE_KEYS:
-        if (folder / name).is_symlink() or (folder / name).exists():
+        if os.path.lexists(folder / name):
             raise KeyFileError(
                 f"key file {folder / name} is there already, and keys are never overwritten",
                 remedy="choose another folder with --folder",
@@ -61,7 +61,7 @@ def make_missing_keys(folder: Path, names: Sequence[str] = NODE_KEYS) -> None:
     """Make each key of `names` that `folder` lacks, and the folder. Raises KeyFileError."""
     _make_folder(folder)
     for name in names:
-        if not (folder / name).exists():
+        if not os.path.lexists(folder / name):
             write_key(folder / name, generate_secret())
 
 
@@ -71,7 +71,7 @@ def make_signing_keys(folders: Sequence[Path]) -> None:
     Addresses ascend with the folders: a roster goes by address, so where all keys are new the
     first folder is member 0, the second member 1.
     """
-    missing = [folder for folder in folders if not (folder / SIGNING_KEY).exists()]
+    missing = [folder for folder in folders if not os.path.lexists(folder / SIGNING_KEY)]
     secrets_by_address = sorted((generate_secret() for _ in missing), key=get_address)
     for folder, secret in zip(missing, secrets_by_address, strict=True):
         _make_folder(folder)
@@ -122,19 +122,15 @@ def read_key(path: Path) -> bytes:
     Kubernetes mount a Secret. Raises KeyFileError, which never says what the file holds.
     """
     try:
-        descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
-        with os.fdopen(descriptor, "rb") as file:
-            # fstat of what is open, not stat of the name: it cannot be swapped in between.
-            status = os.fstat(descriptor)
-            _check_mode(path, status)
-            raw = file.read(_BYTES_MAX)
-    except OSError as error:
-        raise KeyFileError(f"key file {path} cannot be read: {error.strerror}") from error
-    try:
-        return parse_secret(raw.decode("ascii"))
-    except (KeyFormatError, UnicodeDecodeError) as error:
-        reason = str(error) if isinstance(error, KeyFormatError) else "it is not text"
-        raise KeyFileError(f"key file {path} holds no key: {reason}") from None
+        # The mode is that of the open file, so the file cannot be swapped after the check.
+        text = read_secret(path, check=lambda _, status: _check_mode(path, status))
+        return parse_secret(text.lower())
+    except UserFileError as error:
+        if error.errno is None:
+            raise KeyFileError(f"key file {path} holds no key: {error.reason}") from None
+        raise KeyFileError(f"key file {path} cannot be read: {os.strerror(error.errno)}") from error
+    except KeyFormatError as error:
+        raise KeyFileError(f"key file {path} holds no key: {error}") from None
 
 
 def _make_folder(folder: Path) -> None:

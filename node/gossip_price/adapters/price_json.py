@@ -5,34 +5,53 @@
      "document": {the epoch}, "local": {what only this node says}}
 
 `docs/api.md` says what each is. A list is {"prices": […], "next": cursor}; epochs are
-{"epochs": [{"hash", "document", "handover": [{"signer", "signature"}]}]}. Reading checks shapes
-only; `core.proof` says what is proven.
+{"epochs": [{"hash", "document", "handover": [{"signer", "signature"}]}]}. Reading accepts other
+tools' spellings and checks shapes only; `core.proof` says what is proven.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from decimal import Decimal
 from typing import Annotated, Any, Final, TypeVar
 
 import msgspec
 from msgspec import UNSET, Meta
 
 from gossip_price.adapters import rfc3339
+from gossip_price.adapters.json_times import matches_time
+from gossip_price.adapters.json_values import (
+    decode_json,
+    may_be_rounded,
+    normalize,
+    normalize_address,
+    normalize_hex,
+    read_decimal,
+    read_list,
+    show,
+)
 from gossip_price.core.handovers import Handover
+from gossip_price.core.merkle import compute_leaf, compute_root
 from gossip_price.core.proof import (
     Price,
+    UndecidedError,
     UnprovenError,
     format_price,
     parse_hash,
     parse_price,
+    verify_price,
 )
-from gossip_price.core.types import PairName, Report, StoredRow, UInt
+from gossip_price.core.types import PRICE_MAX, PairName, Report, StoredRow, UInt
 from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address
 
 #: The longest way from a leaf to its root: a tree of MEMBER_PAIRS_MAX pairs.
 _PROOF_HASHES_MAX: Final = 16
-_GIVEN_MAX: Final = 80
+#: Reasons for UndecidedError that mean that re-serialising the price lost information.
+LOSS_REASONS: Final = frozenset({"rounded_price", "unclear_time"})
+_KEEP_STRINGS: Final = (
+    "fetch the price again and keep it a string (in pandas: read_json(..., dtype=False))"
+)
 _T = TypeVar("_T")
 
 
@@ -43,13 +62,17 @@ class PriceFormatError(ValueError):
 class GivenPrice(msgspec.Struct, frozen=True):
     """A price as somebody hands it to us, with what came along.
 
-    `time` is whatever stood there for people, UNSET if nothing did.
+    `time`, its deprecated alias `observed_at`, and `observed` are unsigned JSON values, UNSET if
+    omitted. `written_price` is the JSON value that the price was read from.
     """
 
     price: Price
     network_id: str
     document: Document | None
     time: Any
+    observed_at: Any = UNSET
+    observed: Any = UNSET
+    written_price: Any = UNSET
 
 
 class _ReportJson(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -71,13 +94,15 @@ class _PriceJson(msgspec.Struct, frozen=True, rename="camel"):
 
     id: str
     pair: PairName
-    price: str
+    price: Any
     network_id: str
     report: _ReportJson
-    proof: Annotated[tuple[str, ...], Meta(max_length=_PROOF_HASHES_MAX)]
     signatures: _Signatures
-    document: dict[str, Any] | None = None
+    proof: Annotated[tuple[str, ...], Meta(max_length=_PROOF_HASHES_MAX)] | None = None
+    document: Any = None
     time: Any = UNSET
+    observed_at: Any = UNSET
+    observed: Any = UNSET
 
 
 class _ObservedJson(msgspec.Struct, frozen=True):
@@ -87,8 +112,8 @@ class _ObservedJson(msgspec.Struct, frozen=True):
 
 class _EpochJson(msgspec.Struct, frozen=True):
     hash: str
-    document: dict[str, Any]
-    handover: _Signatures
+    document: Any
+    handover: _Signatures | None = None
 
 
 class _EpochsJson(msgspec.Struct, frozen=True):
@@ -176,57 +201,138 @@ def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
             _parse("report.prices", parse_hash, read.report.prices),
         ),
         pair=read.pair,
-        price=_parse("price", parse_price, read.price),
-        proof=tuple(_parse("proof", parse_hash, one) for one in read.proof),
-        signatures=tuple((one.signer, one.signature) for one in read.signatures),
+        price=_parse("price", _read_amount, read.price),
+        proof=tuple(_parse("proof", parse_hash, one) for one in read.proof or ()),
+        signatures=tuple((_read_signer(one), one.signature) for one in read.signatures),
     )
+    # Go's omitempty drops the empty proof of a report's only price.
+    if read.proof is None and not _is_in_report(price, price.price):
+        raise PriceFormatError("proof is missing; verify the JSON as the API returned it")
     document = None
     if read.document is not None:
-        document = _parse("document", Document.parse, read.document)
+        document = _parse("document", _read_document, read.document)
         if document.network_id != read.network_id:
             raise PriceFormatError(
                 f"networkId: {read.network_id} given, the document has {document.network_id}"
             )
-    return GivenPrice(price, read.network_id, document, read.time)
+    return GivenPrice(
+        price, read.network_id, document, read.time, read.observed_at, read.observed, read.price
+    )
 
 
-def read_epochs(raw: bytes) -> dict[Document, Handover | None]:
+def read_epochs(raw: bytes | str) -> dict[Document, Handover | None]:
     """Read what `make_epochs` has made. Raises PriceFormatError, which names the field."""
     epochs: dict[Document, Handover | None] = {}
     for position, one in enumerate(_decode(raw, _EpochsJson).epochs):
         place = f"epochs[{position}]"
-        document = _parse(f"{place}.document", Document.parse, one.document)
+        document = _parse(f"{place}.document", _read_document, one.document)
         if one.hash != _hex(document.hash):
             raise PriceFormatError(f"{place}.hash: the document's is {_hex(document.hash)}")
-        epochs[document] = tuple(
+        handover = tuple(
             (
                 _parse(f"{place}.handover.signer", parse_address, signed.signer),
                 _parse(f"{place}.handover.signature", _parse_hex, signed.signature),
             )
-            for signed in one.handover
+            for signed in one.handover or ()
         )
+        epochs[document] = None if one.handover is None else handover
     return epochs
 
 
-def check_time(given: GivenPrice) -> None:
-    """Check that the time beside a price, if one stands there, is its round. Raises UnprovenError.
+def verify_given(given: GivenPrice, document: Document) -> tuple[bytes, ...]:
+    """Verify a price and the time beside it, and return the signers' addresses.
 
-    However the moment is written.
+    Raises UnprovenError; UndecidedError with one of LOSS_REASONS if re-serialisation explains the
+    failure and nothing else is known to be wrong.
     """
-    if given.time is UNSET:
-        return
-    signed = rfc3339.format_s(given.price.report.round)
-    if _read_time(given.time) != _read_time(signed):
-        text = repr(given.time)[:_GIVEN_MAX]
-        raise UnprovenError("wrong_time", f"time is {text}, the round began at {signed}")
-
-
-def _read_time(value: Any) -> Any:
-    """Return the moment, or the value itself if it names none."""
+    if any(matches is False for _, _, matches in _compare_times(given)):
+        check_time(given)
     try:
-        return rfc3339.parse(value)
-    except (TypeError, ValueError):
-        return value
+        signers = verify_price(given.price, document)
+    except UnprovenError as error:
+        if error.reason in ("wrong_root", "price_range") and given.written_price is not UNSET:
+            _check_rounding(given, document)
+        raise
+    check_time(given)
+    return signers
+
+
+def check_time(given: GivenPrice) -> None:
+    """Check that the time beside a price, if there is one, is the start of its round.
+
+    Raises UnprovenError for another moment, UndecidedError for an unknown format or time zone.
+    """
+    for name, value, matches in sorted(_compare_times(given), key=lambda one: one[2] is None):
+        if matches:
+            continue
+        signed = rfc3339.format_s(given.price.report.round)
+        detail = f"{name} is {show(value)}, the round began at {signed}"
+        if matches is False:
+            raise UnprovenError("wrong_time", detail)
+        raise UndecidedError(
+            "unclear_time",
+            f"{detail}; the format or time zone is unknown: use RFC 3339, or remove the field",
+        )
+
+
+def _compare_times(given: GivenPrice) -> list[tuple[str, Any, bool | None]]:
+    return [
+        (name, value, matches_time(value, given.price.report.round))
+        for name, value in (("time", given.time), ("observedAt", given.observed_at))
+        if value is not UNSET
+    ]
+
+
+def _check_rounding(given: GivenPrice, document: Document) -> None:
+    """Raise UndecidedError if a price that is not in its report may only have been rounded."""
+    signed = _find_signed_amount(given)
+    exact = None if signed is None else Decimal(format_price(signed))
+    if not may_be_rounded(given.written_price, exact):
+        return
+    cause = "does not match its proof, and may have lost digits as a floating-point number"
+    if signed is not None:
+        verify_price(msgspec.structs.replace(given.price, price=signed), document)
+        cause = f"is a floating-point approximation of the signed price {format_price(signed)}"
+    raise UndecidedError("rounded_price", f"{show(given.written_price)} {cause}; {_KEEP_STRINGS}")
+
+
+def _find_signed_amount(given: GivenPrice) -> int | None:
+    """Return the median of the unsigned observations, if the proof shows that it was signed."""
+    try:
+        written = (one.get("price") for one in read_list(given.observed))
+        amounts = sorted(_read_amount(one) for one in written if one)
+        median = (amounts[(len(amounts) - 1) // 2] + amounts[len(amounts) // 2]) // 2
+    except (AttributeError, IndexError, ValueError):
+        return None
+    return median if _is_in_report(given.price, median) else None
+
+
+def _is_in_report(price: Price, amount: int) -> bool:
+    return (
+        amount <= PRICE_MAX
+        and price.pair.isascii()
+        and compute_root(compute_leaf(price.pair, amount), price.proof) == price.report.prices
+    )
+
+
+def _read_amount(value: Any) -> int:
+    whole, _, fraction = f"{read_decimal(value):f}".partition(".")
+    try:
+        return parse_price(f"{whole}.{fraction.rstrip('0')}".removesuffix("."))
+    except ValueError as error:
+        raise ValueError(f"{error}; {_KEEP_STRINGS}") from None
+
+
+def _read_signer(signed: _SignatureJson) -> str:
+    """Ignore the checksum in a signer's address: the signature is the stronger check."""
+    return str(normalize_address(normalize_hex(signed.signer)))
+
+
+def _read_document(value: Any) -> Document:
+    try:
+        return msgspec.convert(value, Document)
+    except msgspec.ValidationError:
+        return _convert(value, Document)
 
 
 def _make_signatures(signatures: Iterable[tuple[bytes, bytes]]) -> list[dict[str, str]]:
@@ -246,11 +352,16 @@ def _parse_hex(text: str) -> bytes:
 
 def _decode(raw: bytes | str | Mapping[str, Any], kind: type[_T]) -> _T:
     try:
-        if isinstance(raw, bytes | str):
-            return msgspec.json.decode(raw, type=kind)
-        return msgspec.convert(raw, kind)
-    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        return _convert(decode_json(raw) if isinstance(raw, bytes | str) else raw, kind)
+    except ValueError as error:
         raise PriceFormatError(str(error)) from error
+
+
+def _convert(value: Any, kind: type[_T]) -> _T:
+    try:
+        return msgspec.convert(normalize(value, kind), kind)
+    except msgspec.ValidationError as error:
+        raise ValueError(f"{error}; verify the JSON as the API returned it") from error
 
 
 def _parse(field: str, parse: Any, value: Any) -> Any:

@@ -23,6 +23,7 @@ from gossip_price.adapters.sources.credentials import Secrets, find_keys
 from gossip_price.cli.status import DEFAULT_URL
 from gossip_price.network.durations import parse_duration
 from gossip_price.network.keys import KeyFormatError, parse_secret
+from gossip_price.user_files import read_secret
 
 log = logging.getLogger(__name__)
 
@@ -60,7 +61,10 @@ def add_wallet(parser: argparse.ArgumentParser) -> None:
 def open_wallet(options: argparse.Namespace) -> tuple[Web3, Wallet]:
     """Return the chain and the wallet. Raises OSError, KeyFormatError."""
     chain = Web3(Web3.HTTPProvider(options.chain, request_kwargs={"timeout": _PATIENCE_S}))
-    key = parse_secret(options.key.read_text())
+    try:
+        key = parse_secret(read_secret(options.key).lower())
+    except KeyFormatError as error:
+        raise KeyFormatError(f"--key {options.key}: {error}") from None
     return chain, Wallet(chain, key, options.fee_max)
 
 

@@ -7,12 +7,12 @@ import os
 import re
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
-from pathlib import Path
 from typing import Final
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from gossip_price.adapters.sources.answer import CUT, WrongAnswerError
 from gossip_price.network.sources import Credential
+from gossip_price.user_files import UserFileError, read_secret, require_regular
 
 _HIDDEN: Final = "***"
 #: Shorter words of a value (`Bearer KEY` has two) are no secret alone.
@@ -105,9 +105,9 @@ def _read(credential: Credential) -> str:
     else:
         where = f"the file {name}"
         try:
-            value = Path(name).read_text(encoding="utf-8").strip()
-        except (OSError, UnicodeDecodeError) as error:
-            raise WrongAnswerError("credential", f"{where}: {type(error).__name__}") from None
+            value = read_secret(name, check=require_regular)
+        except UserFileError as error:
+            raise WrongAnswerError("credential", f"{where}: {error.reason}") from None
     if not value or not value.isascii() or not value.isprintable():
         raise WrongAnswerError("credential", f"{where} is empty or no line of ASCII text")
     return value

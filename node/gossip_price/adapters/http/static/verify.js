@@ -4,6 +4,16 @@
 import { secp256k1 } from "./vendor/noble-curves/secp256k1.js";
 import { keccak_256 } from "./vendor/noble-hashes/sha3.js";
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from "./vendor/noble-hashes/utils.js";
+import {
+  listOf,
+  matchesTime,
+  mayBeRounded,
+  objectOf,
+  readDecimal,
+  readHex,
+  readInteger,
+  unchanged,
+} from "./verify-input.js";
 
 const REPORT_TYPE = "Report(bytes32 epoch,uint64 round,bytes32 prices)";
 const HANDOVER_TYPE =
@@ -11,8 +21,6 @@ const HANDOVER_TYPE =
 const DOMAIN_TYPE = "EIP712Domain(string name,string version,bytes32 salt)";
 const HASH = /^0x[0-9a-f]{64}$/;
 const ADDRESS = /^0x[0-9a-fA-F]{40}$/;
-const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
-const PART_OF_A_SECOND = /\.0*[1-9]/;
 /** The year 10000: later moments have no such text. */
 const MOMENT_END_S = 253_402_300_800;
 const SIGNATURE = /^0x[0-9a-f]{130}$/;
@@ -30,6 +38,9 @@ export class Unproven extends Error {
     this.reason = reason;
   }
 }
+
+/** The price could not be checked and may be valid. The message gives the cause and the fix. */
+export class Undecided extends Unproven {}
 
 const keccakText = (text) => keccak_256(utf8ToBytes(text));
 const toHex = (bytes) => `0x${bytesToHex(bytes)}`;
@@ -106,50 +117,73 @@ export function recover(digest, signature) {
   return formatAddress(keccak_256(point.toBytes(false).slice(1)).slice(-20));
 }
 
+function readAddress(value) {
+  const hex = readHex(value);
+  return typeof hex === "string" && ADDRESS.test(hex) ? formatAddress(fromHex(hex)) : value;
+}
+
+/** In canonical order. */
+const DOCUMENT_FIELDS = {
+  protocol: readInteger,
+  networkId: readHex,
+  epoch: readInteger,
+  previous: readHex,
+  start: readInteger,
+  interval: readInteger,
+  minimumSigners: readInteger,
+  faulty: readInteger,
+  fallbackDelay: readInteger,
+  skew: readInteger,
+  settle: readInteger,
+  settleCap: readInteger,
+  maxDeviation: readInteger,
+  pairs: listOf(unchanged),
+  members: listOf(objectOf({ address: readAddress, peerId: unchanged })),
+};
+const readDocument = objectOf(DOCUMENT_FIELDS);
+const readSignatures = listOf(objectOf({ signer: readAddress, signature: readHex }));
+const readEpochs = listOf(objectOf({ document: readDocument, handover: readSignatures }));
+const readPrice = objectOf({
+  id: readHex,
+  pair: unchanged,
+  price: unchanged,
+  time: unchanged,
+  observedAt: unchanged,
+  networkId: readHex,
+  report: objectOf({ epoch: readHex, round: readInteger, prices: readHex }),
+  proof: listOf(readHex),
+  signatures: readSignatures,
+  observed: unchanged,
+  document: readDocument,
+});
+
+const hashCanonical = (document) => toHex(keccakText(JSON.stringify(document)));
+
 /** The hash of a network document: keccak-256 of its canonical bytes. */
 export function computeDocumentHash(document) {
-  const canonical = {};
-  for (const key of [
-    "protocol",
-    "networkId",
-    "epoch",
-    "previous",
-    "start",
-    "interval",
-    "minimumSigners",
-    "faulty",
-    "fallbackDelay",
-    "skew",
-    "settle",
-    "settleCap",
-    "maxDeviation",
-  ]) {
-    canonical[key] = document[key];
-  }
-  canonical.pairs = document.pairs;
-  canonical.members = document.members.map(({ address, peerId }) => ({ address, peerId }));
-  return toHex(keccakText(JSON.stringify(canonical)));
+  return hashCanonical(readDocument(document, "document"));
 }
 
 /** Prove `price` (the API's JSON). `trusted` are document hashes; without any, the proof is
  * relative to the document that came with the price. `epochs` (those of /api/v1/epochs) lead from a
  * trusted document to the others.
  *
- * Returns {id, documentHash, epoch, needed, signers, isRelative}. Throws Unproven.
+ * Returns {id, documentHash, epoch, needed, signers, isRelative}. Throws Unproven, or its subclass
+ * Undecided if the JSON is incomplete or has lost information.
  */
 export function verifyPrice(price, trusted = [], epochs = []) {
   try {
-    return prove(price, trusted, epochs);
+    return prove(readPrice(price, "the price"), Array.from(trusted, readHex), epochs);
   } catch (error) {
     if (error instanceof Unproven) throw error;
-    throw new Unproven("malformed", `this is no price: ${error.message}`);
+    throw new Undecided("malformed", `this is no price: ${error.message}`);
   }
 }
 
 function prove(price, trusted, epochs) {
   const { report, document, networkId, signatures } = price;
   checkShape(price);
-  const documentHash = computeDocumentHash(document);
+  const documentHash = hashCanonical(document);
   if (report.epoch !== documentHash) {
     throw new Unproven(
       "wrong_epoch",
@@ -161,8 +195,9 @@ function prove(price, trusted, epochs) {
   }
   if (trusted.length > 0) checkEpoch(report, trusted, epochs);
   checkDocument(document);
-  checkTime(price);
-  const leaf = checkContent(price);
+  const unclearTime = checkTime(price);
+  checkReport(price);
+  const { leaf, roundedPrice } = checkAmount(price);
   const digest = computeId(report, networkId);
   const id = toHex(computePriceId(digest, leaf));
   if (price.id !== id) throw new Unproven("wrong_id", `the content's id is ${id}`);
@@ -182,6 +217,8 @@ function prove(price, trusted, epochs) {
       `${signers.length} members signed, epoch ${document.epoch} needs ${document.minimumSigners}`,
     );
   }
+  // Last, so that lost information never hides an invalid signature.
+  if (roundedPrice || unclearTime) throw roundedPrice ?? unclearTime;
   return {
     id: price.id,
     documentHash,
@@ -196,7 +233,7 @@ function prove(price, trusted, epochs) {
  * before, and of those after them, as far as a quorum of each has signed for the next. */
 export function findVouched(trusted, epochs) {
   const vouched = new Set(trusted);
-  const known = new Map(epochs.map((one) => [computeDocumentHash(one.document), one]));
+  const known = indexEpochs(epochs);
   for (let hash of trusted) {
     while (known.has(hash)) {
       hash = known.get(hash).document.previous;
@@ -221,13 +258,16 @@ export function findVouched(trusted, epochs) {
   return vouched;
 }
 
+const indexEpochs = (epochs) =>
+  new Map(readEpochs(epochs, "epochs").map((one) => [hashCanonical(one.document), one]));
+
 /** By list of epochs: it has many signatures, and a page proves many prices by it. */
 const judged = new WeakMap();
 
 function judgeEpochs(trusted, epochs) {
   const key = [epochs.length, ...trusted].join();
   if (judged.get(epochs)?.key !== key) {
-    const known = new Map(epochs.map(({ document }) => [computeDocumentHash(document), document]));
+    const known = new Map([...indexEpochs(epochs)].map(([hash, one]) => [hash, one.document]));
     judged.set(epochs, { key, known, vouched: findVouched(trusted, epochs) });
   }
   return judged.get(epochs);
@@ -248,7 +288,7 @@ function checkEpoch({ epoch, round }, trusted, epochs) {
   }
 }
 
-function hasHandedOver({ document, handover }, next, following) {
+function hasHandedOver({ document, handover = [] }, next, following) {
   const digest = computeHandover(
     {
       epoch: following.previous,
@@ -288,14 +328,20 @@ function recoverNamed(digest, signer, signature) {
   return address;
 }
 
-function checkShape({ id, networkId, pair, price, proof, report, signatures, document }) {
+const describeMalformed = (field) =>
+  new Undecided(
+    "malformed",
+    `${field} is missing or invalid; verify the JSON as the API returned it`,
+  );
+
+function checkShape({ id, networkId, pair, price, proof = [], report, signatures, document }) {
   const require = (holds, field) => {
-    if (!holds) throw new Unproven("malformed", `${field} is not what a price has there`);
+    if (!holds) throw describeMalformed(field);
   };
   require(HASH.test(id), "id");
   require(HASH.test(networkId), "networkId");
   require(typeof pair === "string", "pair");
-  require(typeof price === "string" && PRICE.test(price), "price");
+  require(PRICE.test(readDecimal(price)), "price");
   require(report && typeof report === "object", "report");
   require(HASH.test(report.epoch), "report.epoch");
   require(isCount(report.round), "report.round");
@@ -303,7 +349,11 @@ function checkShape({ id, networkId, pair, price, proof, report, signatures, doc
   require(Array.isArray(proof) && proof.length <= PROOF_HASHES_MAX, "proof");
   require(proof.every((one) => HASH.test(one)), "proof");
   require(Array.isArray(signatures) && signatures.length <= 256, "signatures");
-  require(document && Array.isArray(document.pairs) && Array.isArray(document.members), "document");
+  const areText = (...values) => values.every((one) => typeof one === "string");
+  require(signatures.every((one) => areText(one.signer, one.signature)), "signatures");
+  require(document, "document");
+  for (const field of Object.keys(DOCUMENT_FIELDS)) require(field in document, `document.${field}`);
+  require(document.members.every((one) => areText(one.address, one.peerId)), "document.members");
 }
 
 const isCount = (value) => Number.isSafeInteger(value) && value >= 0;
@@ -336,8 +386,8 @@ function checkDocument(document) {
   if (new Set(addresses).size !== addresses.length) fail("a member stands in it twice");
 }
 
-/** Check that the report is one of this epoch, and that the price stands in it; return its leaf. */
-function checkContent({ report, document, pair, price, proof }) {
+/** Check that the report and the pair belong to this epoch. */
+function checkReport({ report, document, pair }) {
   if (report.round % document.interval !== 0)
     throw new Unproven(
       "round_misaligned",
@@ -347,28 +397,61 @@ function checkContent({ report, document, pair, price, proof }) {
     throw new Unproven("epoch_not_started", `round ${report.round} is before the epoch's start`);
   if (!document.pairs.includes(pair))
     throw new Unproven("unknown_pair", `epoch ${document.epoch} has no pair ${pair}`);
-  const integer = parsePrice(price);
-  if (integer < 1n || integer > PRICE_MAX)
-    throw new Unproven("price_range", `${price} given, allowed: 10^-18 to 2^96 - 1 of these`);
-  const leaf = computeLeaf(pair, integer);
-  const root = toHex(computeRoot(leaf, proof));
-  if (root !== report.prices)
-    throw new Unproven(
-      "wrong_root",
-      `the price and its proof lead to ${root}, the report has ${report.prices}`,
-    );
-  return leaf;
 }
 
-/** The time that stands there for people must be the round, however it is written. */
-function checkTime({ time, report }) {
-  if (time === undefined) return;
-  const signed = formatMoment(report.round);
-  if (time === signed) return;
-  const isSame =
-    typeof time === "string" && TIME.test(time) && Date.parse(time) === Date.parse(signed);
-  if (!isSame || PART_OF_A_SECOND.test(time))
-    throw new Unproven("wrong_time", `time is ${time}, the round began at ${signed}`);
+/** Check that the price is in its report, and return its leaf. If it is only an approximation of
+ * the signed price, return the leaf of that, with the error to throw. */
+function checkAmount({ report, pair, price, proof, observed }) {
+  const isInRange = (amount) => amount >= 1n && amount <= PRICE_MAX;
+  const getRoot = (amount) => toHex(computeRoot(computeLeaf(pair, amount), proof ?? []));
+  const isSigned = (amount) => isInRange(amount) && getRoot(amount) === report.prices;
+  const given = parsePrice(readDecimal(price));
+  if (isSigned(given)) return { leaf: computeLeaf(pair, given) };
+  // Go's omitempty drops the empty proof of a report's only price; any other proof is needed.
+  if (proof === undefined) throw describeMalformed("proof");
+  const median = findMedian(observed);
+  const exact = isSigned(median) ? readDecimal(`${median}e-18`) : null;
+  if (mayBeRounded(price, exact)) {
+    const cause =
+      exact === null
+        ? "does not match its proof, and may have lost digits as a floating-point number"
+        : `is a floating-point approximation of the signed price ${exact}`;
+    const fix = "fetch the price again and keep it a string";
+    const roundedPrice = new Undecided("rounded_price", `${price} ${cause}; ${fix}`);
+    if (exact === null) throw roundedPrice;
+    return { leaf: computeLeaf(pair, median), roundedPrice };
+  }
+  if (!isInRange(given))
+    throw new Unproven("price_range", `${price} given, allowed: 10^-18 to 2^96 - 1 of these`);
+  throw new Unproven(
+    "wrong_root",
+    `the price and its proof lead to ${getRoot(given)}, the report has ${report.prices}`,
+  );
+}
+
+/** The median of the unsigned observations; 0 if there are none. */
+function findMedian(observed) {
+  const amounts = (Array.isArray(observed) ? observed : [])
+    .map((one) => readDecimal(one?.price))
+    .filter((text) => PRICE.test(text))
+    .map(parsePrice)
+    .sort((one, other) => Number(one - other));
+  const count = amounts.length;
+  return count === 0 ? 0n : (amounts[(count - 1) >> 1] + amounts[count >> 1]) / 2n;
+}
+
+/** Check that the time beside a price is its round. Return an error if that cannot be decided. */
+function checkTime(price) {
+  const { round } = price.report;
+  let unclear;
+  for (const name of ["time", "observedAt"].filter((one) => one in price)) {
+    const matches = matchesTime(price[name], round);
+    const detail = `${name} is ${price[name]}, the round began at ${formatMoment(round)}`;
+    if (matches === false) throw new Unproven("wrong_time", detail);
+    const fix = "the format or time zone is unknown: use RFC 3339, or remove the field";
+    if (matches === null) unclear ??= new Undecided("unclear_time", `${detail}; ${fix}`);
+  }
+  return unclear;
 }
 
 /** Unix seconds as RFC 3339; null beyond the calendar. */

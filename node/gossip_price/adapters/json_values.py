@@ -1,0 +1,204 @@
+"""JSON values in the spellings that other tools give them when they re-serialise a file. Pure.
+
+Each function changes only the spelling, never the value. `static/verify-input.js` does the same.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from decimal import Decimal
+from functools import cache
+from typing import Any, Final
+
+from msgspec import inspect
+
+from gossip_price import user_files
+from gossip_price.network.keys import format_address, parse_address
+
+#: Keeps every digit of a number.
+DECODER: Final = json.JSONDecoder(parse_float=Decimal)
+#: Objects, lists and their entries in one document, which bounds the memory to decode it.
+ENTRIES_MAX: Final = 5_000_000
+
+_SHOWN_MAX: Final = 80
+_NUMBER: Final = re.compile(r"-?[0-9]{1,80}(\.[0-9]{1,120})?([eE][-+]?[0-9]{1,3})?")
+_HEX: Final = re.compile(r"(?:0[xX])?([0-9a-fA-F]+)")
+_HEX_FIELDS: Final = frozenset(
+    {"epoch", "hash", "id", "networkId", "previous", "prices", "proof", "signature"}
+)
+_ADDRESS_FIELDS: Final = frozenset({"address", "member", "proposer", "signer"})
+#: Tools print a 64-bit float with this many significant digits.
+_FLOAT_DIGITS: Final = (15, 16, 17)
+#: pandas writes ten decimal places by default.
+_PANDAS_STEP: Final = Decimal("1e-10")
+
+
+def decode_json(raw: bytes | str) -> Any:
+    """Decode one JSON document in any accepted encoding. Raises ValueError."""
+    if len(raw) > user_files.JSON_BYTES_MAX:
+        limit = user_files.format_size(user_files.JSON_BYTES_MAX)
+        raise ValueError(f"larger than the limit of {limit}")
+    try:
+        text = user_files.decode(raw) if isinstance(raw, bytes) else raw.lstrip("\ufeff")
+    except user_files.UserFileError as error:
+        raise ValueError(error.reason) from None
+    check_entries(text)
+    try:
+        return DECODER.decode(text)
+    except (ValueError, ArithmeticError, RecursionError) as error:
+        raise ValueError(describe_json_error(error)) from None
+
+
+def check_entries(text: str) -> None:
+    """Raise ValueError if decoding this JSON would take too much memory."""
+    if len(text) > ENTRIES_MAX and sum(map(text.count, "{[,")) > ENTRIES_MAX:
+        raise ValueError(f"exceeds the limit of {ENTRIES_MAX:,} entries in one JSON document")
+
+
+def describe_json_error(error: Exception, lines_before: int = 0) -> str:
+    """Return the place and cause of an error that DECODER raised."""
+    if isinstance(error, json.JSONDecodeError):
+        is_cut = error.pos >= len(error.doc.rstrip()) or error.msg.startswith("Unterminated")
+        cause = "it ends too early" if is_cut else error.msg.removesuffix(" at")
+        return f"line {lines_before + error.lineno}: invalid JSON: {cause}"
+    is_deep = isinstance(error, RecursionError)
+    return f"invalid JSON: {'nested too deeply' if is_deep else 'a number is too large'}"
+
+
+def read_decimal(value: object) -> Decimal:
+    """Read a JSON number or its text, exactly. Raises ValueError."""
+    if isinstance(value, int | float | Decimal | str) and _NUMBER.fullmatch(str(value)):
+        return Decimal(str(value))
+    raise ValueError(f"{show(value)} given, allowed: a number such as 2500.25")
+
+
+def read_integer(value: object) -> int:
+    """Read a whole number written as 15, 15.0, 1.5e1 or "15". Raises ValueError."""
+    number = read_decimal(value)
+    if number != int(number):
+        raise ValueError(f"{show(value)} given, allowed: a whole number")
+    return int(number)
+
+
+def read_hex(value: object, size: int) -> bytes:
+    """Read `size` bytes of hex in either case, with or without 0x. Raises ValueError."""
+    match = _HEX.fullmatch(value.strip()) if isinstance(value, str) else None
+    if match is None or len(match[1]) != 2 * size:
+        raise ValueError(f"{show(value)} given, allowed: 0x and {2 * size} hex digits")
+    return bytes.fromhex(match[1])
+
+
+def read_list(value: object) -> list[Any]:
+    """Read a list, which PowerShell may have wrapped or reduced to its only item."""
+    if isinstance(value, Mapping) and value.keys() == {"value", "Count"}:
+        value = value["value"]
+    if isinstance(value, list | tuple):
+        return list(value)
+    return [] if value is None else [value]
+
+
+def normalize_hex(value: Any) -> Any:
+    """Return hex as 0x and lower case, and anything else unchanged."""
+    match = _HEX.fullmatch(value) if isinstance(value, str) else None
+    return "0x" + match[1].lower() if match else value
+
+
+def normalize_address(value: Any) -> Any:
+    """Return an address in EIP-55 spelling. Anything else, or a wrong checksum, is unchanged."""
+    if isinstance(value, str) and (match := _HEX.fullmatch(value)):
+        with suppress(ValueError):
+            return format_address(parse_address("0x" + match[1]))
+    return value
+
+
+def normalize(value: Any, kind: type) -> Any:
+    """Respell decoded JSON for `msgspec.convert(..., kind)`, which reports what remains wrong.
+
+    Covers the case of keys, hex and addresses, integers, lists, and null for an omitted field.
+    Raises ValueError where PowerShell has replaced nested data with text.
+    """
+    return _get_normalizer(kind)(value)
+
+
+def may_be_rounded(value: object, exact: Decimal | None = None) -> bool:
+    """Return whether a number may be what a 64-bit float left of `exact`, or of any other number.
+
+    Text counts only if it is exactly what printing a float produces.
+    """
+    number = read_decimal(value)
+    if not isinstance(value, str):
+        return exact is None or abs(number - exact) < max(_PANDAS_STEP, exact.scaleb(-14))
+    if exact is None and len(number.normalize().as_tuple().digits) not in _FLOAT_DIGITS:
+        return False
+    nearest = float(number if exact is None else exact)
+    return any(number == Decimal(f"{nearest:.{digits}g}") for digits in _FLOAT_DIGITS)
+
+
+def show(value: object) -> str:
+    """Return a decoded value for a message: short, and safe to print on a terminal."""
+    if isinstance(value, Mapping | list):
+        return "a list" if isinstance(value, list) else "an object"
+    return (str(value) if isinstance(value, Decimal) else repr(value))[:_SHOWN_MAX]
+
+
+@cache
+def _get_normalizer(kind: type) -> Callable[[Any], Any]:
+    return _make_normalizer(inspect.type_info(kind), "")
+
+
+def _make_normalizer(kind: inspect.Type, name: str) -> Callable[[Any], Any]:
+    if isinstance(kind, inspect.UnionType):
+        kind = kind.types[0]
+    if isinstance(kind, inspect.StructType):
+        return _make_object_normalizer(kind, name)
+    if isinstance(kind, inspect.CollectionType):
+        item = _make_normalizer(kind.item_type, name)
+        return lambda value: [item(one) for one in read_list(_require_nested(value, name))]
+    if isinstance(kind, inspect.IntType):
+        return _normalize_integer
+    if name in _ADDRESS_FIELDS:
+        return normalize_address
+    return normalize_hex if name in _HEX_FIELDS else lambda value: value
+
+
+def _make_object_normalizer(kind: inspect.StructType, name: str) -> Callable[[Any], Any]:
+    fields = {one.encode_name: _make_normalizer(one.type, one.encode_name) for one in kind.fields}
+    spellings = {field.lower(): field for field in fields}
+
+    def normalize_object(value: Any) -> Any:
+        if not isinstance(value, Mapping):
+            return _require_nested(value, name)
+        result = {}
+        for key, item in value.items():
+            field = key if key in fields else spellings.get(str(key).lower())
+            if field is None or (field != key and field in value):
+                result[key] = item
+            elif field in result:
+                raise ValueError(f"{field} is given twice, in different case")
+            elif item is not None:
+                result[field] = fields[field](item)
+        return result
+
+    return normalize_object
+
+
+def _normalize_integer(value: Any) -> Any:
+    try:
+        return value if isinstance(value, int) else read_integer(value)
+    except ValueError:
+        return value
+
+
+def _require_nested(value: Any, name: str) -> Any:
+    """Refuse the text that ConvertTo-Json writes for objects and lists below its depth limit."""
+    if isinstance(value, str) and (
+        not value or " " in value or value.startswith(("@{", "System."))
+    ):
+        raise ValueError(
+            f"{name or 'the value'} is text instead of nested JSON; in PowerShell, use"
+            " ConvertTo-Json -Depth 10"
+        )
+    return value

@@ -1,0 +1,100 @@
+"""Price files as other tools write them: layouts, spellings and limits."""
+
+import io
+import json
+
+import pytest
+
+from crafted import hand_over
+from gossip_price.adapters import json_stream, json_values
+from gossip_price.adapters.json_stream import JsonStreamError, read_values
+from gossip_price.adapters.price_file import open_prices, read_prices
+from gossip_price.adapters.price_json import (
+    PriceFormatError,
+    make_epochs,
+    read_epochs,
+    read_price,
+    verify_given,
+)
+from gossip_price.verifier import UndecidedError, UnprovenError
+from reserialised import CASES, LONG, NETWORK, PRICE, rewrite_hex, rewrite_integers
+
+BOTH = [LONG, PRICE]
+LAYOUTS = {
+    "lines": "\r\n" + "\r\n\r\n".join(map(json.dumps, BOTH)),
+    "concatenated": "".join(json.dumps(one, indent=2) for one in BOTH),
+    "concatenated files": "".join("\ufeff" + json.dumps({"prices": [one]}) for one in BOTH),
+    "jq --seq": "".join(f"\x1e{json.dumps(one)}\n" for one in BOTH),
+    "jq --slurp": json.dumps([{"prices": [one]} for one in BOTH]),
+    "PowerShell array": json.dumps({"value": BOTH, "Count": 2}),
+    "repeated beside its list": json.dumps([one | {"prices": [one]} for one in BOTH]),
+    "different beside its list": json.dumps(LONG | {"prices": [PRICE]}),
+    "long number": json.dumps(BOTH).replace(f'"{LONG["price"]}"', LONG["price"]),
+}
+
+
+def judge(price):
+    try:
+        verify_given(read_price(price), NETWORK.document)
+    except PriceFormatError:
+        return "undecided malformed"
+    except UnprovenError as error:
+        return f"{'undecided' if isinstance(error, UndecidedError) else 'false'} {error.reason}"
+    return "proven"
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_verdict_on_a_reserialised_price(name):
+    price, verdict = CASES[name]
+    assert judge(price) == judge(json.dumps(price).encode("utf-16")) == verdict
+
+
+@pytest.mark.parametrize("name", LAYOUTS)
+def test_layouts(tmp_path, name):
+    for encoding in ("utf-8", "utf-16"):
+        (tmp_path / "f").write_bytes(LAYOUTS[name].encode(encoding))
+        with open_prices(str(tmp_path / "f"), lambda one: read_price(one).price) as prices:
+            assert list(prices) == [read_price(one).price for one in BOTH]
+
+
+def test_reserialised_epochs():
+    following = NETWORK.follow(start_index=4)
+    epochs = {NETWORK.document: hand_over(NETWORK, following, range(3)), following.document: None}
+    made = json.loads(json.dumps(make_epochs(epochs)))
+    del made["epochs"][1]["handover"]
+    assert read_epochs(json.dumps(rewrite_hex(rewrite_integers(made, float), str.upper))) == epochs
+
+
+ERRORS = {
+    "line 3: invalid JSON: it ends too early": json.dumps(PRICE) + '\n\n{"id": "0x',
+    "line 2: invalid JSON: Expecting value": "[]\n<html>\n",
+    "nested too deeply": "[" * 100_000,
+    "number is too large": "[1e" + "9" * 30 + "]",
+    "not a JSON object": "null",
+    'orient="records"': '{"id": {"0": "0x"}}',
+    "ConvertTo-Json -Depth 10": json.dumps(CASES["PowerShell's depth"][0]),
+}
+
+
+@pytest.mark.parametrize("message", ERRORS)
+def test_unreadable_input_names_the_cause(message):
+    with pytest.raises(PriceFormatError, match=message):
+        list(read_prices(io.BytesIO(ERRORS[message].encode())))
+
+
+def test_a_chunk_may_end_anywhere():
+    text = '\n{"a": [1.5e1, null,\n "\\u00fc"]}\n\n[true] {}\n'
+    for at in range(len(text)):
+        values = list(read_values(iter([text[:at], "", text[at:]])))
+        assert values == [(2, {"a": [15, None, "ü"]}), (5, [True]), (5, {})]
+
+
+def test_limits_apply_to_a_document_but_not_to_json_lines(monkeypatch):
+    monkeypatch.setattr(json_stream, "STREAMED_MAX", 64)
+    monkeypatch.setattr(json_stream, "JSON_BYTES_MAX", 1024)
+    monkeypatch.setattr(json_values, "ENTRIES_MAX", 100)
+    assert len(list(read_values(iter("{}\n" * 400)))) == 400
+    assert list(read_values(iter(json.dumps([0] * 100)))) == [(1, [0] * 100)]
+    for count, limit in ((101, "100 entries"), (400, "1 KiB")):
+        with pytest.raises(JsonStreamError, match=f"limit of {limit}.*JSON Lines"):
+            list(read_values(iter(json.dumps([0] * count))))

@@ -29,6 +29,7 @@ LAYOUTS = {
     "PowerShell array": json.dumps({"value": BOTH, "Count": 2}),
     "repeated beside its list": json.dumps([one | {"prices": [one]} for one in BOTH]),
     "different beside its list": json.dumps(LONG | {"prices": [PRICE]}),
+    "brackets in text": json.dumps([one | {"note": '"' + "[" * 99} for one in BOTH]),
     "long number": json.dumps(BOTH).replace(f'"{LONG["price"]}"', LONG["price"]),
 }
 
@@ -68,7 +69,7 @@ def test_reserialised_epochs():
 ERRORS = {
     "line 3: invalid JSON: it ends too early": json.dumps(PRICE) + '\n\n{"id": "0x',
     "line 2: invalid JSON: Expecting value": "[]\n<html>\n",
-    "nested too deeply": "[" * 100_000,
+    "limit of 64 levels": r'["]\"]\\",' * 65,
     "number is too large": "[1e" + "9" * 30 + "]",
     "not a JSON object": "null",
     'orient="records"': '{"id": {"0": "0x"}}',

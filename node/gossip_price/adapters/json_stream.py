@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from gossip_price.adapters.json_values import DECODER, check_entries, describe_json_error
+from gossip_price.adapters.json_values import DECODER, check_limits, describe_json_error
 from gossip_price.user_files import JSON_BYTES_MAX, format_size
 
 #: Any number of values up to this size may follow each other. From the start of a larger one, the
@@ -40,7 +40,7 @@ def read_values(chunks: Iterator[str]) -> Iterator[tuple[int, Any]]:
                 lines_before = line - 1 - text.count("\n", 0, start)
                 raise JsonStreamError(describe_json_error(error, lines_before)) from None
             text, start = longer, 0
-        except (ValueError, ArithmeticError, RecursionError) as error:
+        except (ValueError, ArithmeticError) as error:
             raise JsonStreamError(f"line {line}: {describe_json_error(error)}") from None
         else:
             yield line, value
@@ -56,12 +56,12 @@ def _extend(text: str, chunks: Iterator[str]) -> str:
         size += len(chunk)
         if size > wanted:
             break
-    fix = "write one price per line (JSON Lines), which has no limit"
     if size > JSON_BYTES_MAX:
+        fix = "write one price per line (JSON Lines), which has no limit"
         raise JsonStreamError(f"larger than the limit of {format_size(JSON_BYTES_MAX)}; {fix}")
     text = "".join(parts)
     try:
-        check_entries(text)
+        check_limits(text)
     except ValueError as error:
-        raise JsonStreamError(f"{error}; {fix}") from None
+        raise JsonStreamError(str(error)) from None
     return text

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from decimal import Decimal
 from functools import cache
+from itertools import accumulate
 from typing import Any, Final
 
 from msgspec import inspect
@@ -22,7 +23,11 @@ from gossip_price.network.keys import format_address, parse_address
 DECODER: Final = json.JSONDecoder(parse_float=Decimal)
 #: Objects, lists and their entries in one document, which bounds the memory to decode it.
 ENTRIES_MAX: Final = 5_000_000
+#: Python's recursion limit does not protect the stack: importing web3 raises it to 100,000.
+DEPTH_MAX: Final = 64
 
+_DEPTH_STEPS: Final = dict(zip(b"[{]}", (1, 1, -1, -1), strict=True))
+_NOT_STRUCTURE: Final = bytes(set(range(256)) - set(b'[{]}"'))
 _SHOWN_MAX: Final = 80
 _NUMBER: Final = re.compile(r"-?[0-9]{1,80}(\.[0-9]{1,120})?([eE][-+]?[0-9]{1,3})?")
 _HEX: Final = re.compile(r"(?:0[xX])?([0-9a-fA-F]+)")
@@ -45,17 +50,28 @@ def decode_json(raw: bytes | str) -> Any:
         text = user_files.decode(raw) if isinstance(raw, bytes) else raw.lstrip("\ufeff")
     except user_files.UserFileError as error:
         raise ValueError(error.reason) from None
-    check_entries(text)
+    check_limits(text)
     try:
         return DECODER.decode(text)
-    except (ValueError, ArithmeticError, RecursionError) as error:
+    except (ValueError, ArithmeticError) as error:
         raise ValueError(describe_json_error(error)) from None
 
 
-def check_entries(text: str) -> None:
-    """Raise ValueError if decoding this JSON would take too much memory."""
-    if len(text) > ENTRIES_MAX and sum(map(text.count, "{[,")) > ENTRIES_MAX:
-        raise ValueError(f"exceeds the limit of {ENTRIES_MAX:,} entries in one JSON document")
+def check_limits(text: str) -> None:
+    """Raise ValueError if decoding this JSON would take too much memory or stack."""
+    opened = text.count("{") + text.count("[")
+    if opened + text.count(",") > ENTRIES_MAX:
+        raise ValueError(
+            f"exceeds the limit of {ENTRIES_MAX:,} entries in one JSON document; write a long list"
+            " of prices as JSON Lines"
+        )
+    unescaped = text.encode("ascii", "replace").replace(b"\\\\", b"").replace(b'\\"', b"")
+    structure = unescaped.translate(None, _NOT_STRUCTURE).replace(b'""', b"")
+    brackets = re.sub(rb'(?:"[^"]*"?)++', b"", structure)[: 2 * opened]  # outside strings
+    if any(depth > DEPTH_MAX for depth in accumulate(map(_DEPTH_STEPS.__getitem__, brackets))):
+        raise ValueError(
+            f"exceeds the limit of {DEPTH_MAX} levels of nesting; check that it is the right file"
+        )
 
 
 def describe_json_error(error: Exception, lines_before: int = 0) -> str:
@@ -64,8 +80,7 @@ def describe_json_error(error: Exception, lines_before: int = 0) -> str:
         is_cut = error.pos >= len(error.doc.rstrip()) or error.msg.startswith("Unterminated")
         cause = "it ends too early" if is_cut else error.msg.removesuffix(" at")
         return f"line {lines_before + error.lineno}: invalid JSON: {cause}"
-    is_deep = isinstance(error, RecursionError)
-    return f"invalid JSON: {'nested too deeply' if is_deep else 'a number is too large'}"
+    return "invalid JSON: a number is too large"
 
 
 def read_decimal(value: object) -> Decimal:

@@ -1,17 +1,17 @@
-"""The Chromium of this machine, driven by Playwright, which brings none of its own here."""
+"""Drives the Chromium that scripts/check-browser finds, through Playwright."""
 
 from __future__ import annotations
 
 import os
-import shutil
+import subprocess
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from pathlib import Path
 from typing import Any, Final
 
 from playwright.async_api import Browser, ConsoleMessage, Page, async_playwright
 
-#: scripts/check-browser looks for the same ones.
-BROWSERS: Final = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable")
+CHECK_BROWSER: Final = Path(__file__).parents[2] / "scripts" / "check-browser"
 #: A loaded machine is slow, a broken page never gets there.
 PATIENCE_MS: Final = 60_000
 #: Chromium drops all requests when an interface comes or goes, as with somebody else's containers
@@ -21,14 +21,18 @@ INTERRUPTED: Final = "net::ERR_NETWORK_CHANGED"
 OpenPage = Callable[..., Awaitable[Page]]
 
 
+def find_chromium() -> str:
+    """Return the browser's path. Raises FileNotFoundError."""
+    found = subprocess.run([CHECK_BROWSER, "--find"], capture_output=True, text=True, check=False)
+    if found.returncode:
+        raise FileNotFoundError("no usable Chromium: run scripts/check-browser to install one")
+    return found.stdout.strip()
+
+
 @asynccontextmanager
 async def launch_chromium() -> AsyncIterator[Browser]:
     """Launch it without a window. Raises FileNotFoundError where there is none."""
-    path = next(filter(None, map(shutil.which, BROWSERS)), None)
-    if path is None:
-        raise FileNotFoundError(
-            "no Chromium on PATH: scripts/check-browser installs it, or says how to"
-        )
+    path = find_chromium()
     # As root it runs without its own sandbox: it opens nothing here but our own page.
     options = ["--no-sandbox"] if os.geteuid() == 0 else []
     async with async_playwright() as driver:

@@ -23,12 +23,12 @@ _WRITER = "migrated_template_writer"
 
 @contextmanager
 def _make_folder() -> Iterator[Path]:
-    """Make a folder beside pytest's own.
+    """Create a directory that servers can traverse when root runs them as nobody.
 
-    As root the server runs as nobody, who must pass through the folders above; each pytest that
-    starts closes pytest's common folder again, under the servers of those that already run.
+    A standby connects to its primary's socket by path, and pytest's own directories are private.
     """
     with tempfile.TemporaryDirectory(prefix="gp-test-") as folder:
+        Path(folder).chmod(0o711)
         yield Path(folder)
 
 

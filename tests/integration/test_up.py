@@ -7,6 +7,7 @@ import json
 import os
 import select
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -190,3 +191,24 @@ def test_a_configuration_that_a_node_refuses_ends_it_all_with_the_nodes_words(
     assert code == 2
     assert "refuses its configuration:\nGP_SOURCES: 'x' given" in errors
     assert all(map(is_gone, up.find_pids().values()))
+
+
+def test_only_an_explicit_feed_mixes_real_and_simulated_prices(
+    start: Callable[..., Up], tmp_path: Path, postgres_url: str
+) -> None:
+    record, manifest = tmp_path / "data" / "price-kind", tmp_path / "network.yaml"
+    options = ("-f", str(manifest), "--database", postgres_url, "--for", "1s")
+    with socket.socket() as offline:
+        offline.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{offline.getsockname()[1]}/"
+        spec = {"price": {"sources": [{"name": "exchange", "url": url, "path": ["price"]}]}}
+        header = {"apiVersion": "gossip-price.io/v1alpha1", "kind": "PriceNetwork"}
+        manifest.write_text(json.dumps({**header, "metadata": {"name": "x"}, "spec": spec}))
+        assert start(*options, "--feed", url).wait() == (0, "")
+        refused = start(*options, "--feed", "auto")
+        code, errors = refused.wait()
+    assert (code, refused.events, record.read_text()) == (1, [], "real\n")
+    assert "holds real prices" in errors
+
+    (warning,) = start(*options).wait_for("prices_mixed")
+    assert (warning["level"], record.read_text()) == ("warning", "mixed\n")

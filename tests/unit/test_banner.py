@@ -15,13 +15,16 @@ from gossip_price.cli.banner import (
     QUERY,
     START_S,
     WRITE_S,
+    Start,
     compute_first_round,
     describe_program,
     foretell,
     list_addresses,
     list_processes,
+    make_fields,
     make_hints,
     make_labels,
+    make_lines,
 )
 from gossip_price.cli.localnet import Layout
 from gossip_price.cli.network import make_network
@@ -48,6 +51,14 @@ def change(network: LocalNetwork, **fields: object) -> LocalNetwork:
     (document,) = network.file.epochs
     file = NetworkFile((replace(document, **fields),), network.file.peers)
     return LocalNetwork(file, network.bootstrap_peer_id, network.bootstrap_key, network.nodes)
+
+
+def test_the_dashboard_of_a_member_comes_first(network: LocalNetwork) -> None:
+    start = Start(network, LAYOUT, Path("/data"), URL, "live")
+    assert make_lines(start, NOON)[0] == "dashboard http://127.0.0.1:8081/"
+    fewer = change(network, members=network.file.epochs[0].members[1:])
+    start = Start(fewer, LAYOUT, Path("/data"), URL, "live")
+    assert make_fields(start, NOON)["dashboard"] == "http://127.0.0.1:8082/"
 
 
 def test_the_banner_names_every_address(network: LocalNetwork) -> None:

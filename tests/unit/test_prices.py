@@ -10,7 +10,9 @@ from typing import Any
 import pytest
 
 from canned_server import CannedServer, make_response
+from gossip_price.adapters.price_kind import PriceKind
 from gossip_price.cli.prices import NoLivePricesError, choose_prices
+from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.network.presets import PRESETS, make_coinbase_like
 from gossip_price.network.source_mapping import parse_sources
 from gossip_price.network.sources import Source
@@ -128,3 +130,33 @@ async def test_a_secret_of_kubernetes_is_no_live_price_and_the_remedy_is_told() 
     price = PricePart.model_validate({"sources": [paid]})
     with pytest.raises(NoLivePricesError, match="for X-Key of paid a file or env"):
         await choose_prices("live", price, PAIRS, {})
+
+
+@pytest.mark.parametrize("held", [PriceKind.REAL, PriceKind.MIXED, PriceKind.UNKNOWN])
+async def test_auto_never_simulates_where_there_may_be_real_prices(
+    server: CannedServer, held: PriceKind
+) -> None:
+    with pytest.raises(NoLivePricesError, match=r"503.*real.*another --data"):
+        await choose_prices("auto", ask(server, TROUBLE), PAIRS, {}, held)
+    fictitious = make_sample_pairs(200)[-1:]
+    url = server.serve("/price", make_response('{"p": "3000.5"}'))
+    price = PricePart(sources=(Source("exchange", url, ("p",)),))
+    assert (await choose_prices("auto", price, fictitious, {})).kind == "simulated"
+    assert (await choose_prices("auto", price, fictitious, {}, held)).kind == "real"
+
+
+async def test_auto_keeps_simulating_although_live_prices_are_reachable(
+    server: CannedServer,
+) -> None:
+    prices = await choose_prices("auto", ask(server, PRICE), PAIRS, {}, PriceKind.SIMULATED)
+    assert (prices.kind, prices.variables, server.heads) == ("simulated", {}, [])
+    assert "another --data" in prices.words
+
+
+async def test_a_source_marked_as_simulated_counts_as_simulated(server: CannedServer) -> None:
+    server.serve(PATH, PRICE)
+    price = PricePart(sources=(make_coinbase_like("mine", server.url, simulated=True),))
+    prices = await choose_prices("auto", price, PAIRS, {}, PriceKind.SIMULATED)
+    assert (prices.kind, prices.words) == ("simulated", "SIMULATED, from mine")
+    with pytest.raises(NoLivePricesError, match="marked as simulated"):
+        await choose_prices("auto", price, PAIRS, {}, PriceKind.REAL)

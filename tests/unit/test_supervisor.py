@@ -10,6 +10,7 @@ import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
+import psutil
 import pytest
 
 from gossip_price.adapters.supervisor import (
@@ -95,11 +96,9 @@ while True:
 
 def is_gone(pid: int) -> bool:
     try:
-        os.kill(pid, 0)
-    except ProcessLookupError:
+        return psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
         return True
-    stat = Path(f"/proc/{pid}/stat").read_text()
-    return stat.rpartition(")")[2].split()[0] == "Z"
 
 
 async def wait_until(condition: Callable[[], bool]) -> None:
@@ -226,11 +225,18 @@ async def test_children_are_out_of_reach_of_the_terminals_interrupt(
     assert os.getsid(pid) == pid != os.getsid(0)
 
 
-async def test_children_die_even_with_a_supervisor_that_is_killed() -> None:
+@pytest.mark.parametrize("platform", sorted({sys.platform, "darwin"}))
+async def test_children_die_even_with_a_supervisor_that_is_killed(
+    tmp_path: Path, platform: str
+) -> None:
+    tether = tmp_path / "tether.py"
+    source = (NODE / "gossip_price" / "adapters" / "tether.py").read_text()
+    tether.write_text(source.replace("sys.platform", repr(platform)))
     program = f"""
 import asyncio, sys
 sys.path.insert(0, {str(NODE)!r})
-from gossip_price.adapters.supervisor import Child, Line, Supervisor
+from gossip_price.adapters.supervisor import Child, Line, Supervisor, tether
+tether.__file__ = {str(tether)!r}
 async def main():
     def tell(one):
         print(supervisor.get_pids()["node-1"], flush=True)

@@ -412,3 +412,30 @@ def test_the_feed_is_told_of_the_pairs_that_it_is_asked_for() -> None:
 )
 def test_a_feed_url_gets_coinbases_path_unless_it_has_its_own(url: str, asked: str) -> None:
     assert make_feed_source(url).expand("ETH-USD").url == asked
+
+
+@pytest.mark.parametrize(
+    ("name", "cause"),
+    [("x" * 300, "File name too long"), ("file/d", "Not a directory"), ("loop", "symbolic links")],
+    ids=["long", "file", "loop"],
+)
+def test_an_unusable_data_path_is_reported_in_one_line(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], name: str, cause: str
+) -> None:
+    (tmp_path / "file").touch()
+    (tmp_path / "loop").symlink_to("loop")
+    assert run(["up", "--feed", "simulated", "--data", str(tmp_path / name)]) == 1
+    (line,) = capsys.readouterr().err.splitlines()
+    assert f"--data {tmp_path / name}: " in line
+    assert cause in line
+
+
+def test_a_missing_postgres_version_leaves_the_directory_unchanged(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "postgres" / "data").mkdir(parents=True)
+    (tmp_path / "postgres" / "data" / "PG_VERSION").write_text("98\n")
+    before = sorted(tmp_path.rglob("*"))
+    assert run(["up", "--feed", "simulated", "--data", str(tmp_path)]) == 1
+    assert "brew install postgresql@98" in capsys.readouterr().err
+    assert sorted(tmp_path.rglob("*")) == before

@@ -4,6 +4,7 @@
     node-1/{signing.key,identity.key}       its keys, and journal.sqlite once it has run
     bootstrap/identity.key
     postgres/                               the embedded database of `up`
+    price-kind                              whether `up` signs real or simulated prices here
 
 Made by `network new` or by the first `up`. One process owns it at a time, by a lock that the
 system releases however that process ends. Knows where things are and whose they are; what a
@@ -38,6 +39,7 @@ from gossip_price.network.spec_parts import NetworkSpec
 
 NETWORK_FILE: Final = "network.json"
 BOOTSTRAP: Final = "bootstrap"
+POSTGRES: Final = "postgres"
 JOURNAL: Final = "journal.sqlite"
 REMEDY: Final = "choose another folder, or remove this one (its prices go with it)"
 #: For what cannot be made again: another key is another member, another file another network.
@@ -90,8 +92,8 @@ class DataFolder:
     @classmethod
     def open(cls, path: Path) -> Self:
         """Make the folder if need be and take its lock. Raises DataFolderError."""
-        path = path.absolute()
         try:
+            path = path.absolute()
             path.mkdir(parents=True, exist_ok=True)
             lock = take_lock(path / ".lock")
         except OwnedError as owner:
@@ -113,7 +115,7 @@ class DataFolder:
     @property
     def postgres_path(self) -> Path:
         """The embedded database's folder."""
-        return self.path / "postgres"
+        return self.path / POSTGRES
 
     def close(self) -> None:
         """Let go of the folder."""

@@ -28,6 +28,8 @@ from starlette.routing import Route
 from gossip_price.adapters.http.server import AppServer
 from gossip_price.network.document import PAIR_PATTERN
 
+#: The name of the source through which `up` reads this feed.
+SOURCE_NAME: Final = "simulated"
 _STARTS: Final = (
     "BTC=60000 ETH=3000 SOL=150 XRP=0.6 DOGE=0.15 ADA=0.45 AVAX=30 LINK=14 DOT=6 LTC=80 BCH=400"
     " UNI=8 AAVE=100 ATOM=7 XLM=0.11 ALGO=0.15 FIL=4.5 ICP=9 NEAR=5 APT=8 ARB=0.8 OP=1.8"
@@ -108,6 +110,11 @@ class Walk:
         )  # fmt: skip
         # A float is fine here: the price is made up. Eight digits are the same on every machine.
         return Decimal(f"{float(start) * math.exp(exponent):.8g}")
+
+    def compute_rate(self, base: str, quote: str, unix_s: int) -> str:
+        """Return one rate of `compute_rates`. `price_evidence` needs these values to be stable."""
+        with localcontext(prec=40):
+            return _format(self.compute_value(base, unix_s) / self.compute_value(quote, unix_s))
 
     def compute_rates(self, base: str, unix_s: int) -> dict[str, str]:
         """Return what one unit of `base` is worth in each currency, as Coinbase writes it."""

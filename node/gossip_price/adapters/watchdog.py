@@ -1,10 +1,8 @@
-"""Stop the embedded Postgres when the process that started it is gone without having done so.
+"""Stops the embedded PostgreSQL server if the process that started it exits without doing so.
 
-Run by path: `python -I -S watchdog.py PIDFILE`, with a pipe as stdin whose other end only the
-owner holds. The end of that pipe is the owner's end, whatever ended it. Then the server named
-in PIDFILE (its first line; the second is its data folder) gets SIGINT, Postgres' fast shutdown.
-
-A pipe and not the tether's death mark, because Postgres deserves a checkpoint and not SIGKILL.
+Run as `python -P watchdog.py PIDFILE`. Standard input is a pipe that only the owner holds open, so
+it closes however the owner exits. The server then gets SIGINT, PostgreSQL's fast shutdown, which
+writes a checkpoint; the tether's SIGKILL would not.
 """
 
 from __future__ import annotations
@@ -12,18 +10,29 @@ from __future__ import annotations
 import os
 import signal
 import sys
+from contextlib import suppress
 from pathlib import Path
+
+import psutil
+
+
+def is_server(pid: int, data: Path) -> bool:
+    """Return whether `pid` is a running server for the directory `data`. Process ids are reused."""
+    try:
+        process = psutil.Process(pid)
+        arguments = process.cmdline()
+        directory = arguments[arguments.index("-D") + 1]
+        return process.status() != psutil.STATUS_ZOMBIE and data.samefile(directory)
+    except (psutil.Error, OSError, ValueError, IndexError):
+        return False
 
 
 def stop_server(pidfile: Path) -> None:
-    """Ask the server of `pidfile` to stop, if it runs; the number may be anybody's by now."""
-    try:
-        pid, folder, *_ = pidfile.read_text().splitlines()
-        command = Path(f"/proc/{int(pid)}/cmdline").read_bytes()
-        if os.fsencode(folder) in command:
-            os.kill(int(pid), signal.SIGINT)
-    except (OSError, ValueError):
-        return
+    """Request a fast shutdown of the server that `pidfile` names, if it is running."""
+    with suppress(OSError, ValueError):
+        pid = int(pidfile.read_bytes().partition(b"\n")[0])
+        if is_server(pid, pidfile.parent):
+            os.kill(pid, signal.SIGINT)
 
 
 if __name__ == "__main__":

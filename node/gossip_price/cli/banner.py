@@ -45,6 +45,7 @@ class Start:
     folder: Path
     database: str = field(repr=False)
     prices: str
+    psql: str = "psql"
 
 
 def make_lines(start: Start, now_s: int) -> list[str]:
@@ -52,9 +53,13 @@ def make_lines(start: Start, now_s: int) -> list[str]:
     program = describe_program(sys.argv[0], sys.executable)
     first = compute_first_round(start.network, now_s)
     return [
+        f"dashboard {make_dashboard_url(start.network, start.layout)}",
+        "",
         *list_processes(start.network, start.layout, start.prices),
         "",
-        *make_hints(start.folder, hide_password(start.database), program, start.network.file),
+        *make_hints(
+            start.folder, hide_password(start.database), program, start.network.file, start.psql
+        ),
         "",
         foretell(start.network, first, now_s),
         "",
@@ -64,12 +69,20 @@ def make_lines(start: Start, now_s: int) -> list[str]:
 def make_fields(start: Start, now_s: int) -> dict[str, Any]:
     """Return the banner for programs."""
     return {
+        "dashboard": make_dashboard_url(start.network, start.layout),
         "nodes": list_addresses(start.network, start.layout),
         "first_round": compute_first_round(start.network, now_s),
         "database": hide_password(start.database),
         "data": str(start.folder),
         "prices": start.prices,
     }
+
+
+def make_dashboard_url(network: LocalNetwork, layout: Layout) -> str:
+    """Return the dashboard of the first node that is a member; the bootstrap node has no prices."""
+    members = _number_members(network)
+    numbers = (k for k, node in enumerate(network.nodes, 1) if node.member.address in members)
+    return f"http://{layout.get_http(next(numbers, 1))}/"
 
 
 def describe_program(started_as: str, interpreter: str) -> str:
@@ -120,7 +133,9 @@ def list_processes(network: LocalNetwork, layout: Layout, prices: str) -> list[s
     ]
 
 
-def make_hints(folder: Path, database: str, program: str, file: NetworkFile) -> list[str]:
+def make_hints(
+    folder: Path, database: str, program: str, file: NetworkFile, psql: str = "psql"
+) -> list[str]:
     """Return where things are, and commands for a shell.
 
     `database` shows no password; `program` is what `describe_program` returns.
@@ -132,7 +147,7 @@ def make_hints(folder: Path, database: str, program: str, file: NetworkFile) -> 
     return [
         f"data      {folder}",
         f"database  {database}{hidden}",
-        f'look      psql {url} -c "{query}"',
+        f'look      {shlex.quote(psql)} {url} -c "{query}"',
         f"prove     {program} verify --database {url} --network {network}",
     ]
 

@@ -51,6 +51,13 @@ class Display:
         with self._shown():
             self._log.say(event, text)
 
+    def warn(self, event: str, text: str) -> None:
+        """Show a warning from `up` itself."""
+        with self._shown():
+            self._log.say(
+                event, f"warning: {text}", style="bold yellow", level="warning", detail=text
+            )
+
     def hear(self, happening: Happening) -> None:
         """Show what happens to the children."""
         label = self._labels.get(happening.name, happening.name)

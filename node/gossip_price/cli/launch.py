@@ -1,6 +1,6 @@
 """Bring a local network up in order, watch it, and take it down in the opposite order.
 
-The order: folder, network, free ports, prices, database, schema, feed, nodes. Each step that
+The order: folder, network, free ports, database, prices, schema, feed, nodes. Each step that
 fails is one LaunchError that says what helps, and what was started before it is ended.
 """
 
@@ -10,21 +10,25 @@ import asyncio
 import contextlib
 import os
 import random
+import shutil
 import signal
 import sys
 import time
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
 from sqlalchemy.exc import SQLAlchemyError
 
 from gossip_price.adapters import watchdog
-from gossip_price.adapters.datafolder import DataFolder, DataFolderError, LocalNetwork
+from gossip_price.adapters.datafolder import POSTGRES, DataFolder, DataFolderError, LocalNetwork
+from gossip_price.adapters.feed import SOURCE_NAME
 from gossip_price.adapters.postgres.embedded import EmbeddedPostgres, EmbeddedPostgresError
 from gossip_price.adapters.postgres.errors import TROUBLE, describe
-from gossip_price.adapters.postgres.migrate import migrate
+from gossip_price.adapters.postgres.migrate import ForeignSchemaError, migrate
+from gossip_price.adapters.price_evidence import infer_kind
+from gossip_price.adapters.price_kind import read_kind, record_kind
 from gossip_price.adapters.supervisor import (
     ChildRefusedError,
     Happening,
@@ -36,10 +40,9 @@ from gossip_price.cli import localnet
 from gossip_price.cli.banner import Start
 from gossip_price.cli.display import Display
 from gossip_price.cli.localnet import Layout
-from gossip_price.cli.prices import NoLivePricesError, Prices, choose_prices
+from gossip_price.cli.prices import NoLivePricesError, choose_prices, describe_mixing
 from gossip_price.cli.wishes import Wishes, explain_differences, find_differences
 from gossip_price.network.database_url import DatabaseUrlError
-from gossip_price.network.pairs import are_all_real
 from gossip_price.network.presets import make_coinbase_like
 from gossip_price.network.spec import make_price_variables, make_resource
 from gossip_price.network.spec_parts import PriceNetwork, PricePart
@@ -106,10 +109,15 @@ class Launch:
         try:
             async with contextlib.AsyncExitStack() as stack:
                 await self._run(stack)
-        except DataFolderError as error:
+        except (DataFolderError, EmbeddedPostgresError, NoLivePricesError) as error:
             raise LaunchError(str(error)) from error
-        except EmbeddedPostgresError as error:
-            raise LaunchError(f"{error}") from error
+        except OSError as error:
+            if error.filename is None:
+                raise
+            raise LaunchError(
+                f"{error.filename}: {error.strerror}; check the path and its owner, or choose"
+                " another --data directory"
+            ) from error
 
     def say_stopping(self) -> None:
         """Say at once that we were told to stop, for the end itself takes seconds."""
@@ -121,19 +129,19 @@ class Launch:
         self._kill_postgres()
 
     async def _run(self, stack: contextlib.AsyncExitStack) -> None:
+        psql = self._find_psql()
         folder = DataFolder.open(self._order.data)
         stack.callback(folder.close)
         network, wanted = self._take_network(folder)
         layout = self._choose_layout(len(network.nodes))
-        pairs, feed = network.file.epochs[-1].pairs, self._order.feed
-        if feed == "auto" and not are_all_real(pairs):
-            feed = "simulated"
-        try:
-            prices = await choose_prices(feed, wanted.spec.price, pairs, os.environ)
-        except NoLivePricesError as error:
-            raise LaunchError(str(error)) from error
+        pairs = network.file.epochs[-1].pairs
+        held = read_kind(folder.path)
         database = self._order.database or await self._start_postgres(folder, stack)
-        await _bring_schema(database)
+        with _reporting_database_errors():
+            held = held or await infer_kind(network, database)
+        prices = await choose_prices(self._order.feed, wanted.spec.price, pairs, os.environ, held)
+        with _reporting_database_errors():
+            await migrate(database)
 
         self._display.take_network(folder, network)
         stack.push_async_callback(self._supervisor.stop)
@@ -141,11 +149,14 @@ class Launch:
         stack.callback(refused.cancel)
         if not prices.variables:
             url = await self._start_feed(layout, pairs, refused)
-            source = make_coinbase_like("simulated", url, simulated=True)
-            prices = Prices(make_price_variables(PricePart(sources=(source,))), prices.words)
+            source = make_coinbase_like(SOURCE_NAME, url, simulated=True)
+            prices = replace(prices, variables=make_price_variables(PricePart(sources=(source,))))
+        record_kind(folder.path, held, prices.kind)
         self._display.show_start(
-            Start(network, layout, folder.path, database, prices.words), int(time.time())
+            Start(network, layout, folder.path, database, prices.words, psql), int(time.time())
         )
+        if warning := describe_mixing(held, prices.kind):
+            self._display.warn("prices_mixed", warning)
         for child in localnet.make_node_children(
             self._command,
             self._environment,
@@ -161,6 +172,19 @@ class Launch:
         if refused.done():
             raise _explain_refusal(refused.result())
         self._display.say("stopping", "the time is over, stopping")
+
+    def _find_psql(self) -> str:
+        """Return the client for the banner. Fails early, if the needed PostgreSQL is missing."""
+        if self._order.database:
+            return "psql"
+        try:
+            psql = EmbeddedPostgres(self._order.data / POSTGRES).psql
+        except OSError as error:
+            raise LaunchError(
+                f"--data {self._order.data}: {error.strerror}; check the path and its owner, or"
+                " choose another directory"
+            ) from error
+        return "psql" if shutil.which("psql") else str(psql)
 
     def _take_network(self, folder: DataFolder) -> tuple[LocalNetwork, PriceNetwork]:
         """Return the folder's network, made if there is none, and what was asked for."""
@@ -203,7 +227,7 @@ class Launch:
     async def _start_postgres(self, folder: DataFolder, stack: contextlib.AsyncExitStack) -> str:
         postgres = self._postgres = EmbeddedPostgres(folder.postgres_path)
         guard = await asyncio.create_subprocess_exec(
-            *(sys.executable, "-I", "-S", watchdog.__file__),
+            *(sys.executable, "-P", watchdog.__file__),
             str(postgres.folder / "data" / "postmaster.pid"),
             stdin=asyncio.subprocess.PIPE,
             start_new_session=True,
@@ -260,9 +284,12 @@ class Launch:
             self._work.cancel()
 
 
-async def _bring_schema(database: str) -> None:
+@contextlib.contextmanager
+def _reporting_database_errors() -> Iterator[None]:
     try:
-        await migrate(database)
+        yield
+    except ForeignSchemaError as error:
+        raise LaunchError(str(error)) from error
     except DatabaseUrlError as error:
         raise LaunchError(f"--database: {error}", _EXIT_CONFIGURATION) from error
     except SQLAlchemyError as error:

@@ -1,7 +1,4 @@
-"""Where the prices of `up` come from: what --feed says, and one look whether live ones are there.
-
-Whom to ask comes as an argument; nothing here knows an exchange. Starts nothing.
-"""
+"""Chooses the price source of `up` from --feed and the kind of prices already in the directory."""
 
 from __future__ import annotations
 
@@ -10,7 +7,9 @@ from dataclasses import dataclass, field
 from typing import Final
 from urllib.parse import urlsplit
 
+from gossip_price.adapters.price_kind import PriceKind
 from gossip_price.core.types import SourcePrice
+from gossip_price.network.pairs import are_all_real
 from gossip_price.network.presets import make_coinbase_like
 from gossip_price.network.sources import Source
 from gossip_price.network.spec import make_price_variables
@@ -23,6 +22,14 @@ PROBE_S: Final = 3.0
 #: What is of this machine and not of the network, and therefore taken from the caller.
 _WAY_OUT: Final = ("GP_SOURCE_PROXY", "GP_SOURCE_CAFILE")
 FEEDS: Final = ("auto", "live", "simulated")
+_RANDOM_WALK: Final = "a random walk, not market data"
+_HOLDS: Final = {
+    PriceKind.REAL: "the data directory holds real prices",
+    PriceKind.SIMULATED: "the data directory holds simulated prices",
+    PriceKind.MIXED: "the data directory holds both real and simulated prices",
+    PriceKind.UNKNOWN: "the data directory may hold real prices",
+}
+_SIMULATE_ELSEWHERE: Final = "use --feed simulated with another --data directory"
 
 
 class NoLivePricesError(Exception):
@@ -38,23 +45,42 @@ class Prices:
 
     variables: Mapping[str, str] = field(repr=False)
     words: str
+    kind: PriceKind = PriceKind.SIMULATED
 
 
 async def choose_prices(
-    feed: str, price: PricePart, pairs: Sequence[str], environ: Mapping[str, str]
+    feed: str,
+    price: PricePart,
+    pairs: Sequence[str],
+    environ: Mapping[str, str],
+    held: PriceKind | None = None,
 ) -> Prices:
-    """Return what `feed` (auto, live, simulated or a URL) means where `price` is configured.
+    """Return the source that `feed` (auto, live, simulated or a URL) selects.
 
-    For auto and live its sources are asked once for all `pairs`, by the proxy and the authorities
-    that `environ` may name; one price is enough, and what has none is told. Raises
-    NoLivePricesError, and ValueError for a feed that is none of these.
+    `price` holds the configured sources, and `environ` may name a proxy and CA file for them.
+    `held` is the kind of prices in the data directory, None for a new one; auto keeps to it.
+    Raises NoLivePricesError, and ValueError for any other `feed`.
     """
     if feed == "simulated":
-        return Prices({}, "SIMULATED, as asked for: a random walk, nobody's market")
+        return Prices({}, f"SIMULATED, as requested: {_RANDOM_WALK}")
     if feed not in FEEDS:
-        return Prices(
-            make_price_variables(PricePart(sources=(make_feed_source(feed),))), f"from {feed}"
-        )
+        variables = make_price_variables(PricePart(sources=(make_feed_source(feed),)))
+        return Prices(variables, f"from {feed}", PriceKind.REAL)
+    is_real = not any(source.simulated for source in price.sources)
+    real_only = _HOLDS[held] if held and held != PriceKind.SIMULATED else ""
+    if feed == "auto":
+        if real_only and not is_real:
+            raise NoLivePricesError(
+                f"a configured source is marked as simulated, but {real_only}: remove that source,"
+                " or use another --data directory"
+            )
+        if not real_only and not are_all_real(pairs):
+            return Prices({}, f"SIMULATED: {_RANDOM_WALK} (some pairs are fictitious)")
+        if held == PriceKind.SIMULATED and is_real:
+            return Prices(
+                {},
+                f"SIMULATED, because {_HOLDS[held]}; for live prices use another --data directory",
+            )
     names = ", ".join(source.name for source in price.sources)
     way_out = {name: environ[name] for name in _WAY_OUT if environ.get(name)}
     variables = make_price_variables(price) | way_out
@@ -64,16 +90,32 @@ async def choose_prices(
         problem = f"{missing[0].pair}: {missing[0].detail}" if missing else ""
         if len(missing) < len(pairs):
             lacking = f"; none of {len(missing)} of {len(pairs)} pairs ({problem})"
-            return Prices(variables, f"live, from {names}{lacking if missing else ''}")
+            origin = f"from {names}{lacking if missing else ''}"
+            if is_real:
+                return Prices(variables, f"live, {origin}", PriceKind.REAL)
+            return Prices(variables, f"SIMULATED, {origin}")
     except SettingsError as error:
         problem = "; ".join(map(str, error.problems))
     if "GP_SOURCE_PROXY" not in variables and (unused := find_unused_proxies(environ)):
         problem += f"; {unused}"
-    if feed == "live":
+    failure = f"no live prices from {names} ({problem})"
+    if real_only:
         raise NoLivePricesError(
-            f"no live prices from {names} ({problem}): mend that, or use --feed simulated"
+            f"{failure}, and {real_only}: restore access to the sources, or {_SIMULATE_ELSEWHERE}"
         )
-    return Prices({}, f"SIMULATED: a random walk, nobody's market (no live prices: {problem})")
+    if feed == "live":
+        raise NoLivePricesError(f"{failure}: restore access to them, or use --feed simulated")
+    return Prices({}, f"SIMULATED: {_RANDOM_WALK} (no live prices: {problem})")
+
+
+def describe_mixing(held: PriceKind | None, added: PriceKind) -> str | None:
+    """Return a warning if the data directory will hold both kinds of prices."""
+    if held is None or held == added or (held, added) == (PriceKind.UNKNOWN, PriceKind.REAL):
+        return None
+    return (
+        f"{_HOLDS[held]}, and this run signs {added} prices with the same keys;"
+        " use another --data directory to keep the two kinds apart"
+    )
 
 
 def make_feed_source(url: str) -> Source:

@@ -31,7 +31,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=_parse_feed,
         default="auto",
         metavar="auto|live|simulated|URL",
-        help="where prices come from; auto: live, or simulated without internet (auto)",
+        help="price source; auto keeps to the kind of prices in the data directory, and in a new"
+        " one uses live prices if they are reachable, otherwise simulated ones (default: auto)",
     )
     add("--data", type=Path, default=Path("data"), metavar="DIR", help="kept between runs (data)")
     add("--database", type=_parse_database, metavar="URL", help="your own Postgres (embedded)")

@@ -9,7 +9,6 @@ its owner stops it, last. An owner that died without doing so leaves a server be
 from __future__ import annotations
 
 import os
-import pwd
 import re
 import secrets
 import shutil
@@ -17,27 +16,31 @@ import signal
 import subprocess
 import tempfile
 import time
-from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, Final, TypedDict
+from typing import IO, Final
 from urllib.parse import quote
 
-import psutil
-
 from gossip_price.adapters.owned import OwnedError, take_lock
+from gossip_price.adapters.postgres.programs import (
+    EmbeddedPostgresError,
+    Programs,
+    choose_programs,
+    find_programs,
+)
+from gossip_price.adapters.postgres.server_user import grant_access
+from gossip_price.adapters.watchdog import is_server
+
+__all__ = [
+    "DATABASE",
+    "ROLE",
+    "EmbeddedPostgres",
+    "EmbeddedPostgresError",
+    "Programs",
+    "find_programs",
+]
 
 DATABASE: Final = "gossip_price"
 ROLE: Final = "postgres"
-#: Where systems keep the programs of each version, beside PATH: Debian, Fedora, Homebrew twice.
-#: scripts/check-prerequisites looks there too.
-PLACES: Final = (
-    "/usr/lib/postgresql/*/bin",
-    "/usr/pgsql-*/bin",
-    "/opt/homebrew/opt/postgresql@*/bin",
-    "/usr/local/opt/postgresql@*/bin",
-)
-#: Older ones are no longer maintained, and initdb lacks an option.
-_OLDEST: Final = 14
 
 #: sockaddr_un.sun_path on Linux is 108 bytes with the closing zero; macOS has 104.
 _SOCKET_PATH_MAX: Final = 103
@@ -78,26 +81,6 @@ WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'gossip_price') \\gexe
 """
 
 
-class _Identity(TypedDict, total=False):
-    """Whom a program runs as, in the words of `subprocess`; empty: as ourselves."""
-
-    user: int
-    group: int
-    extra_groups: list[str | int]
-
-
-class EmbeddedPostgresError(RuntimeError):
-    """The server could not be made or started; says why and where its log is."""
-
-
-@dataclass(frozen=True)
-class Programs:
-    """PostgreSQL's programs of one major version."""
-
-    version: int
-    folder: Path
-
-
 class EmbeddedPostgres:
     """One server over `folder`, which it makes if it is not there.
 
@@ -113,7 +96,11 @@ class EmbeddedPostgres:
         self._process: subprocess.Popen[bytes] | None = None
         self._lock: IO[str] | None = None
         self._socket_folder: Path | None = None
-        self._identity: _Identity = {}
+
+    @property
+    def psql(self) -> Path:
+        """The client program of the server's version. Raises EmbeddedPostgresError and OSError."""
+        return choose_programs(self._data).folder / "psql"
 
     @property
     def pid(self) -> int | None:
@@ -126,10 +113,9 @@ class EmbeddedPostgres:
         Raises EmbeddedPostgresError. Takes about a second the first time, less afterwards.
         """
         try:
+            programs = choose_programs(self._data)
             self.folder.mkdir(parents=True, exist_ok=True)
             self._lock = _lock_folder(self.folder)
-            programs = self._choose_programs()
-            self._identity = _choose_identity(self.folder)
             self._end_leftover()
             self._initialize(programs)
             if self.log.exists() and self.log.stat().st_size > _LOG_BYTES_MAX:
@@ -169,51 +155,6 @@ class EmbeddedPostgres:
             self._lock.close()
             self._lock = None
 
-    def _give_away(self, folder: Path) -> None:
-        """Let the server's user own `folder`."""
-        if self._identity:
-            os.chown(folder, self._identity["user"], self._identity["group"])
-
-    def _run(self, *command: str | Path) -> None:
-        """Run one of PostgreSQL's programs to its end."""
-        done = subprocess.run(  # noqa: S603  our own programs and arguments, no shell
-            [str(word) for word in command],
-            cwd="/",
-            **self._identity,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            env=_clean_environment(),
-            timeout=60,
-            check=False,
-        )
-        if done.returncode != 0:
-            raise EmbeddedPostgresError(
-                f"{Path(command[0]).name} ended with code {done.returncode}: "
-                f"{done.stderr.strip()[-800:]}"
-            )
-
-    def _choose_programs(self) -> Programs:
-        """Return the programs of the version that made the folder; for a new one the newest."""
-        found = find_programs()
-        if not found:
-            raise EmbeddedPostgresError(
-                f"there is no PostgreSQL from {_OLDEST} on this machine: install it (on Debian "
-                "apt-get install postgresql), or give --database with the URL of your own server"
-            )
-        made_by = self._data / "PG_VERSION"
-        if not made_by.exists():
-            return found[-1]
-        version = made_by.read_text(errors="replace").strip()
-        for programs in found:
-            if str(programs.version) == version:
-                return programs
-        there = ", ".join(str(programs.version) for programs in found)
-        raise EmbeddedPostgresError(
-            f"{self._data} was made by PostgreSQL {version}, and this machine has {there}: install "
-            f"{version} beside it, or choose another data folder"
-        )
-
     def _initialize(self, programs: Programs) -> None:
         if (self._data / "PG_VERSION").exists():
             return
@@ -222,12 +163,27 @@ class EmbeddedPostgres:
         for leftover in self.folder.glob("data.????????"):
             shutil.rmtree(leftover)
         fresh.mkdir(mode=0o700)
-        self._give_away(fresh)
-        self._run(
-            programs.folder / "initdb",
-            *("-D", fresh, "-U", ROLE, "--auth=trust", "--encoding=UTF8", "--locale=C"),
-            "--no-instructions",
-        )
+        with grant_access(fresh) as ((data,), options):
+            done = subprocess.run(  # noqa: S603  our own programs and arguments, no shell
+                [
+                    programs.folder / "initdb",
+                    *("-D", data, "-U", ROLE, "--auth=trust", "--encoding=UTF8", "--locale=C"),
+                    "--no-instructions",
+                ],
+                cwd="/",
+                **options,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                errors="replace",
+                env=_clean_environment(),
+                timeout=60,
+                check=False,
+            )
+        if done.returncode != 0:
+            raise EmbeddedPostgresError(
+                f"initdb ended with code {done.returncode}: {done.stderr.strip()[-800:]}"
+            )
         if self._data.exists():
             raise EmbeddedPostgresError(
                 f"{self._data} is there and is no database folder: choose another data folder"
@@ -242,9 +198,7 @@ class EmbeddedPostgres:
         path = str(self._data / _SOCKET_NAME)
         if len(os.fsencode(path)) <= _SOCKET_PATH_MAX and re.fullmatch(r"[\w./+-]+", path):
             return self._data
-        short = Path(tempfile.mkdtemp(prefix="gossip-price-"))
-        self._give_away(short)
-        return short
+        return Path(tempfile.mkdtemp(prefix="gossip-price-"))
 
     def _launch(self, programs: Programs, socket_folder: Path) -> None:
         """Start the server and wait until it takes connections."""
@@ -264,12 +218,17 @@ class EmbeddedPostgres:
         """Start the server; return None once it is ready, else what it said."""
         chosen = self._settings | (_SETTINGS_18 if programs.version >= 18 else {})
         settings = [f"--{name}={value}" for name, value in chosen.items()]
-        with self.log.open("ab") as log:
+        with (
+            self.log.open("ab") as log,
+            grant_access(self._data, socket_folder) as ((data, sockets), options),
+        ):
+            # PostgreSQL uses the last -D. The first identifies the server to `is_server`.
+            directories = ("-D", self._data, "-D", data, "-k", sockets)
             start_of_log = log.tell()
             self._process = subprocess.Popen(  # noqa: S603  our own programs, no shell
-                [programs.folder / "postgres", "-D", self._data, "-k", socket_folder, *settings],
+                [programs.folder / "postgres", *directories, *settings],
                 cwd="/",
-                **self._identity,
+                **options,
                 env=_clean_environment(),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
@@ -319,72 +278,15 @@ class EmbeddedPostgres:
         pid = int(lines[0])
         for number in (signal.SIGINT, signal.SIGQUIT):
             deadline = time.monotonic() + _STOP_TIMEOUT_S
-            if not self._is_ours(pid):
+            if not is_server(pid, self._data):
                 return
             os.kill(pid, number)
-            while self._is_ours(pid) and time.monotonic() < deadline:
+            while is_server(pid, self._data) and time.monotonic() < deadline:
                 time.sleep(_POLL_S)
-        if self._is_ours(pid):
+        if is_server(pid, self._data):
             raise EmbeddedPostgresError(
                 f"process {pid} is an earlier Postgres on {self._data} and does not end: kill it"
             )
-
-    def _is_ours(self, pid: int) -> bool:
-        """Tell whether `pid` is a live server on this folder; the number may be anybody's now."""
-        try:
-            process = psutil.Process(pid)
-            alive = process.status() != psutil.STATUS_ZOMBIE
-            return alive and str(self._data) in process.cmdline()
-        except psutil.Error:
-            return False
-
-
-def find_programs() -> list[Programs]:
-    """Return every version's programs on this machine that will do, the newest last."""
-    on_path = shutil.which("postgres")
-    folders = [Path(on_path).resolve().parent] if on_path else []
-    for place in PLACES:
-        folders += Path("/").glob(place.removeprefix("/"))
-    found: dict[int, Path] = {}
-    for folder in filter(_may_enter, folders):
-        if all((folder / name).exists() for name in ("postgres", "initdb", "psql")):
-            found.setdefault(_ask_version(folder / "postgres"), folder)
-    return [Programs(version, found[version]) for version in sorted(found) if version >= _OLDEST]
-
-
-def _may_enter(folder: Path) -> bool:
-    """Tell whether the server's user can get there, who is not root (`_choose_identity`)."""
-    return os.geteuid() != 0 or all(
-        parent.stat().st_mode & 0o001 for parent in (folder, *folder.parents)
-    )
-
-
-def _ask_version(postgres: Path) -> int:
-    """Return the program's major version; 0 where it does not run or says none."""
-    try:
-        said = subprocess.run(  # noqa: S603  a program that we found, no shell
-            [postgres, "--version"], capture_output=True, text=True, timeout=60, check=False
-        )
-    except (OSError, subprocess.SubprocessError):
-        return 0
-    number = re.search(r"\(PostgreSQL\) (\d+)", said.stdout)
-    return int(number[1]) if number else 0
-
-
-def _choose_identity(folder: Path) -> _Identity:
-    """Return whom to run as: Postgres refuses root, so root runs it as `nobody`.
-
-    That user must be able to pass through the folders above; where one is closed, it is opened
-    for passing (o+x), not for reading.
-    """
-    if os.geteuid() != 0:
-        return {}
-    for place in (folder, *folder.parents):
-        mode = place.stat().st_mode
-        if not mode & 0o001:
-            place.chmod(mode & 0o7777 | 0o001)
-    nobody = pwd.getpwnam("nobody")
-    return {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
 
 
 def _lock_folder(folder: Path) -> IO[str]:

@@ -70,6 +70,7 @@ def test_epochs_survive_their_json() -> None:
         (("id",), "0x12", "id"),
         (("id",), None, "id"),
         (("pair",), "", "pair"),
+        (("pair",), "\x1b[2JETH", "pair"),
         (("price",), True, "price"),
         (("price",), "2,500", "price"),
         (("price",), "-1", "price"),

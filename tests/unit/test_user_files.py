@@ -8,6 +8,8 @@ import threading
 import pytest
 
 from gossip_price import user_files
+from gossip_price.adapters.keyfiles import read_key
+from gossip_price.adapters.sources.credentials import read_credentials
 from gossip_price.user_files import (
     UserFileError,
     decode,
@@ -35,6 +37,15 @@ def test_unicode_encodings_and_line_endings(tmp_path, encoding, mark):
         assert read_secret(tmp_path / "f") == TEXT.strip()
         assert "".join(read_stream(OneByteAtATime(raw))) == TEXT
     assert decode(mark.encode(encoding)) == ""
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_keys_and_credentials_saved_on_windows(tmp_path, encoding):
+    path = tmp_path / "secret"
+    path.touch(0o600)
+    path.write_bytes(("AB" * 32 + " \r\n").encode(encoding))
+    assert read_key(path) == b"\xab" * 32
+    assert read_credentials([("key", ("file", str(path)))]) == {"key": "AB" * 32}
 
 
 def test_concatenated_files():

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
+from functools import lru_cache
 from typing import Annotated, Any, Final, TypeVar
 
 import msgspec
@@ -120,6 +121,8 @@ class _EpochsJson(msgspec.Struct, frozen=True):
     epochs: tuple[_EpochJson, ...]
 
 
+#: Every price repeats its epoch's document, which is slow to validate.
+_parse_document: Final = lru_cache(maxsize=8)(Document.parse)
 _observed_decoder: Final = msgspec.json.Decoder(tuple[_ObservedJson, ...])
 
 
@@ -193,6 +196,8 @@ def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
     """Read one price. Raises PriceFormatError, which names the field."""
     read = _decode(raw, _PriceJson)
     _parse("networkId", parse_hash, read.network_id)
+    if not (read.pair.isascii() and read.pair.isprintable()):
+        raise PriceFormatError(f"pair: {show(read.pair)} given, allowed: a name such as ETH-USD")
     price = Price(
         id=_parse("id", parse_hash, read.id),
         report=Report(
@@ -310,7 +315,6 @@ def _find_signed_amount(given: GivenPrice) -> int | None:
 def _is_in_report(price: Price, amount: int) -> bool:
     return (
         amount <= PRICE_MAX
-        and price.pair.isascii()
         and compute_root(compute_leaf(price.pair, amount), price.proof) == price.report.prices
     )
 
@@ -330,8 +334,8 @@ def _read_signer(signed: _SignatureJson) -> str:
 
 def _read_document(value: Any) -> Document:
     try:
-        return msgspec.convert(value, Document)
-    except msgspec.ValidationError:
+        return _parse_document(msgspec.json.encode(value))
+    except (TypeError, ValueError):
         return _convert(value, Document)
 
 

@@ -107,15 +107,86 @@ spec:
             properties:
               pairs:
                 type: array
-                description: whose prices are agreed on, as BASE-QUOTE in capitals; default ETH-USD
+                description: 'Pairs to agree on: each is a name (BASE-QUOTE in capitals) or a mapping
+                  with `name` and price bounds; default ETH-USD'
                 minItems: 1
                 maxItems: 50000
                 items:
-                  type: string
-                  description: such as ETH-USD; all members and sources use this spelling
+                  description: A pair name such as ETH-USD, or a mapping with the name and price bounds.
+                  properties:
+                    minPrice:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: 'Lowest price that a node accepts from a source, in the quote currency:
+                        an integer, or a decimal number in quotes.'
+                      pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
+                      minimum: 0
+                      maxLength: 40
+                    maxPrice:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Highest price that a node accepts, in the format of `minPrice`.
+                      pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
+                      minimum: 0
+                      maxLength: 40
+                    name:
+                      type: string
+                      description: The pair, as BASE-QUOTE in capitals.
+                      pattern: ^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$
+                      maxLength: 25
+                    decimals:
+                      type: integer
+                      description: 'Deprecated and ignored: all prices have 18 decimals.'
+                      minimum: 0
+                      maximum: 18
+                  required:
+                  - name
+                  x-kubernetes-preserve-unknown-fields: true
                   pattern: ^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$
-                  maxLength: 25
-                x-kubernetes-list-type: set
+                  not:
+                    maxLength: 0
+                    maxProperties: 0
+                  anyOf:
+                  - required:
+                    - name
+                    maxProperties: 1
+                  - required:
+                    - name
+                    - minPrice
+                    maxProperties: 2
+                  - required:
+                    - name
+                    - maxPrice
+                    maxProperties: 2
+                  - required:
+                    - name
+                    - decimals
+                    maxProperties: 2
+                  - required:
+                    - name
+                    - minPrice
+                    - maxPrice
+                    maxProperties: 3
+                  - required:
+                    - name
+                    - minPrice
+                    - decimals
+                    maxProperties: 3
+                  - required:
+                    - name
+                    - maxPrice
+                    - decimals
+                    maxProperties: 3
+                  - required:
+                    - name
+                    - minPrice
+                    - maxPrice
+                    - decimals
+                    maxProperties: 4
               documentRef:
                 type: object
                 description: 'a supplied document: then no epochs are made here'
@@ -162,7 +233,6 @@ spec:
                     minItems: 1
                     maxItems: 32
                     items:
-                      type: object
                       description: Where prices are asked for; the name of a preset stands for the whole
                         of it.
                       properties:
@@ -272,10 +342,8 @@ spec:
                                 description: a variable of the node's environment
                                 minLength: 1
                                 maxLength: 1024
-                            x-kubernetes-validations:
-                            - rule: '[has(self.secret), has(self.file), has(self.env)].filter(given, given).size()
-                                == 1'
-                              message: 'allowed: exactly one of secret, file, env'
+                            minProperties: 1
+                            maxProperties: 1
                         query:
                           type: object
                           description: the same as parameters of the URL
@@ -313,10 +381,8 @@ spec:
                                 description: a variable of the node's environment
                                 minLength: 1
                                 maxLength: 1024
-                            x-kubernetes-validations:
-                            - rule: '[has(self.secret), has(self.file), has(self.env)].filter(given, given).size()
-                                == 1'
-                              message: 'allowed: exactly one of secret, file, env'
+                            minProperties: 1
+                            maxProperties: 1
                         echoes:
                           type: array
                           description: what an answer must repeat, else it is no price of what was asked
@@ -438,21 +504,48 @@ spec:
                           default: false
                       required:
                       - name
-                      x-kubernetes-validations:
-                      - rule: has(self.url) == has(self.path) && (has(self.url) || self.name in ['binance',
-                          'bitfinex', 'bitget', 'bitstamp', 'bybit', 'coinbase', 'cryptocom', 'gate',
-                          'gemini', 'htx', 'kraken', 'kucoin', 'mexc', 'okx', 'upbit'])
-                        message: 'url and path: required, both, where name is not that of a preset (coinbase,
-                          kraken, binance, bitstamp, okx, bybit, bitget, gate, mexc, htx, kucoin, cryptocom,
-                          upbit, bitfinex, gemini)'
+                      x-kubernetes-preserve-unknown-fields: true
+                      pattern: ^(binance|bitfinex|bitget|bitstamp|bybit|coinbase|cryptocom|gate|gemini|htx|kraken|kucoin|mexc|okx|upbit)$
+                      not:
+                        maxLength: 0
+                        maxProperties: 0
+                      allOf:
+                      - anyOf:
+                        - properties:
+                            name:
+                              enum:
+                              - binance
+                              - bitfinex
+                              - bitget
+                              - bitstamp
+                              - bybit
+                              - coinbase
+                              - cryptocom
+                              - gate
+                              - gemini
+                              - htx
+                              - kraken
+                              - kucoin
+                              - mexc
+                              - okx
+                              - upbit
+                        - required:
+                          - url
+                      - anyOf:
+                        - required:
+                          - url
+                          - path
+                        - not:
+                            anyOf:
+                            - required:
+                              - url
+                            - required:
+                              - path
                     default:
                     - name: coinbase
                       timeUnit: s
                       invertible: false
                       simulated: false
-                    x-kubernetes-list-type: map
-                    x-kubernetes-list-map-keys:
-                    - name
                   minSources:
                     type: integer
                     description: fewer good answers mean that a node saw no price of a pair
@@ -584,8 +677,17 @@ spec:
                   weights: Equal
                   streams: true
                 x-kubernetes-validations:
-                - rule: self.minSources <= size(self.sources)
+                - rule: self.minSources <= size(dyn(self).sources)
                   message: 'minSources: allowed: at most the number of sources'
+                - rule: '!has(dyn(self).sources) || [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14,
+                    15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35,
+                    36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56,
+                    57, 58, 59, 60, 61, 62, 63].all(i, i >= size(dyn(self).sources) || [0, 1, 2, 3, 4,
+                    5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,
+                    27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47,
+                    48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63].all(j, j >= i || !(dyn(self).sources[i]
+                    in [dyn(self).sources[j]])))'
+                  message: 'sources: Duplicate value; list each entry only once'
               consensus:
                 type: object
                 description: when a price counts as agreed
@@ -613,6 +715,13 @@ spec:
                         int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
                       message: 'allowed: from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or whole
                         seconds'
+                  mode:
+                    type: string
+                    description: 'Deprecated: every network agrees on one report per round. With `EveryNode`,
+                      an unsafe `minimumSigners` is raised instead of rejected.'
+                    enum:
+                    - Rounds
+                    - EveryNode
               nodes:
                 type: object
                 description: the members that we run
@@ -624,41 +733,68 @@ spec:
                       requests:
                         type: object
                         maxProperties: 16
-                        additionalProperties:
-                          x-kubernetes-int-or-string: true
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          maxLength: 32
-                          x-kubernetes-validations:
-                          - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                            message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                        x-kubernetes-validations:
-                        - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                            || name.startsWith('hugepages-'))
-                          message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain before
-                            them'
-                        - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                          message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of one'
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
+                                one'
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                        x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
                         maxProperties: 16
-                        additionalProperties:
-                          x-kubernetes-int-or-string: true
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          maxLength: 32
-                          x-kubernetes-validations:
-                          - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                            message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                        x-kubernetes-validations:
-                        - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                            || name.startsWith('hugepages-'))
-                          message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain before
-                            them'
-                        - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                          message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of one'
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
+                                one'
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                        x-kubernetes-preserve-unknown-fields: true
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
                   affinity:
                     type: object
                     description: as in a pod
@@ -717,9 +853,13 @@ spec:
                             type: object
                             additionalProperties:
                               type: string
+                          finalizers:
+                            type: array
+                            items:
+                              type: string
                       spec:
                         type: object
-                        description: 'What a pod of ours may be given: all but its names and restarts.'
+                        description: The fields of a PodSpec that a workload's pod template may set.
                         properties:
                           affinity:
                             type: object
@@ -743,10 +883,16 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          hostIPC:
+                            type: boolean
                           hostNetwork:
+                            type: boolean
+                          hostPID:
                             type: boolean
                           hostUsers:
                             type: boolean
+                          hostname:
+                            type: string
                           imagePullSecrets:
                             type: array
                             items:
@@ -757,10 +903,22 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          nodeName:
+                            type: string
                           nodeSelector:
                             type: object
                             additionalProperties:
                               type: string
+                          os:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          overhead:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          preemptionPolicy:
+                            type: string
+                          priority:
+                            type: integer
                           priorityClassName:
                             type: string
                           readinessGates:
@@ -768,17 +926,38 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          resourceClaims:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          resources:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          restartPolicy:
+                            type: string
                           runtimeClassName:
                             type: string
                           schedulerName:
                             type: string
+                          schedulingGates:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
                           securityContext:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
+                          serviceAccount:
+                            type: string
                           serviceAccountName:
                             type: string
+                          setHostnameAsFQDN:
+                            type: boolean
                           shareProcessNamespace:
                             type: boolean
+                          subdomain:
+                            type: string
                           terminationGracePeriodSeconds:
                             type: integer
                           tolerations:
@@ -910,41 +1089,68 @@ spec:
                       requests:
                         type: object
                         maxProperties: 16
-                        additionalProperties:
-                          x-kubernetes-int-or-string: true
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          maxLength: 32
-                          x-kubernetes-validations:
-                          - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                            message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                        x-kubernetes-validations:
-                        - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                            || name.startsWith('hugepages-'))
-                          message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain before
-                            them'
-                        - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                          message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of one'
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
+                                one'
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                        x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
                         maxProperties: 16
-                        additionalProperties:
-                          x-kubernetes-int-or-string: true
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          maxLength: 32
-                          x-kubernetes-validations:
-                          - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                            message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                        x-kubernetes-validations:
-                        - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                            || name.startsWith('hugepages-'))
-                          message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain before
-                            them'
-                        - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                          message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of one'
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
+                                one'
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                        x-kubernetes-preserve-unknown-fields: true
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
                   affinity:
                     type: object
                     description: as in a pod
@@ -1003,9 +1209,13 @@ spec:
                             type: object
                             additionalProperties:
                               type: string
+                          finalizers:
+                            type: array
+                            items:
+                              type: string
                       spec:
                         type: object
-                        description: 'What a pod of ours may be given: all but its names and restarts.'
+                        description: The fields of a PodSpec that a workload's pod template may set.
                         properties:
                           affinity:
                             type: object
@@ -1029,10 +1239,16 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          hostIPC:
+                            type: boolean
                           hostNetwork:
+                            type: boolean
+                          hostPID:
                             type: boolean
                           hostUsers:
                             type: boolean
+                          hostname:
+                            type: string
                           imagePullSecrets:
                             type: array
                             items:
@@ -1043,10 +1259,22 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          nodeName:
+                            type: string
                           nodeSelector:
                             type: object
                             additionalProperties:
                               type: string
+                          os:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          overhead:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          preemptionPolicy:
+                            type: string
+                          priority:
+                            type: integer
                           priorityClassName:
                             type: string
                           readinessGates:
@@ -1054,17 +1282,38 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          resourceClaims:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          resources:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          restartPolicy:
+                            type: string
                           runtimeClassName:
                             type: string
                           schedulerName:
                             type: string
+                          schedulingGates:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
                           securityContext:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
+                          serviceAccount:
+                            type: string
                           serviceAccountName:
                             type: string
+                          setHostnameAsFQDN:
+                            type: boolean
                           shareProcessNamespace:
                             type: boolean
+                          subdomain:
+                            type: string
                           terminationGracePeriodSeconds:
                             type: integer
                           tolerations:
@@ -1151,43 +1400,68 @@ spec:
                           requests:
                             type: object
                             maxProperties: 16
-                            additionalProperties:
-                              x-kubernetes-int-or-string: true
-                              anyOf:
-                              - type: integer
-                              - type: string
-                              maxLength: 32
-                              x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                            x-kubernetes-validations:
-                            - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                                || name.startsWith('hugepages-'))
-                              message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain
-                                before them'
-                            - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
-                                one'
+                            properties:
+                              cpu:
+                                x-kubernetes-preserve-unknown-fields: true
+                                pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                                minimum: 0
+                              memory:
+                                x-kubernetes-int-or-string: true
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                maxLength: 32
+                                x-kubernetes-validations:
+                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                  message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                                - rule: type(self) == int || !self.endsWith('m')
+                                  message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth
+                                    of one'
+                              ephemeral-storage:
+                                x-kubernetes-int-or-string: true
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                maxLength: 32
+                                x-kubernetes-validations:
+                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                  message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            x-kubernetes-preserve-unknown-fields: true
                           limits:
                             type: object
                             maxProperties: 16
-                            additionalProperties:
-                              x-kubernetes-int-or-string: true
-                              anyOf:
-                              - type: integer
-                              - type: string
-                              maxLength: 32
-                              x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                            x-kubernetes-validations:
-                            - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                                || name.startsWith('hugepages-'))
-                              message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain
-                                before them'
-                            - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
-                                one'
+                            properties:
+                              cpu:
+                                x-kubernetes-preserve-unknown-fields: true
+                                pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                                minimum: 0
+                              memory:
+                                x-kubernetes-int-or-string: true
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                maxLength: 32
+                                x-kubernetes-validations:
+                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                  message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                                - rule: type(self) == int || !self.endsWith('m')
+                                  message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth
+                                    of one'
+                              ephemeral-storage:
+                                x-kubernetes-int-or-string: true
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                maxLength: 32
+                                x-kubernetes-validations:
+                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                  message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            x-kubernetes-preserve-unknown-fields: true
+                          claims:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
                       affinity:
                         type: object
                         description: as in a pod
@@ -1246,9 +1520,13 @@ spec:
                                 type: object
                                 additionalProperties:
                                   type: string
+                              finalizers:
+                                type: array
+                                items:
+                                  type: string
                           spec:
                             type: object
-                            description: 'What a pod of ours may be given: all but its names and restarts.'
+                            description: The fields of a PodSpec that a workload's pod template may set.
                             properties:
                               affinity:
                                 type: object
@@ -1272,10 +1550,16 @@ spec:
                                 items:
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
+                              hostIPC:
+                                type: boolean
                               hostNetwork:
+                                type: boolean
+                              hostPID:
                                 type: boolean
                               hostUsers:
                                 type: boolean
+                              hostname:
+                                type: string
                               imagePullSecrets:
                                 type: array
                                 items:
@@ -1286,10 +1570,22 @@ spec:
                                 items:
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
+                              nodeName:
+                                type: string
                               nodeSelector:
                                 type: object
                                 additionalProperties:
                                   type: string
+                              os:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              overhead:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              preemptionPolicy:
+                                type: string
+                              priority:
+                                type: integer
                               priorityClassName:
                                 type: string
                               readinessGates:
@@ -1297,17 +1593,38 @@ spec:
                                 items:
                                   type: object
                                   x-kubernetes-preserve-unknown-fields: true
+                              resourceClaims:
+                                type: array
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              resources:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              restartPolicy:
+                                type: string
                               runtimeClassName:
                                 type: string
                               schedulerName:
                                 type: string
+                              schedulingGates:
+                                type: array
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
                               securityContext:
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
+                              serviceAccount:
+                                type: string
                               serviceAccountName:
                                 type: string
+                              setHostnameAsFQDN:
+                                type: boolean
                               shareProcessNamespace:
                                 type: boolean
+                              subdomain:
+                                type: string
                               terminationGracePeriodSeconds:
                                 type: integer
                               tolerations:
@@ -1400,41 +1717,68 @@ spec:
                       requests:
                         type: object
                         maxProperties: 16
-                        additionalProperties:
-                          x-kubernetes-int-or-string: true
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          maxLength: 32
-                          x-kubernetes-validations:
-                          - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                            message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                        x-kubernetes-validations:
-                        - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                            || name.startsWith('hugepages-'))
-                          message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain before
-                            them'
-                        - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                          message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of one'
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
+                                one'
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                        x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
                         maxProperties: 16
-                        additionalProperties:
-                          x-kubernetes-int-or-string: true
-                          anyOf:
-                          - type: integer
-                          - type: string
-                          maxLength: 32
-                          x-kubernetes-validations:
-                          - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                            message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
-                        x-kubernetes-validations:
-                        - rule: self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/')
-                            || name.startsWith('hugepages-'))
-                          message: 'allowed: cpu, memory, ephemeral-storage, and names with a domain before
-                            them'
-                        - rule: '!(''memory'' in self) || type(self[''memory'']) == int || !self[''memory''].endsWith(''m'')'
-                          message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of one'
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: 'allowed: memory in bytes, such as 384Mi: m is a thousandth of
+                                one'
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: 'allowed: a Kubernetes quantity, such as 500m or 384Mi'
+                        x-kubernetes-preserve-unknown-fields: true
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
                   affinity:
                     type: object
                     description: as in a pod
@@ -1493,9 +1837,13 @@ spec:
                             type: object
                             additionalProperties:
                               type: string
+                          finalizers:
+                            type: array
+                            items:
+                              type: string
                       spec:
                         type: object
-                        description: 'What a pod of ours may be given: all but its names and restarts.'
+                        description: The fields of a PodSpec that a workload's pod template may set.
                         properties:
                           affinity:
                             type: object
@@ -1519,10 +1867,16 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          hostIPC:
+                            type: boolean
                           hostNetwork:
+                            type: boolean
+                          hostPID:
                             type: boolean
                           hostUsers:
                             type: boolean
+                          hostname:
+                            type: string
                           imagePullSecrets:
                             type: array
                             items:
@@ -1533,10 +1887,22 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          nodeName:
+                            type: string
                           nodeSelector:
                             type: object
                             additionalProperties:
                               type: string
+                          os:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          overhead:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          preemptionPolicy:
+                            type: string
+                          priority:
+                            type: integer
                           priorityClassName:
                             type: string
                           readinessGates:
@@ -1544,17 +1910,38 @@ spec:
                             items:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
+                          resourceClaims:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          resources:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          restartPolicy:
+                            type: string
                           runtimeClassName:
                             type: string
                           schedulerName:
                             type: string
+                          schedulingGates:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
                           securityContext:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
+                          serviceAccount:
+                            type: string
                           serviceAccountName:
                             type: string
+                          setHostnameAsFQDN:
+                            type: boolean
                           shareProcessNamespace:
                             type: boolean
+                          subdomain:
+                            type: string
                           terminationGracePeriodSeconds:
                             type: integer
                           tolerations:
@@ -1737,8 +2124,9 @@ spec:
             - rule: '!(has(self.consensus) && has(self.consensus.minimumSigners)) || self.consensus.minimumSigners
                 <= self.nodes.count'
               message: 'consensus.minimumSigners: allowed: at most nodes.count'
-            - rule: '!(has(self.consensus) && has(self.consensus.minimumSigners)) || 2 * self.consensus.minimumSigners
-                > self.nodes.count + (self.nodes.count - 1) / 3'
+            - rule: '!(has(self.consensus) && has(self.consensus.minimumSigners)) || (has(self.consensus.mode)
+                && self.consensus.mode == ''EveryNode'') || 2 * self.consensus.minimumSigners > self.nodes.count
+                + (self.nodes.count - 1) / 3'
               message: 'consensus.minimumSigners: twice the signers must exceed nodes.count plus the (nodes.count
                 - 1) / 3 that may lie, else two reports of one round could both be proven; left out, the
                 smallest safe number is taken'
@@ -1746,25 +2134,24 @@ spec:
                 || self.nodes.count >= 3
               message: 'nodes.count: allowed: at least 3, which sign where consensus.minimumSigners is
                 left out'
-            - rule: '!has(self.pairs) || self.nodes.count * size(self.pairs) <= 50000'
+            - rule: '!has(dyn(self).pairs) || self.nodes.count * size(dyn(self).pairs) <= 50000'
               message: 'pairs: allowed: at most 50000 divided by nodes.count, which still fit into one
                 message'
-            - rule: 'has(self.documentRef) || !has(self.price) || !self.price.sources.exists(source, !has(source.url)
-                && source.name in [''binance'', ''okx'', ''bybit'', ''bitget'', ''gate'', ''mexc'', ''htx'',
-                ''kucoin'', ''upbit'']) || self.price.sources.exists(other, has(other.url) ? !has(other.quotes)
-                || !(''USD'' in other.quotes) : !(other.name in [''binance'', ''okx'', ''bybit'', ''bitget'',
-                ''gate'', ''mexc'', ''htx'', ''kucoin'', ''upbit''])) || (has(self.price.derived) && ''USDT-USD''
-                in self.price.derived) || (has(self.pairs) && !self.pairs.exists(pair, pair.endsWith(''-USD'')
-                && pair != ''USDT-USD'' && !(has(self.price.derived) && pair in self.price.derived)))'
-              message: 'price.sources: they have prices in USDT, not in USD, and none gives USDT-USD:
-                add one that does, such as coinbase or kraken'
-            - rule: '!has(self.documentRef) || !has(self.pairs)'
+            - rule: '!has(dyn(self).pairs) || [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16,
+                17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38,
+                39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60,
+                61, 62, 63].all(i, i >= size(dyn(self).pairs) || [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11,
+                12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33,
+                34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55,
+                56, 57, 58, 59, 60, 61, 62, 63].all(j, j >= i || !(dyn(self).pairs[i] in [dyn(self).pairs[j]])))'
+              message: 'pairs: Duplicate value; list each entry only once'
+            - rule: '!has(self.documentRef) || !has(dyn(self).pairs)'
               message: 'pairs: allowed: nothing beside documentRef, the document says it'
-            - rule: '!has(self.documentRef) || !has(self.price.interval)'
+            - rule: '!has(self.documentRef) || !has(dyn(self).price.interval)'
               message: 'price.interval: allowed: nothing beside documentRef, the document says it'
-            - rule: '!has(self.documentRef) || !has(self.price.maxDeviation)'
+            - rule: '!has(self.documentRef) || !has(dyn(self).price.maxDeviation)'
               message: 'price.maxDeviation: allowed: nothing beside documentRef, the document says it'
-            - rule: '!has(self.documentRef) || !has(self.consensus)'
+            - rule: '!has(self.documentRef) || !has(dyn(self).consensus)'
               message: 'consensus: allowed: nothing beside documentRef, the document says it'
           status:
             type: object

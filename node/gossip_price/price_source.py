@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from types import MappingProxyType
 
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.network.price_bounds import PriceBounds
 from gossip_price.network.problems import Problem
 from gossip_price.network.spec_parts import Weights
 from gossip_price.settings import SettingsError, SourceSettings
 
 
-def make_price_source(settings: SourceSettings, pairs: Sequence[str]) -> HttpPriceSource:
-    """Return it, to be asked for `pairs` and closed at the end.
+def make_price_source(
+    settings: SourceSettings,
+    pairs: Sequence[str],
+    default_bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
+) -> HttpPriceSource:
+    """Create the price source for `pairs`; the caller closes it.
 
-    Raises SettingsError for sources that cannot have their prices.
+    `default_bounds` apply unless GP_PRICE_BOUNDS is set, even to `{}`. Raises SettingsError if
+    the sources cannot provide the pairs.
     """
     if settings.min_sources > (count := len(settings.sources)):
         allowed = f"1 to {count}, for so many sources there are"
@@ -29,6 +36,7 @@ def make_price_source(settings: SourceSettings, pairs: Sequence[str]) -> HttpPri
             clock=SystemClock(),
             pairs=pairs,
             derived=settings.derived,
+            bounds=default_bounds if settings.price_bounds is None else settings.price_bounds,
             is_weighted=settings.weights is Weights.VOLUME,
             may_stream=settings.streams,
             proxy=proxy,

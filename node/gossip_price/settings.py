@@ -38,6 +38,7 @@ from gossip_price.network.durations import format_duration, parse_duration
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.multiaddrs import check_dial, check_full, check_listen
 from gossip_price.network.presets import PRESETS
+from gossip_price.network.price_bounds import PriceBounds, parse_bounds
 from gossip_price.network.problems import (
     Problem,
     ProblemsError,
@@ -233,6 +234,12 @@ class SourceSettings(BaseModel):
         alias="GP_DERIVED",
         description='pairs made of others instead of asked for, as JSON: `{"ETH-BTC": ["ETH-USD",'
         ' "BTC-USD"], "USD-ETH": "ETH-USD"}`',
+    )
+    price_bounds: Annotated[dict[str, PriceBounds], BeforeValidator(parse_bounds)] | None = Field(
+        default=None,
+        alias="GP_PRICE_BOUNDS",
+        description="prices outside these bounds are not observed, as JSON:"
+        ' `{"ETH-USD": {"minPrice": "0.01", "maxPrice": 100000}}`',
     )
     weights: Weights = Field(
         default=Weights.EQUAL,

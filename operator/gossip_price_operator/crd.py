@@ -24,23 +24,28 @@ from pydantic_core import PydanticUndefined
 
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.durations import format_duration, parse_duration
-from gossip_price.network.presets import PRESETS
 from gossip_price.network.source_mapping import SourceSpec, format_source
 from gossip_price.network.sources import Source
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price_operator import names
+from gossip_price_operator.crd_unions import (
+    Schema,
+    make_pair_entry,
+    make_quantities,
+    make_source_entry,
+    make_unique_rule,
+)
 from gossip_price_operator.status_schema import PRINTER_COLUMNS, make_status_schema
-
-Schema = dict[str, Any]
 
 #: What a supplied document decides.
 _DOCUMENT_DECIDES: Final = ("pairs", "price.interval", "price.maxDeviation", "consensus")
 _INT_OR_STRING: Final = "x-kubernetes-int-or-string"
 _ANY_FIELDS: Final = "x-kubernetes-preserve-unknown-fields"
-_LIST_MAPS: Final[Mapping[str, str]] = {
-    "price.sources": "name",
-    "keys.existing": "node",
-}
+_LIST_MAPS: Final[Mapping[str, str]] = {"keys.existing": "node"}
+#: Lists whose entries are names or mappings. CEL rules reach them only through `dyn(self)`.
+_ENTRY_SCHEMAS: Final = {"pairs": make_pair_entry, "price.sources": make_source_entry}
+#: Mappings that take exactly one of their fields.
+_ONE_FIELD: Final = ("price.sources[].headers{}", "price.sources[].query{}")
 
 
 def _rule(rule: str, message: str) -> Schema:
@@ -59,17 +64,10 @@ _QUANTITY_RULE: Final = _rule(
     "type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith('-')",
     "allowed: a Kubernetes quantity, such as 500m or 384Mi",
 )
-_GIVEN_RULES: Final = [
-    _rule(
-        "self.all(name, name in ['cpu', 'memory', 'ephemeral-storage'] || name.contains('/') ||"
-        " name.startsWith('hugepages-'))",
-        "allowed: cpu, memory, ephemeral-storage, and names with a domain before them",
-    ),
-    _rule(
-        "!('memory' in self) || type(self['memory']) == int || !self['memory'].endsWith('m')",
-        "allowed: memory in bytes, such as 384Mi: m is a thousandth of one",
-    ),
-]
+_MEMORY_RULE: Final = _rule(
+    "type(self) == int || !self.endsWith('m')",
+    "allowed: memory in bytes, such as 384Mi: m is a thousandth of one",
+)
 #: Whose pods' fields are the same ones.
 _POD_PARTS: Final = ("nodes", "bootstrap", "postgres.managed", "migration")
 _DURATION_RULE: Final = _rule(
@@ -77,10 +75,6 @@ _DURATION_RULE: Final = _rule(
     " int(self) >= 1 && int(self) <= 86400 :"
     " duration(self) >= duration('1s') && duration(self) <= duration('24h'))",
     "allowed: from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or whole seconds",
-)
-_ONE_PLACE_RULE: Final = _rule(
-    "[has(self.secret), has(self.file), has(self.env)].filter(given, given).size() == 1",
-    "allowed: exactly one of secret, file, env",
 )
 #: Whether a derived pair is an inverse, or its two parts share a currency and leave its own two.
 _FITS: Final = (
@@ -102,25 +96,6 @@ def _make_circle(pair: str = "pair", length: int = 1) -> str:
     return f"self[{pair}].exists({part}, {part} == pair{further})"
 
 
-def _make_converted(ours: str, theirs: str) -> str:
-    """Return whether presets that have `theirs` for `ours` find somebody who gives the rate.
-
-    Other sources and other pairs are left to the operator: a rule for all of them costs too much.
-    """
-    lacking = [name for name, preset in PRESETS.items() if (ours, theirs) in preset.quotes]
-    price = "self.price"
-    return (
-        f"has(self.documentRef) || !has({price}) || !{price}.sources.exists(source,"
-        f" !has(source.url) && source.name in {lacking}) || {price}.sources.exists(other,"
-        f" has(other.url) ? !has(other.quotes) || !('{ours}' in other.quotes) :"
-        f" !(other.name in {lacking})) ||"
-        f" (has({price}.derived) && '{theirs}-{ours}' in {price}.derived) ||"
-        f" (has(self.pairs) && !self.pairs.exists(pair, pair.endsWith('-{ours}') &&"
-        f" pair != '{theirs}-{ours}' &&"
-        f" !(has({price}.derived) && pair in {price}.derived)))"
-    )
-
-
 #: By path within spec ("" is spec itself).
 _RULES: Final[Mapping[str, list[Schema]]] = {
     "": [
@@ -130,6 +105,7 @@ _RULES: Final[Mapping[str, list[Schema]]] = {
         ),
         _rule(
             f"!({_SIGNERS}) ||"
+            " (has(self.consensus.mode) && self.consensus.mode == 'EveryNode') ||"
             " 2 * self.consensus.minimumSigners > self.nodes.count + (self.nodes.count - 1) / 3",
             "consensus.minimumSigners: twice the signers must exceed nodes.count plus"
             " the (nodes.count - 1) / 3 that may lie, else two reports of one round could both be"
@@ -141,23 +117,15 @@ _RULES: Final[Mapping[str, list[Schema]]] = {
             " out",
         ),
         _rule(
-            f"!has(self.pairs) || self.nodes.count * size(self.pairs) <= {MEMBER_PAIRS_MAX}",
+            "!has(dyn(self).pairs) ||"
+            f" self.nodes.count * size(dyn(self).pairs) <= {MEMBER_PAIRS_MAX}",
             f"pairs: allowed: at most {MEMBER_PAIRS_MAX} divided by nodes.count, which still fit"
             " into one message",
         ),
+        make_unique_rule("pairs"),
         *(
             _rule(
-                _make_converted(ours, theirs),
-                f"price.sources: they have prices in {theirs}, not in {ours}, and none gives"
-                f" {theirs}-{ours}: add one that does, such as coinbase or kraken",
-            )
-            for ours, theirs in dict.fromkeys(
-                quotes for preset in PRESETS.values() for quotes in preset.quotes
-            )
-        ),
-        *(
-            _rule(
-                f"!has(self.documentRef) || !has(self.{path})",
+                f"!has(self.documentRef) || !has(dyn(self).{path})",
                 f"{path}: allowed: nothing beside documentRef, the document says it",
             )
             for path in _DOCUMENT_DECIDES
@@ -165,9 +133,10 @@ _RULES: Final[Mapping[str, list[Schema]]] = {
     ],
     "price": [
         _rule(
-            "self.minSources <= size(self.sources)",
+            "self.minSources <= size(dyn(self).sources)",
             "minSources: allowed: at most the number of sources",
         ),
+        make_unique_rule("sources"),
     ],
     "price.derived": [
         _rule(
@@ -186,15 +155,6 @@ _RULES: Final[Mapping[str, list[Schema]]] = {
             "allowed: url, or else secret and port",
         )
     ],
-    "price.sources[].headers{}": [_ONE_PLACE_RULE],
-    "price.sources[].query{}": [_ONE_PLACE_RULE],
-    "price.sources[]": [
-        _rule(
-            f"has(self.url) == has(self.path) && (has(self.url) || self.name in {sorted(PRESETS)})",
-            "url and path: required, both, where name is not that of a preset"
-            f" ({', '.join(PRESETS)})",
-        )
-    ],
     "postgres": [
         _rule(
             "[has(self.managed), has(self.external), has(self.cloudNativePG)]"
@@ -203,12 +163,12 @@ _RULES: Final[Mapping[str, list[Schema]]] = {
         )
     ],
     **{
-        f"{part}.resources.{given}{{}}": [_QUANTITY_RULE]
+        f"{part}.resources.{given}.ephemeral-storage": [_QUANTITY_RULE]
         for part in _POD_PARTS
         for given in ("requests", "limits")
     },
     **{
-        f"{part}.resources.{given}": _GIVEN_RULES
+        f"{part}.resources.{given}.memory": [_QUANTITY_RULE, _MEMORY_RULE]
         for part in _POD_PARTS
         for given in ("requests", "limits")
     },
@@ -305,6 +265,10 @@ def make_spec_schema() -> Schema:
     schema["description"] = "what the network should be"
     _describe(schema, NetworkSpec)
     for path, within in list(_walk(schema)):
+        if path in (f"{part}.resources" for part in _POD_PARTS):
+            for name in ("requests", "limits"):
+                within["properties"][name] = make_quantities(within["properties"][name])
+    for path, within in list(_walk(schema)):
         if "default" in within:
             # In full, because the server judges a default by the rules before it fills it in.
             within["default"] = _fill(within["default"], within)
@@ -313,8 +277,10 @@ def make_spec_schema() -> Schema:
         if key := _LIST_MAPS.get(path):
             within["x-kubernetes-list-type"] = "map"
             within["x-kubernetes-list-map-keys"] = [key]
-        elif path == "pairs":
-            within["x-kubernetes-list-type"] = "set"
+        if make_entry := _ENTRY_SCHEMAS.get(path):
+            within["items"] = make_entry(within["items"])
+        if path in _ONE_FIELD:
+            within.update(minProperties=1, maxProperties=1)
     return schema
 
 

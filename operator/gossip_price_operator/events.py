@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from gossip_price.network.deprecations import find_deprecations
+from gossip_price.network.spec import SpecError, parse_network
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.values import Manifest
@@ -84,6 +86,22 @@ def _find_news(
         # A first epoch starts with the round in which the network was made, a little before it.
         at = max(epoch["start"], resource["metadata"].get("creationTimestamp") or "")
         yield _News("EpochInForce", said, epoch["hash"], at)
+    # An operator upgrade leaves the generation unchanged but starts a new epoch.
+    generation = after.get("observedGeneration")
+    if generation != before.get("observedGeneration") or epoch.get("hash") != old_epoch.get("hash"):
+        yield from _warn_of_deprecations(resource)
+
+
+def _warn_of_deprecations(resource: Manifest) -> Iterator[_News]:
+    try:
+        spec = parse_network(resource).spec
+    except SpecError:
+        return  # reported as InvalidSpec
+    writes = resource["metadata"].get("managedFields") or ()
+    at = max((write["time"] for write in writes if "time" in write), default=None)
+    for warning in find_deprecations(spec):
+        since = f"{warning.path} {resource['metadata']['generation']}"
+        yield _News("DeprecatedField", str(warning), since, at, is_warning=True)
 
 
 def _is_expected(

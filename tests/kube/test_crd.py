@@ -21,6 +21,10 @@ from operator_cases import START, make_desired, make_inputs, observe_running
 EXAMPLES = {
     file.name: file.read_text() for file in (Path(__file__).parents[2] / "examples").glob("*.yaml")
 }
+EXAMPLES |= {
+    f"c496f34-{file.name}": file.read_text()
+    for file in (Path(__file__).parents[1] / "manifests" / "c496f34").glob("*.yaml")
+}
 KEY = {"name": "paid", "key": "token"}
 OWN = {"name": "mine", "url": "https://a.example/", "path": ["p"]}
 RESOURCES = "/apis/gossip-price.io/v1alpha1/namespaces/{}/pricenetworks"
@@ -72,6 +76,17 @@ async def test_every_example_is_taken_and_read_back_as_the_same_network(
         ({"pairs": ["ETH-USD", "ETH-USD"]}, "Duplicate value"),
         ({"pairs": ["eth"]}, "spec.pairs[0]"),
         ({"pairs": make_sample_pairs(12_501)}, "at most 50000 divided by nodes.count"),
+        ({"pairs": [{"name": "ETH-USD"}] * 2}, "Duplicate value"),
+        ({"pairs": [{"name": "eth"}]}, "spec.pairs[0].name"),
+        ({"pairs": [{"minPrice": 1}]}, "spec.pairs[0].name: Required"),
+        ({"pairs": [{"name": "ETH-USD", "minPrice": "low"}]}, "spec.pairs[0].minPrice"),
+        ({"pairs": [{"name": "ETH-USD", "maxPrice": -1}]}, "spec.pairs[0].maxPrice"),
+        ({"pairs": [{"name": "ETH-USD", "minprice": 1}]}, "spec.pairs[0]"),
+        *(({"pairs": [value]}, "spec.pairs[0]") for value in (7, True, ["ETH-USD"])),
+        ({"consensus": {"mode": "Rounds", "minimumSigners": 2}}, "twice the signers must exceed"),
+        ({"consensus": {"mode": "Fast"}}, "spec.consensus.mode"),
+        ({"price": {"sources": ["coinbsae"]}}, "|coinbase|"),
+        ({"price": {"sources": ["kraken", "kraken"]}}, "Duplicate value"),
         ({"pairs": []}, "spec.pairs"),
         ({"price": {"interval": "10x"}}, "spec.price.interval"),
         ({"price": {"interval": "25h"}}, "from 1s to 24h"),
@@ -82,11 +97,11 @@ async def test_every_example_is_taken_and_read_back_as_the_same_network(
         ({"price": {"sources": [{**OWN, "path": []}]}}, "spec.price.sources[0].path"),
         ({"access": {"peers": {"bootstrap": ["foo"]}}}, "spec.access.peers.bootstrap[0]"),
         ({"nodes": {"expose": {"type": "NodePort", "host": "a b"}}}, "spec.nodes.expose.host"),
-        ({"nodes": {"resources": {"limits": {"memroy": "1Gi"}}}}, "cpu, memory, ephemeral-storage"),
+        ({"nodes": {"resources": {"limits": {"cpu": "half"}}}}, "resources.limits.cpu"),
         ({"nodes": {"resources": {"limits": {"memory": "384m"}}}}, "memory in bytes"),
         ({"price": {"minSources": 2}}, "at most the number of sources"),
-        ({"price": {"sources": [{"name": "mine"}]}}, "url and path: required"),
-        ({"price": {"sources": [{"name": "kraken", "url": "https://x"}]}}, "url and path"),
+        ({"price": {"sources": [{"name": "mine"}]}}, 'Unsupported value: "mine"'),
+        ({"price": {"sources": [{"name": "kraken", "url": "https://x"}]}}, "path: Required"),
         ({"price": {"derived": {"ETH-BTC": ["ETH-USD", "BTC-EUR"]}}}, "from its base to its quote"),
         ({"price": {"derived": {"ETH-USD": ["ETH-USD"]}}}, "from its base to its quote"),
         (
@@ -105,7 +120,6 @@ async def test_every_example_is_taken_and_read_back_as_the_same_network(
             },
             "derived: Invalid value: \"object\": a circle",
         ),
-        ({"price": {"sources": [{"name": "binance"}]}}, "none gives USDT-USD"),
         ({"price": {"proxy": {"url": "http://me:pw@proxy:3128"}}}, "spec.price.proxy.url"),
         ({"price": {"proxy": {"secret": KEY}}}, "url, or else secret and port"),
         (
@@ -115,7 +129,7 @@ async def test_every_example_is_taken_and_read_back_as_the_same_network(
         ({"price": {"ca": {"kind": "Pod", "name": "a"}}}, "spec.price.ca.kind"),
         (
             {"price": {"sources": [{**OWN, "headers": {"X-Key": {}}}]}},
-            "exactly one of secret, file, env",
+            "X-Key in body should have at least 1 properties",
         ),
         (
             {"postgres": {"managed": {}, "external": {"secretName": "s"}}},
@@ -125,7 +139,7 @@ async def test_every_example_is_taken_and_read_back_as_the_same_network(
         ({"nodes": {"storage": {"size": "0"}}}, "a Kubernetes quantity above 0"),
         (
             {"migration": {"resources": {"limits": {"memory": "384MB"}}}},
-            "spec.migration.resources.limits[memory]: Invalid value: \"\": allowed: a Kubernetes",
+            "spec.migration.resources.limits.memory: Invalid value: \"\": allowed: a Kubernetes",
         ),
         ({"nodes": {"podTemplate": {"spec": {"containers": {}}}}}, "containers in body must be"),
         ({"bootstrap": {"tolerations": [{"operator": "Exist"}]}}, '"Exists", "Equal"'),
@@ -158,6 +172,8 @@ async def test_what_cannot_be_is_refused_with_the_field_and_the_remedy(
         {"consensus": {"minimumSigners": 3}},
         {"consensus": {"minimumSigners": 4}},
         {"nodes": {"count": 256}},
+        {"nodes": {"resources": {"limits": {"cpu": 0.5}, "requests": {"cpu": "100m"}}}},
+        {"nodes": {"count": 7}, "consensus": {"mode": "EveryNode", "minimumSigners": 3}},
         {"pairs": make_sample_pairs(12_500)},
         {"documentRef": {"name": "shared"}},
         {"price": {"interval": 15, "maxDeviation": 50}},
@@ -199,6 +215,24 @@ async def test_kubectl_apply_refuses_a_field_that_there_is_not(
 ) -> None:
     with pytest.raises(AssertionError, match=re.escape(f'unknown field "spec.{path}"')):
         await cluster.kubectl("apply", "-n", api.namespace, "-f-", text=json.dumps(make(spec)))
+
+
+@pytest.mark.parametrize("server_side", ["true", "false"])
+async def test_names_and_mappings_survive_kubectl_apply_and_get(cluster, api, server_side):
+    resource = make(
+        {
+            "pairs": ["BTC-USD", {"name": "ETH-USD", "minPrice": "0.01", "maxPrice": 9000}],
+            "price": {"sources": ["coinbase", {"name": "kraken"}, OWN | {"path": ["{pair}"]}]},
+            "nodes": {"podTemplate": {"spec": {"preemptionPolicy": "Never"}}},
+        }
+    )
+    options = ("-n", api.namespace, f"--server-side={server_side}", "-f-")
+    await cluster.kubectl("apply", *options, text=json.dumps(resource))
+    for target, output in (("pn/eth", "-oyaml"), ("pn", "-oyaml"), ("pn", "-ojson")):
+        saved = await cluster.kubectl(
+            "get", target, "-n", api.namespace, output, "--show-managed-fields"
+        )
+        assert parse_yaml(saved).spec == parse_network(resource).spec
 
 
 async def test_a_null_in_a_pod_template_arrives_by_a_server_side_apply(

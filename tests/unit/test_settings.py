@@ -70,6 +70,7 @@ def test_every_name_is_read(environ: Environ, tmp_path: Path) -> None:
     full = f"/dns4/boot.example/tcp/8000/p2p/{PEER}"
     given = {
         "GP_BOOTSTRAP": "true",
+        "GP_PRICE_BOUNDS": '{"ETH-USD": {"minPrice": 1}}',
         "GP_DATABASEURL": URL,
         "GP_CONNECTIONADDR": "/ip6/::/tcp/0",
         "GP_ANNOUNCEADDR": "/ip4/192.0.2.1/tcp/8000, /dns/a.example/tcp/1",

@@ -102,7 +102,7 @@ def test_what_kubernetes_adds_is_ignored() -> None:
         ({"access": {"extraEgress": [{"ports": [{"port": "5432"}]}]}}, "'5432' given, .*number"),
         ({"pairs": []}, "spec.pairs: .*at least 1"),
         ({"pairs": "ETH-USD"}, "spec.pairs: 'ETH-USD' given, allowed: a list"),
-        ({"pairs": [{"name": "X"}]}, r"pairs\[0\]: {'name': 'X'} given, .*string"),
+        ({"pairs": [{"name": "X"}]}, r"pairs\[0\].name: 'X' given, .*in capitals"),
         ({"pairs": ["eth-usd"]}, r"spec.pairs\[0\]: 'eth-usd' given, allowed: .*in capitals"),
         ({"pairs": ["ETH-USD"] * 2}, "spec.pairs: 'ETH-USD' given.*only once"),
         (
@@ -118,7 +118,11 @@ def test_what_kubernetes_adds_is_ignored() -> None:
         ({"price": {"maxDeviation": "1e9%"}}, "maxDeviation: '1e9%' given"),
         ({"price": {"maxDeviation": True}}, "maxDeviation: True given"),
         ({"price": {"sources": [{"name": "coinbas"}]}}, r"sources.*did you mean coinbase\\?"),
-        ({"price": {"sources": ["coinbase"]}}, r"sources\[0\]: .*a mapping.*'coinbase' given"),
+        ({"price": {"sources": ["coinbas"]}}, r"sources\[0\]: .*did you mean coinbase"),
+        ({"price": {"sources": ["kraken", {"name": "kraken"}]}}, "'kraken'.*only once"),
+        ({"price": {"interval": "1:30"}}, "1:30 is ambiguous: write 1m30s or 1h30m"),
+        ({"consensus": {"settle": "00:01:30"}}, "write 00:01:30 as 1m30s"),
+        ({"price": {"maxDeviation": "050"}}, "050 is ambiguous"),
         ({"price": {"sources": [{"name": "x"}]}}, r"sources\[0\]: .*url and path: required, where"),
         ({"price": {"sources": [{"name": "coinbase"}] * 2}}, "sources: 'coinbase'.*only once"),
         ({"price": {"minSources": 2}}, "minSources: 2 given, allowed: at most.*sources .1."),
@@ -189,7 +193,7 @@ def test_a_quantity_as_kubernetes_has_it_is_taken_as_it_is(given: object) -> Non
     assert nodes.resources == {"limits": {"cpu": given}}
 
 
-@pytest.mark.parametrize("given", ["384MB", "1 Gi", "-1", -1, "", 0.5, True, "1e", "\u0661"])
+@pytest.mark.parametrize("given", ["384MB", "1 Gi", "-1", -1, "", -0.5, True, "1e", "\u0661"])
 def test_no_other_quantity_is(given: object) -> None:
     (problem,) = find_problems(nodes=make_limits(given))
     assert "allowed: a Kubernetes quantity" in problem
@@ -220,7 +224,7 @@ def test_all_problems_come_at_once_contradictions_included() -> None:
         ("", "^nothing is in it: `name: value` lines"),
         ("a: [", "^line 1: not YAML: "),
         ("a: 1\nb: 2\na: 3", "^line 3: not YAML: a stands twice$"),
-        ("a: 1\n---\nb: 2", "not YAML"),
+        ("a: 1\n---\nb: 2", "no PriceNetwork"),
         ("17", "it holds a single value"),
         ("kind: Secret\napiVersion: v1\nmetadata: {}\nspec: {}", "kind: 'Secret' given"),
     ],

@@ -21,6 +21,8 @@ from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeRemainingColumn
 from rich.table import Table
 
+from gossip_price.cli.modes import add_mode
+from gossip_price.network.deprecations import MODE_WARNING
 from gossip_price.simulator.faults import KINDS
 from gossip_price.simulator.mutants import MUTANTS, catch
 from gossip_price.simulator.plan import Options, Plan, make_plan
@@ -64,11 +66,14 @@ def configure(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="put deliberate bugs into the core and count the seeds until one is caught",
     )
+    add_mode(parser)
     parser.epilog = "Exit code 0: everything held; 1: a checker was broken, or a bug not caught."
 
 
 def run(options: argparse.Namespace) -> int:
     """Run what the options name; return 0 if everything held."""
+    if options.mode is not None:
+        print(f"gossip-price: warning: --mode: {MODE_WARNING}", file=sys.stderr)
     console = Console()
     try:
         fixed = _read_options(options)

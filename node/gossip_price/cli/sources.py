@@ -20,12 +20,14 @@ from typing import Any, Final
 from gossip_price.adapters.network_file import read_network
 from gossip_price.adapters.source_json import describe_sources
 from gossip_price.adapters.sources import SourceAnswer
+from gossip_price.cli.wishes import Wishes, read_resource
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.document import PAIR_PATTERN, DocumentError
 from gossip_price.network.presets import PRESETS
+from gossip_price.network.price_bounds import make_bounds_variables
 from gossip_price.network.problems import ProblemsError
-from gossip_price.network.spec import make_price_variables, parse_yaml
+from gossip_price.network.spec import make_price_variables
 from gossip_price.price_source import make_price_source
 from gossip_price.settings import (
     SourceSettings,
@@ -79,8 +81,9 @@ def run(options: argparse.Namespace) -> int:
     try:
         given, pairs = read_given(os.environ, options.config), options.pairs
         if options.file is not None:
-            spec = parse_yaml(options.file.read_text(encoding="utf-8")).spec
-            given, pairs = {**given, **make_price_variables(spec.price)}, pairs or spec.pairs
+            spec = Wishes(file=options.file).lay_over(read_resource(options.file)).spec
+            given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
+            pairs = pairs or spec.pairs
         settings = load_source_settings(given)
         if "sources" not in settings.model_fields_set:
             settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
@@ -129,8 +132,10 @@ def _format(seen: Sequence[SourcePrice], answers: Sequence[SourceAnswer], now_ms
             lines.append(f"{pair}  (others are made with it)")
         elif ours.price:
             lines.append(f"{pair}  {_shorten(ours.price)}")
-        else:
+        elif any(one.pair == pair for one in answers):
             lines.append(f"{pair}  NO PRICE: {ours.reason}")
+        else:  # a derived pair has no rows that explain it
+            lines.append(f"{pair}  NO PRICE: {ours.reason}: {ours.detail}")
         rows = [_make_row(one, now_ms) for one in answers if one.pair == pair]
         lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
         lines.append("")

@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import argparse
 import itertools
+import re
 import shlex
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -16,17 +18,15 @@ from typing import Any, Final, Self
 
 from pydantic import ValidationError
 
-from gossip_price.network.document import (
-    MEMBER_PAIRS_MAX,
-    Document,
-    compute_faulty_default,
-    compute_minimum_signers,
-)
+from gossip_price.cli.modes import add_mode
+from gossip_price.network.deprecations import find_deprecations
+from gossip_price.network.document import MEMBER_PAIRS_MAX, Document
 from gossip_price.network.durations import format_duration
 from gossip_price.network.pairs import format_pairs, make_sample_pairs
 from gossip_price.network.problems import Problem, collect_problems
 from gossip_price.network.spec import SpecError, lay_over, load_yaml, parse_network
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
+from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 #: Which option says which field.
 _OPTION_BY_FIELD: Final[Mapping[str, str]] = {
@@ -34,6 +34,7 @@ _OPTION_BY_FIELD: Final[Mapping[str, str]] = {
     "spec.price.interval": "--interval",
     "spec.consensus.settle": "--settle",
     "spec.consensus.minimumSigners": "--minimum-signers",
+    "spec.consensus.mode": "--mode",
     "spec.pairs": "--pairs",
 }
 
@@ -48,6 +49,7 @@ def add_wishes(parser: argparse.ArgumentParser, *, interval: str) -> None:
     add("--nodes", "--members", metavar="N", help="gossip nodes, each a member (4)")
     add(
         "--pairs",
+        "--pair",
         action="append",
         metavar="PAIR,…|COUNT",
         help="with commas between, or how many of our choice, for a trial (ETH-USD)",
@@ -55,19 +57,18 @@ def add_wishes(parser: argparse.ArgumentParser, *, interval: str) -> None:
     add("--interval", metavar="TIME", help=f"length of a round, such as 15s or 10m ({interval})")
     add("--settle", metavar="TIME", help="wait after the last signer (30s)")
     add("--minimum-signers", metavar="K", help="(the smallest safe number)")
+    add_mode(parser)
 
 
 def read_resource(path: Path) -> dict[str, Any]:
     """Decode a PriceNetwork file without judging its fields. Raises SpecError, which names it."""
     try:
-        return load_yaml(path.read_text(encoding="utf-8"))
+        return load_yaml(read_text(path, limit=YAML_BYTES_MAX))
     except SpecError as error:
         problems = error.problems
         raise SpecError(problem.within(str(path)) for problem in problems) from None
-    except OSError as error:
-        reason = error.strerror or "unreadable"
-    except UnicodeDecodeError:
-        reason = "not UTF-8"
+    except UserFileError as error:
+        reason = error.reason
     words = f"cannot be read ({reason}): give a PriceNetwork file, such as examples/network.yaml"
     raise SpecError([Problem(f"-f {path}", None, words, is_sentence=True)])
 
@@ -90,6 +91,7 @@ class Wishes:
             "spec.price.interval": options.interval,
             "spec.consensus.settle": options.settle,
             "spec.consensus.minimumSigners": _read_number(options.minimum_signers),
+            "spec.consensus.mode": options.mode,
             "spec.pairs": _read_pairs(options.pairs),
         }
         given = {path: value for path, value in values.items() if value is not None}
@@ -108,22 +110,35 @@ class Wishes:
     def lay_over(self, resource: Mapping[str, Any]) -> PriceNetwork:
         """Return the network of `resource` (a decoded file) as these wishes change it.
 
-        Raises SpecError with every problem of both.
+        Prints deprecation warnings to stderr. Raises SpecError with every problem of both.
         """
+        given = dict(self.given)
+        if "spec.pairs" in given:
+            given["spec.pairs"] = _keep_bounds(given["spec.pairs"], resource)
         try:
-            return parse_network(lay_over(resource, self.given))
+            network = parse_network(lay_over(resource, given))
         except SpecError as error:
-            problems = error.problems
-        raise SpecError(map(self._name, problems))
+            raise SpecError(map(self._name, error.problems)) from None
+        self._warn(network.spec)
+        return network
 
     def find_differences(self, held: Document) -> list[str]:
-        """Return each wish that the network of `held` does not fulfil. Raises SpecError."""
-        return [text for path, text in _compare(self.read(), held) if path in self.given]
+        """Return each option that conflicts with the existing network `held`.
+
+        Prints deprecation warnings to stderr. Raises SpecError.
+        """
+        wanted = replace(self, given={"spec.nodes.count": len(held.members), **self.given}).read()
+        self._warn(wanted)
+        return [text for path, text in _compare(wanted, held) if path in self.given]
+
+    def _warn(self, spec: NetworkSpec) -> None:
+        for warning in find_deprecations(spec):
+            print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 
     def _name(self, problem: Problem) -> Problem:
         """Return a problem by the name of the option that it is about, or else within the file."""
         for path, option in _OPTION_BY_FIELD.items():
-            if path in self.given and problem.path.partition("[")[0] == path:
+            if path in self.given and re.sub(r"\[\d+\]$", "", problem.path) == path:
                 return replace(problem, path=option)
         return problem if self.file is None else problem.within(str(self.file))
 
@@ -148,7 +163,6 @@ def explain_differences(folder: Path, differences: Sequence[str]) -> str:
 def _compare(wanted: NetworkSpec, held: Document) -> Iterator[tuple[str, str]]:
     """Yield the path of each field that differs, and what to say of it."""
     count, consensus = wanted.nodes.count, wanted.consensus
-    least = compute_minimum_signers(count, compute_faulty_default(count))
     for path, name, wished, has in (
         ("spec.nodes.count", "nodes", count, len(held.members)),
         (
@@ -166,7 +180,7 @@ def _compare(wanted: NetworkSpec, held: Document) -> Iterator[tuple[str, str]]:
         (
             "spec.consensus.minimumSigners",
             "minimum signers",
-            consensus.minimum_signers or least,
+            consensus.compute_threshold(count),
             held.minimum_signers,
         ),
         (
@@ -180,6 +194,15 @@ def _compare(wanted: NetworkSpec, held: Document) -> Iterator[tuple[str, str]]:
         if wished != has:
             said = [format_pairs(one) if isinstance(one, tuple) else one for one in (wished, has)]
             yield path, f"{name}: {said[0]} asked for, the folder's network has {said[1]}"
+
+
+def _keep_bounds(names: Sequence[str], resource: Mapping[str, Any]) -> list[object]:
+    """Return the pairs that `--pairs` selects, using the file's entry for each that has one."""
+    match resource:
+        case {"spec": {"pairs": [*entries]}}:
+            by_name = {str(one.get("name")): one for one in entries if isinstance(one, Mapping)}
+            return [by_name.get(name, name) for name in names]
+    return list(names)
 
 
 def _read_number(text: str | None) -> int | str | None:

@@ -8,6 +8,7 @@ from typing import Final
 ALLOWED: Final = "a duration such as 30s, 10m or 1h30m, or whole seconds"
 _PATTERN = re.compile(r"(?:(\d{1,6})h)?(?:(\d{1,6})m)?(?:(\d{1,6})s)?", re.ASCII)
 _SECONDS = re.compile(r"\d{1,9}", re.ASCII)
+_CLOCK = re.compile(r"(\d{1,6}):(\d{1,2})(?::(\d{1,2}))?", re.ASCII)
 
 
 def parse_duration(value: object) -> int:
@@ -25,7 +26,17 @@ def parse_duration(value: object) -> int:
         if match and text:
             hours, minutes, seconds = (int(part or 0) for part in match.groups())
             return hours * 3600 + minutes * 60 + seconds
+        if clock := _CLOCK.fullmatch(text):
+            raise ValueError(f"{ALLOWED}; {_explain_clock(clock)}")
     raise ValueError(ALLOWED)
+
+
+def _explain_clock(clock: re.Match[str]) -> str:
+    seconds = int(clock[1]) * 60 + int(clock[2])
+    if clock[3] is not None:
+        return f"write {clock[0]} as {format_duration(seconds * 60 + int(clock[3]))}"
+    short, long = format_duration(seconds), format_duration(seconds * 60)
+    return f"{clock[0]} is ambiguous: write {short} or {long}"
 
 
 def format_duration(seconds: int) -> str:

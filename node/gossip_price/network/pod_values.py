@@ -21,7 +21,7 @@ from pydantic import (
 )
 from typing_extensions import TypedDict  # pydantic takes typing's from Python 3.12 on
 
-_QUANTITY: Final = re.compile(
+QUANTITY_PATTERN: Final = re.compile(
     r"\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?", re.ASCII
 )
 #: What Kubernetes itself gives to containers; all else has a domain before it, or is a huge page.
@@ -31,13 +31,15 @@ _INT_OR_TEXT: Final = {"anyOf": [{"type": "integer"}, {"type": "string"}]}
 
 
 def _check_quantity(value: object) -> object:
-    if isinstance(value, int | str) and _QUANTITY.fullmatch(str(value)):
+    if isinstance(value, float):  # a Pod accepts `cpu: 0.5`
+        value = str(value)
+    if isinstance(value, int | str) and QUANTITY_PATTERN.fullmatch(str(value)):
         return value
     raise ValueError("a Kubernetes quantity, such as 500m or 384Mi")
 
 
 def _check_volume_size(value: object) -> object:
-    match = _QUANTITY.fullmatch(value) if isinstance(value, str) else None
+    match = QUANTITY_PATTERN.fullmatch(value) if isinstance(value, str) else None
     if match is None or not match[1].strip("0."):
         raise ValueError("a Kubernetes quantity above 0, such as 1Gi")
     return value
@@ -96,6 +98,7 @@ class Resources(TypedDict, total=False):
 
     requests: _Quantities
     limits: _Quantities
+    claims: list[_Object]
 
 
 class Affinity(TypedDict, total=False):
@@ -132,10 +135,11 @@ class Spread(TypedDict, total=False):
 class _PodMetadata(TypedDict, total=False):
     labels: _Texts
     annotations: _Texts
+    finalizers: list[StrictStr]
 
 
 class _PodSpec(TypedDict, total=False):
-    """What a pod of ours may be given: all but its names and restarts."""
+    """The fields of a PodSpec that a workload's pod template may set."""
 
     affinity: _Object
     automountServiceAccountToken: StrictBool
@@ -144,18 +148,33 @@ class _PodSpec(TypedDict, total=False):
     dnsPolicy: StrictStr
     enableServiceLinks: StrictBool
     hostAliases: list[_Object]
+    hostIPC: StrictBool
     hostNetwork: StrictBool
+    hostPID: StrictBool
     hostUsers: StrictBool
+    hostname: StrictStr
     imagePullSecrets: list[_Object]
     initContainers: list[_Object]
+    nodeName: StrictStr
     nodeSelector: _Texts
+    os: _Object
+    overhead: _Object
+    preemptionPolicy: StrictStr
+    priority: StrictInt
     priorityClassName: StrictStr
     readinessGates: list[_Object]
+    resourceClaims: list[_Object]
+    resources: _Object
+    restartPolicy: StrictStr
     runtimeClassName: StrictStr
     schedulerName: StrictStr
+    schedulingGates: list[_Object]
     securityContext: _Object
+    serviceAccount: StrictStr
     serviceAccountName: StrictStr
+    setHostnameAsFQDN: StrictBool
     shareProcessNamespace: StrictBool
+    subdomain: StrictStr
     terminationGracePeriodSeconds: StrictInt
     tolerations: list[_Object]
     topologySpreadConstraints: list[_Object]

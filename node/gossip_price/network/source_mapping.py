@@ -8,6 +8,7 @@ source's fields may be is judged in `sources`.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, Final, Literal
 
@@ -36,6 +37,8 @@ from gossip_price.network.spec_values import Listed, Name, Part, Text
 SOURCES_MAX: Final = 32
 ALIASES_MAX: Final = 64
 CREDENTIALS_MAX: Final = 8
+#: `[coinbase, kraken]`, as copied from a manifest into GP_SOURCES.
+_NAME_LIST: Final = re.compile(r"\[([a-z0-9, -]+)\]")
 
 
 Keys = Annotated[tuple[Text, ...], Listed, Field(max_length=PATH_LENGTH_MAX)]
@@ -199,14 +202,13 @@ class SourceSpec(Part):
 
 
 def parse_source(value: object) -> Source:
-    """Read a source: a mapping with a preset's name alone, or with name, url, path …"""
+    """Parse a source: a preset's name, or a mapping with that name or with name, url and path."""
     if isinstance(value, Source):
         return value
+    if isinstance(value, str):
+        value = {"name": value}
     if not isinstance(value, Mapping):
-        shown = f" ({show(value)} given)" if isinstance(value, str) and _is_plain(value) else ""
-        raise make_hidden_error(
-            f"a mapping, with the name of a preset or with name, url and path{shown}"
-        )
+        raise make_hidden_error("the name of a preset, or a mapping with name, url and path")
     try:
         return SourceSpec.model_validate(value).make_source()
     except ValidationError as error:
@@ -276,9 +278,11 @@ def parse_sources(value: object) -> tuple[Source, ...]:
         try:
             listed = json.loads(value)
         except (ValueError, RecursionError):
-            raise make_hidden_error("a JSON list, and this is not JSON") from None
-    elif isinstance(value, str):
-        listed = [{"name": name.strip()} for name in value.split(",") if name.strip()]
+            if (unquoted := _NAME_LIST.fullmatch(value.strip())) is None:
+                raise make_hidden_error("a JSON list, and this is not JSON") from None
+            listed = unquoted[1]
+    if isinstance(listed, str):
+        listed = [name.strip() for name in listed.split(",") if name.strip()]
     if not isinstance(listed, list | tuple) or not 1 <= len(listed) <= SOURCES_MAX:
         raise make_hidden_error(f"1 to {SOURCES_MAX} sources, in a list or with commas between")
     sources = tuple(parse_source(item) for item in listed)

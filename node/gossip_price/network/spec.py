@@ -30,11 +30,13 @@ from gossip_price.network.document import (
     compute_skew,
 )
 from gossip_price.network.keys import parse_address
+from gossip_price.network.price_bounds import BOUNDED_PAIRS_MAX
 from gossip_price.network.problems import Problem, ProblemsError, collect_problems, show
 from gossip_price.network.source_mapping import format_sources
 from gossip_price.network.spec_parts import (
     ConsensusPart,
     KeysPart,
+    Mode,
     NetworkSpec,
     NodesPart,
     PriceNetwork,
@@ -42,7 +44,7 @@ from gossip_price.network.spec_parts import (
     Weights,
 )
 from gossip_price.network.spec_values import Part
-from gossip_price.network.strict_yaml import load_mapping
+from gossip_price.network.strict_yaml import load_resource
 
 API_VERSION: Final = "gossip-price.io/v1alpha1"
 KIND: Final = "PriceNetwork"
@@ -76,6 +78,9 @@ def parse_network(raw: object) -> PriceNetwork:
         pairs = spec.pairs if spec.document_ref is None else ()
         if problem := find_unconverted(pairs, spec.price.sources, spec.price.derived):
             problems.append(Problem("spec.price.sources", None, problem, is_sentence=True))
+        if (bounded := len(spec.price_bounds)) > BOUNDED_PAIRS_MAX:
+            allowed = f"minPrice or maxPrice on at most {BOUNDED_PAIRS_MAX} pairs"
+            problems.append(Problem("spec.pairs", f"{bounded} pairs with bounds", allowed))
     given = raw.get("spec") if isinstance(raw, Mapping) else None
     if isinstance(given, Mapping):
         problems += _find_contradictions(given)
@@ -85,14 +90,14 @@ def parse_network(raw: object) -> PriceNetwork:
 
 
 def parse_yaml(text: str) -> PriceNetwork:
-    """Read a PriceNetwork file (YAML or JSON, one document). Raises SpecError."""
+    """Parse the one PriceNetwork in a YAML or JSON file. Raises SpecError."""
     return parse_network(load_yaml(text))
 
 
 def load_yaml(text: str) -> dict[str, Any]:
     """Decode such a file without judging its fields. Raises SpecError, which names the line."""
     try:
-        return load_mapping(text)
+        return load_resource(text, KIND)
     except ProblemsError as error:
         raise SpecError(error.problems) from None
 
@@ -151,7 +156,8 @@ def _find_contradictions(spec: Mapping[str, Any]) -> list[Problem]:
         names = [source.name for source in price.sources]
         problems += _find_repeated("spec.price.sources", names)
     if isinstance(pairs := spec.get("pairs"), list | tuple):
-        problems += _find_repeated("spec.pairs", [pair for pair in pairs if isinstance(pair, str)])
+        given = [pair.get("name") if isinstance(pair, Mapping) else pair for pair in pairs]
+        problems += _find_repeated("spec.pairs", [name for name in given if isinstance(name, str)])
         if nodes:
             problems += _find_size_problems(nodes.count, len(pairs))
     if keys:
@@ -198,7 +204,7 @@ def _find_quorum_problems(count: int, consensus: ConsensusPart) -> Iterable[Prob
             )
     elif minimum > count:
         yield Problem(path, str(minimum), f"at most nodes.count ({count})")
-    elif minimum < least:
+    elif minimum < least and consensus.mode is not Mode.EVERY_NODE:
         yield Problem(
             path,
             str(minimum),
@@ -260,7 +266,7 @@ def make_document(
         previous=ZERO_HASH,
         start=start - start % interval,
         interval=interval,
-        minimum_signers=consensus.minimum_signers or compute_minimum_signers(len(roster), faulty),
+        minimum_signers=consensus.compute_threshold(len(roster)),
         faulty=faulty,
         fallback_delay=compute_fallback_delay(interval),
         skew=compute_skew(interval),

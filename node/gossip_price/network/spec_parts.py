@@ -15,14 +15,21 @@ from pydantic import (
     BaseModel,
     ConfigDict,
     Field,
+    GetPydanticSchema,
     StrictBool,
     StrictInt,
     StrictStr,
     model_validator,
 )
 from pydantic.alias_generators import to_camel
+from pydantic_core import core_schema
 
-from gossip_price.network.document import MEMBER_PAIRS_MAX, MEMBERS_MAX
+from gossip_price.network.document import (
+    MEMBER_PAIRS_MAX,
+    MEMBERS_MAX,
+    compute_faulty_default,
+    compute_minimum_signers,
+)
 from gossip_price.network.multiaddrs import FULL_PATTERN, HOST_PATTERN, check_full, check_host
 from gossip_price.network.pod_values import (
     Affinity,
@@ -34,6 +41,7 @@ from gossip_price.network.pod_values import (
     VolumeSize,
 )
 from gossip_price.network.presets import PRESETS
+from gossip_price.network.price_bounds import UNBOUNDED, BoundsSpec, PriceBounds
 from gossip_price.network.problems import make_hidden_error
 from gossip_price.network.source_mapping import SOURCES_MAX, SecretKey, SourceValue
 from gossip_price.network.spec_values import (
@@ -47,6 +55,7 @@ from gossip_price.network.spec_values import (
     PeerId,
     PlainProxy,
     Text,
+    check_pair_name,
 )
 
 
@@ -69,6 +78,39 @@ class Weights(Enum):
 
     EQUAL = "Equal"
     VOLUME = "Volume"
+
+
+class Mode(Enum):
+    """Values of the deprecated `consensus.mode`."""
+
+    ROUNDS = "Rounds"
+    EVERY_NODE = "EveryNode"
+
+
+class PairSpec(BoundsSpec):
+    """A pair name such as ETH-USD, or a mapping with the name and price bounds."""
+
+    name: Pair = Field(description="The pair, as BASE-QUOTE in capitals.")
+    decimals: Annotated[StrictInt, Field(ge=0, le=18)] | None = Field(
+        default=None, description="Deprecated and ignored: all prices have 18 decimals."
+    )
+
+
+def _parse_pair(value: object) -> str | PairSpec:
+    if isinstance(value, Mapping | PairSpec):
+        return PairSpec.model_validate(value)
+    return check_pair_name(value)
+
+
+#: A plain union would report every error once for each alternative.
+PairEntry = Annotated[
+    str | PairSpec,
+    GetPydanticSchema(
+        lambda _, handler: core_schema.no_info_plain_validator_function(
+            _parse_pair, json_schema_input_schema=handler(PairSpec)
+        )
+    ),
+]
 
 
 class ProxyPart(Part):
@@ -168,6 +210,21 @@ class ConsensusPart(Part):
     settle: Interval = Field(
         default=30, description="a proven price is stored this long after its last new signer"
     )
+    mode: Mode | None = Field(
+        default=None,
+        description="Deprecated: every network agrees on one report per round. With `EveryNode`,"
+        " an unsafe `minimumSigners` is raised instead of rejected.",
+    )
+
+    def compute_threshold(self, members: int) -> int:
+        """Return how many of `members` must sign."""
+        faulty = compute_faulty_default(members)
+        default = compute_minimum_signers(members, faulty)
+        if self.minimum_signers is None:
+            return default
+        if self.mode is Mode.EVERY_NODE and 2 * self.minimum_signers <= members + faulty:
+            return min(default, members)
+        return self.minimum_signers
 
 
 class Storage(Part):
@@ -382,11 +439,13 @@ class DocumentRef(Part):
 class NetworkSpec(Part):
     """What somebody wants a network to be."""
 
-    pairs: Annotated[tuple[Pair, ...], Listed, Field(min_length=1, max_length=MEMBER_PAIRS_MAX)] = (
-        Field(
-            default=("ETH-USD",),
-            description="whose prices are agreed on, as BASE-QUOTE in capitals",
-        )
+    pair_entries: Annotated[
+        tuple[PairEntry, ...], Listed, Field(min_length=1, max_length=MEMBER_PAIRS_MAX)
+    ] = Field(
+        default=("ETH-USD",),
+        alias="pairs",
+        description="Pairs to agree on: each is a name (BASE-QUOTE in capitals) or a mapping with"
+        " `name` and price bounds",
     )
     document_ref: DocumentRef | None = Field(
         default=None, description="a supplied document: then no epochs are made here"
@@ -426,6 +485,20 @@ class NetworkSpec(Part):
         description="`Retain` leaves identities, the database's password and volume",
     )
     paused: StrictBool = Field(default=False, description="the operator touches nothing")
+
+    @property
+    def pairs(self) -> tuple[str, ...]:
+        """The names of the pairs."""
+        return tuple(entry if isinstance(entry, str) else entry.name for entry in self.pair_entries)
+
+    @property
+    def price_bounds(self) -> dict[str, PriceBounds]:
+        """The bounds of the pairs that have any."""
+        return {
+            entry.name: entry.bounds
+            for entry in self.pair_entries
+            if isinstance(entry, PairSpec) and entry.bounds != UNBOUNDED
+        }
 
 
 class Metadata(BaseModel):

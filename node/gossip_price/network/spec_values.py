@@ -31,7 +31,8 @@ from gossip_price.network.problems import make_hidden_error
 #: Pairs that are made of others, in one configuration.
 DERIVED_MAX: Final = 256
 
-_PERCENT: Final = re.compile(r"([0-9]{1,3})(?:\.([0-9]{1,2}))?%")
+_PERCENT: Final = re.compile(r"\+?([0-9]{0,3})(?:\.([0-9]{0,2})0*)? *%")
+_BARE_NUMBER: Final = re.compile(r"[0-9]{1,5}(\.[0-9]{1,5})?")
 _HOST_PORT: Final = r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}/?"
 _PROXY: Final = re.compile(rf"https?://([^\s/?#@]+@)?{_HOST_PORT}", re.ASCII)
 
@@ -43,11 +44,17 @@ def parse_deviation(value: object) -> int:
         points = int(match.group(1) + (match.group(2) or "").ljust(2, "0"))
     if 1 <= points <= 10_000:
         return points
+    if isinstance(value, str | float) and _BARE_NUMBER.fullmatch(str(value)):
+        raise ValueError(
+            "percent as text (0.5%) or basis points as an unquoted integer (50);"
+            f" {value} is ambiguous because it could be either"
+        )
     raise ValueError("percent as text from 0.01% to 100%, or basis points from 1 to 10000")
 
 
-def _check_pair_name(name: str) -> str:
-    if PAIR_PATTERN.fullmatch(name) is None:
+def check_pair_name(name: object) -> str:
+    """Return `name` if it is a valid pair name. Raises ValueError."""
+    if not isinstance(name, str) or PAIR_PATTERN.fullmatch(name) is None:
         raise ValueError("BASE-QUOTE in capitals and digits, such as ETH-USD")
     return name
 
@@ -131,7 +138,7 @@ Text = Annotated[StrictStr, Field(min_length=1, max_length=1024)]
 Listed = BeforeValidator(_as_tuple)
 Pair = Annotated[
     StrictStr,
-    AfterValidator(_check_pair_name),
+    AfterValidator(check_pair_name),
     Field(
         description="such as ETH-USD; all members and sources use this spelling",
         json_schema_extra={"pattern": f"^{PAIR_PATTERN.pattern}$", "maxLength": 25},

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from gossip_price.network.price_bounds import make_bounds_variables
 from gossip_price.network.sources import Credential
 from gossip_price.network.spec import make_price_variables
 from gossip_price.network.spec_parts import CaKind, PricePart
@@ -154,16 +155,15 @@ def make_address_env(inputs: Inputs) -> list[Manifest]:
 
 def _make_env(inputs: Inputs) -> list[Manifest]:
     price = inputs.spec.price
+    variables = make_price_variables(_point_to_files(price))
+    variables |= make_bounds_variables(inputs.spec.price_bounds)
     return [
         *make_address_env(inputs),
         {"name": "GP_SIGNINGKEY_FILE", "value": f"{KEYS_PATH}/signing.key"},
         {"name": "GP_IDENTITYKEY_FILE", "value": f"{KEYS_PATH}/identity.key"},
         {"name": "GP_JOURNAL_FILE", "value": f"{JOURNAL_PATH}/journal.sqlite"},
         {"name": "GP_DATABASEURL_FILE", "value": f"{DATABASE_PATH}/url"},
-        *(
-            {"name": name, "value": _escape(value)}
-            for name, value in make_price_variables(_point_to_files(price)).items()
-        ),
+        *({"name": name, "value": _escape(value)} for name, value in variables.items()),
         *_make_way_out(price),
     ]
 

@@ -21,7 +21,14 @@ from gossip_price.adapters.sources.answer import Quote, WrongAnswerError, to_uni
 from gossip_price.adapters.sources.client import GOOD, Answered, SourceClient
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client, make_tls
-from gossip_price.adapters.sources.pricing import Decided, compute_median, convert, decide, derive
+from gossip_price.adapters.sources.pricing import (
+    Answers,
+    Decided,
+    compute_median,
+    convert,
+    decide,
+    derive,
+)
 from gossip_price.adapters.sources.stream import StreamClient
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import (
@@ -33,6 +40,7 @@ from gossip_price.network.conversions import (
     multiply,
     order_derived,
 )
+from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.ports import Clock
 
@@ -76,8 +84,8 @@ class HttpPriceSource:
     for. A source's own timestamp may be at most `max_age_s` old (or ahead); one try takes at most
     `timeout_s`. `pairs` are what it will be asked for, as far as that is known. `proxy` is a URL,
     `ca_file` has further authorities. `dice` gives [0, 1) for the jitter of retries, `sleep` waits
-    for them. Unless `may_stream`, no source's stream is opened. Raises ValueError for what cannot
-    work.
+    for them. Unless `may_stream`, no source's stream is opened. A price outside its pair's
+    `bounds` is discarded. Raises ValueError for an unusable configuration.
     """
 
     def __init__(
@@ -90,6 +98,7 @@ class HttpPriceSource:
         clock: Clock,
         pairs: Sequence[str] = (),
         derived: Derived = MappingProxyType({}),
+        bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
         is_weighted: bool = False,
         may_stream: bool = True,
         proxy: str | None = None,
@@ -119,6 +128,7 @@ class HttpPriceSource:
         self.seen: tuple[SourcePrice, ...] = ()
         self._derived = {pair: find_factors(pair, derived[pair]) for pair in order_derived(derived)}
         self._parts = derived
+        self._bounds = bounds
         self._is_weighted = is_weighted
         self._clock = clock
         tls = make_tls(ca_file)
@@ -196,7 +206,7 @@ class HttpPriceSource:
         needed = dict.fromkeys(ours, self.min_sources)
 
         def is_enough(pairs: Collection[str]) -> bool:
-            return all(_count_good(pair, said) >= needed.get(pair, 1) for pair in pairs)
+            return all(self._count_good(pair, said) >= needed.get(pair, 1) for pair in pairs)
 
         asking = [
             asyncio.create_task(client.ask(had[name], said[name], is_enough))
@@ -222,6 +232,22 @@ class HttpPriceSource:
         self.seen = tuple(self._newest[pair].seen for pair in pairs)
         return self.seen
 
+    def _get_bounds(self, pair: str) -> PriceBounds:
+        return self._bounds.get(pair, UNBOUNDED)
+
+    def _count_good(self, pair: str, said: _Said) -> int:
+        """Count the usable quotes so far. Bounds cannot be checked before a quote is converted."""
+        bounds = self._get_bounds(pair)
+        return sum(
+            not bounds.find_violation(answer.price) or bool(source.find_rate(pair))
+            for source in self._sources
+            if isinstance(answer := said[source.name].get(pair), Quote)
+        )
+
+    def _decide(self, pair: str, answers: Answers, min_sources: int) -> Decided:
+        bounds = self._get_bounds(pair)
+        return decide(pair, answers, min_sources, is_weighted=self._is_weighted, bounds=bounds)
+
     def _decide_all(self, asked: Sequence[str], said: _Said) -> dict[str, Decided]:
         """Decide first the rates that others are converted by, then all pairs, then what is made
         of them."""
@@ -237,23 +263,25 @@ class HttpPriceSource:
                 for name, answers in said.items()
                 if pair in answers and not rates[name][pair]
             }
-            if price := decide(pair, unconverted, 1, is_weighted=self._is_weighted).price:
+            if price := self._decide(pair, unconverted, 1).price:
                 prices[pair] = price
         for pair, factors in self._derived.items():
             if all(factor.pair in prices for factor in factors):
-                prices[pair] = multiply(factors, prices)
+                price = multiply(factors, prices)
+                if not self._get_bounds(pair).find_violation(price):
+                    prices[pair] = price
         decided: dict[str, Decided] = {}
         for pair in asked:
             answers = {name: given[pair] for name, given in said.items() if pair in given}
             converted = convert(answers, {name: rates[name][pair] for name in answers}, prices)
-            one = decide(pair, converted, self.min_sources, is_weighted=self._is_weighted)
+            one = self._decide(pair, converted, self.min_sources)
             decided[pair] = one
             for name, answer in one.answers.items():
                 outcome = answer.reason if isinstance(answer, WrongAnswerError) else GOOD
                 self._answers[name, outcome] += 1
         for pair, factors in self._derived.items():
             if all(factor.pair in decided for factor in factors):
-                decided[pair] = derive(pair, factors, decided)
+                decided[pair] = derive(pair, factors, decided, self._get_bounds(pair))
         return decided
 
     def describe(self, pair: str | None = None) -> tuple[SourceAnswer, ...]:
@@ -301,10 +329,6 @@ class HttpPriceSource:
 def _get_quote(answer: Answered) -> Quote | None:
     """Return the price that was said, whether it counts or not."""
     return answer.quote if isinstance(answer, WrongAnswerError) else answer
-
-
-def _count_good(pair: str, said: _Said) -> int:
-    return sum(isinstance(answers.get(pair), Quote) for answers in said.values())
 
 
 async def _await_answers(

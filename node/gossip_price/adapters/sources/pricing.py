@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from gossip_price.adapters.sources.answer import Quote, WrongAnswerError, to_units
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import ARITHMETIC, Factor, multiply
+from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
 
 #: A source further than this from the median is not quoting the same market. A share of the
 #: median, not a number of sigmas: one liar among three moves sigma far enough to hide in it.
@@ -64,9 +65,17 @@ def _convert(
     return answer._replace(price=price)
 
 
-def decide(pair: str, answers: Answers, min_sources: int, *, is_weighted: bool = False) -> Decided:
+def decide(
+    pair: str,
+    answers: Answers,
+    min_sources: int,
+    *,
+    is_weighted: bool = False,
+    bounds: PriceBounds = UNBOUNDED,
+) -> Decided:
     """Return the median of the good answers, or why there are too few."""
-    answers = _refuse_outliers(answers)
+    # Bounds come first, so that an out-of-bounds price cannot make a valid one an outlier.
+    answers = _refuse_outliers({name: _apply_bounds(one, bounds) for name, one in answers.items()})
     good = {name: one for name, one in answers.items() if isinstance(one, Quote)}
     if len(good) < min_sources:
         return Decided(None, _explain(pair, len(good), min_sources, answers), answers)
@@ -82,7 +91,12 @@ def decide(pair: str, answers: Answers, min_sources: int, *, is_weighted: bool =
     return Decided(median, seen, answers)
 
 
-def derive(pair: str, factors: Sequence[Factor], parts: Mapping[str, Decided]) -> Decided:
+def derive(
+    pair: str,
+    factors: Sequence[Factor],
+    parts: Mapping[str, Decided],
+    bounds: PriceBounds = UNBOUNDED,
+) -> Decided:
     """Return the price of a pair that is made of others; none if one of them has none."""
     prices: dict[str, Decimal] = {}
     names: set[str] = set()
@@ -94,6 +108,8 @@ def derive(pair: str, factors: Sequence[Factor], parts: Mapping[str, Decided]) -
         prices[part] = price
         names.update(seen.sources)
     price = multiply(factors, prices)
+    if violation := bounds.find_violation(price):
+        return Decided(None, SourcePrice(pair, 0, reason="out_of_range", detail=violation), {})
     try:
         seen = SourcePrice(pair, to_units(price), sources=tuple(sorted(names)))
     except WrongAnswerError as error:
@@ -120,6 +136,14 @@ def compute_median(quotes: Sequence[Quote], *, is_weighted: bool = False) -> Dec
         if passed > half:
             return price
     raise AssertionError("the weights of all are more than half of them")
+
+
+def _apply_bounds(
+    answer: Quote | WrongAnswerError, bounds: PriceBounds
+) -> Quote | WrongAnswerError:
+    if isinstance(answer, Quote) and (violation := bounds.find_violation(answer.price)):
+        return WrongAnswerError("out_of_range", violation, quote=answer)
+    return answer
 
 
 def _refuse_outliers(answers: Answers) -> Answers:

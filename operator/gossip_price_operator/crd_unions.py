@@ -1,0 +1,83 @@
+"""Admission checks for values of several JSON types: pairs, sources and CPU quantities. Pure.
+
+A structural schema has no string-or-object or string-or-number type, so these values are untyped.
+OpenAPI keywords still apply, each to its own JSON type. CEL reaches a list of them only through
+`dyn()`, and can only count and compare its entries. The operator reports the remaining errors.
+"""
+
+from __future__ import annotations
+
+from itertools import combinations
+from typing import Any, Final
+
+from gossip_price.network.pod_values import QUANTITY_PATTERN
+from gossip_price.network.presets import PRESETS
+
+Schema = dict[str, Any]
+
+#: CEL's cost limit rules out comparing all entries of a longer list.
+_COMPARED_MAX: Final = 64
+
+
+def make_pair_entry(mapping: Schema) -> Schema:
+    """Return the schema of a pair, given the schema of its mapping form."""
+    optional = [name for name in mapping["properties"] if name != "name"]
+    # Unknown fields of an untyped value are preserved, so they are detected by counting.
+    field_sets = [
+        {"required": ["name", *fields], "maxProperties": count + 1}
+        for count in range(len(optional) + 1)
+        for fields in combinations(optional, count)
+    ]
+    return _allow_name(mapping, mapping["properties"]["name"]["pattern"]) | {"anyOf": field_sets}
+
+
+def make_source_entry(mapping: Schema) -> Schema:
+    """Return the schema of a source, given the schema of its mapping form."""
+    custom = {"required": ["url", "path"]}
+    preset = {"properties": {"name": {"enum": sorted(PRESETS)}}}
+    # Separate checks, because the API server explains only one alternative of each.
+    checks = [
+        {"anyOf": [preset, {"required": ["url"]}]},
+        {"anyOf": [custom, {"not": {"anyOf": [{"required": ["url"]}, {"required": ["path"]}]}}]},
+    ]
+    return _allow_name(mapping, f"^({'|'.join(sorted(PRESETS))})$") | {"allOf": checks}
+
+
+def make_quantities(typed: Schema) -> Schema:
+    """Return the schema of requests or limits, in which `cpu` may be a fraction such as 0.5."""
+    quantity = typed["additionalProperties"]
+    cpu = {
+        "x-kubernetes-preserve-unknown-fields": True,
+        "pattern": f"^{QUANTITY_PATTERN.pattern}$",
+        "minimum": 0,
+    }
+    return {
+        "type": "object",
+        "maxProperties": typed["maxProperties"],
+        "properties": {"cpu": cpu, "memory": {**quantity}, "ephemeral-storage": {**quantity}},
+        # Extended resources and huge pages have arbitrary names.
+        "x-kubernetes-preserve-unknown-fields": True,
+    }
+
+
+def make_unique_rule(field: str) -> Schema:
+    """Return a CEL rule, for the parent of the list `field`, that rejects identical entries.
+
+    `x-kubernetes-list-type: set` would make server-side apply reject every mapping.
+    """
+    entries, indexes = f"dyn(self).{field}", list(range(_COMPARED_MAX))
+    return {
+        # Unlike `==`, `in` has a bounded cost estimate for values of unknown size.
+        "rule": f"!has({entries}) || {indexes}.all(i, i >= size({entries}) ||"
+        f" {indexes}.all(j, j >= i || !({entries}[i] in [{entries}[j]])))",
+        "message": f"{field}: Duplicate value; list each entry only once",
+    }
+
+
+def _allow_name(mapping: Schema, pattern: str) -> Schema:
+    return {key: value for key, value in mapping.items() if key != "type"} | {
+        "x-kubernetes-preserve-unknown-fields": True,
+        "pattern": pattern,
+        # Numbers, booleans and lists satisfy both keywords vacuously, so this rejects them.
+        "not": {"maxLength": 0, "maxProperties": 0},
+    }

@@ -9,6 +9,7 @@ import random
 import re
 import shlex
 import socket
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -439,3 +440,13 @@ def test_a_missing_postgres_version_leaves_the_directory_unchanged(
     assert run(["up", "--feed", "simulated", "--data", str(tmp_path)]) == 1
     assert "brew install postgresql@98" in capsys.readouterr().err
     assert sorted(tmp_path.rglob("*")) == before
+
+
+def test_price_bounds_are_kept_until_a_manifest_changes_them(tmp_path: Path) -> None:
+    bounded = write_resource(tmp_path / "a.yaml", {"pairs": [{"name": "ETH-USD", "maxPrice": 9}]})
+    plain = write_resource(tmp_path / "b.yaml", {})
+    limits = {"ETH-USD": (None, 9)}
+    for file, expected in ((bounded, limits), (None, limits), (plain, {}), (bounded, limits)):
+        take_network(parse("--data", str(tmp_path), *(("-f", str(file)) if file else ())))
+        with closing(DataFolder.open(tmp_path)) as folder:
+            assert folder.read_bounds() == expected

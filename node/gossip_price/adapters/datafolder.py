@@ -5,6 +5,7 @@
     bootstrap/identity.key
     postgres/                               the embedded database of `up`
     price-kind                              whether `up` signs real or simulated prices here
+    price-bounds.json                       minPrice and maxPrice of the last manifest, if any
 
 Made by `network new` or by the first `up`. One process owns it at a time, by a lock that the
 system releases however that process ends. Knows where things are and whose they are; what a
@@ -13,7 +14,10 @@ network should be is decided elsewhere.
 
 from __future__ import annotations
 
+import errno
+import os
 import secrets
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import IO, Final, Self
@@ -30,14 +34,17 @@ from gossip_price.adapters.keyfiles import (
     read_member,
 )
 from gossip_price.adapters.network_file import read_network, write_network
-from gossip_price.adapters.owned import OwnedError, take_lock
+from gossip_price.adapters.owned import OwnedError, sync_folder, take_lock
 from gossip_price.network.document import DocumentError, Member, NetworkFile
 from gossip_price.network.keys import compute_peer_id
+from gossip_price.network.price_bounds import PriceBounds, format_bounds, parse_bounds
 from gossip_price.network.problems import Problem
 from gossip_price.network.spec import SpecError, make_network_file
 from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 NETWORK_FILE: Final = "network.json"
+BOUNDS_FILE: Final = "price-bounds.json"
 BOOTSTRAP: Final = "bootstrap"
 POSTGRES: Final = "postgres"
 JOURNAL: Final = "journal.sqlite"
@@ -125,9 +132,9 @@ class DataFolder:
         """Return the network that is here, or None. Raises DataFolderError where it is damaged."""
         try:
             file = read_network(self.network_path)
-        except FileNotFoundError:
-            return None
         except OSError as error:
+            if error.errno == errno.ENOENT:
+                return None
             raise DataFolderError(f"{self.network_path}: {error.strerror}") from error
         except DocumentError as error:
             raise DataFolderError(f"{error}, or {REMEDY}") from error
@@ -174,6 +181,7 @@ class DataFolder:
                 peer_id = compute_peer_id(read_key(self._bootstrap_key))
                 known = (*file.peers.bootstrap, f"{bootstrap}/p2p/{peer_id}")
                 file = replace(file, peers=replace(file.peers, bootstrap=known))
+            self.write_bounds(spec.price_bounds)
             write_network(self.network_path, file)
         except KeyFileError as error:
             raise DataFolderError(str(error)) from error
@@ -182,6 +190,24 @@ class DataFolder:
                 f"{self.path}: {error.strerror}; free it, or choose another folder"
             ) from error
         return self._describe(file)
+
+    def read_bounds(self) -> dict[str, PriceBounds]:
+        """Return the saved price bounds. Raises DataFolderError."""
+        path = self.path / BOUNDS_FILE
+        try:
+            return parse_bounds(read_text(path, limit=YAML_BYTES_MAX)) if path.exists() else {}
+        except UserFileError as error:
+            raise DataFolderError(str(error)) from error
+        except ValueError as error:
+            raise DataFolderError(
+                f"{path}: invalid price bounds ({error}); pass the manifest with -f to rewrite them"
+            ) from error
+
+    def write_bounds(self, bounds: Mapping[str, PriceBounds]) -> None:
+        """Save price bounds for later runs without a manifest. Raises DataFolderError."""
+        path = self.path / BOUNDS_FILE
+        if bounds or path.exists():
+            write_record(path, format_bounds(bounds))
 
     @property
     def _bootstrap_key(self) -> Path:
@@ -215,3 +241,19 @@ class DataFolder:
             instead = f"{error}, or" if error.remedy else f"{error}; remedy: {_RESTORE}, or"
             raise DataFolderError(f"{instead} {REMEDY}") from error
         return LocalNetwork(file, bootstrap, self._bootstrap_key, tuple(nodes))
+
+
+def write_record(path: Path, line: str) -> None:
+    """Replace a one-line file in a locked folder atomically. Raises DataFolderError."""
+    temporary = path.with_name(f".{path.name}.new")
+    try:
+        with temporary.open("w") as file:
+            file.write(f"{line}\n")
+            file.flush()
+            os.fsync(file.fileno())
+        temporary.replace(path)
+        sync_folder(path.parent)
+    except OSError as error:
+        raise DataFolderError(
+            f"{path}: cannot be written ({error.strerror}); check permissions and free space"
+        ) from error

@@ -33,6 +33,7 @@ _NEXT_ROUNDS: Final = """
 SELECT DISTINCT ON (round) round, epoch, pair, price FROM prices
 WHERE round > $1 AND epoch = ANY($2::text[]) ORDER BY round LIMIT 1000
 """
+_JOURNAL_TABLES: Final = "SELECT name FROM sqlite_master WHERE name IN ('proven', 'format1_proven')"
 _QUERY_TIMEOUT_S: Final = 300.0
 _WALK: Final = Walk()
 
@@ -102,10 +103,11 @@ def _check_journal(path: Path, epochs: _Epochs) -> set[bool]:
         journal.row_factory = sqlite3.Row
         # The nodes' own locking mode, which needs no -shm file.
         journal.execute("PRAGMA locking_mode = EXCLUSIVE")
-        for row in journal.execute("SELECT * FROM proven"):
-            found.update(_check_report(dict(row), epochs))
-            if not all(found):
-                break
+        for (table,) in journal.execute(_JOURNAL_TABLES).fetchall():
+            for row in journal.execute(f"SELECT * FROM {table}"):  # noqa: S608 # one of two names
+                found.update(_check_report(dict(row), epochs))
+                if not all(found):
+                    return found
     return found
 
 

@@ -7,8 +7,7 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from gossip_price.adapters.datafolder import DataFolderError
-from gossip_price.adapters.owned import sync_folder
+from gossip_price.adapters.datafolder import DataFolderError, write_record
 from gossip_price.user_files import UserFileError, read_text
 
 KIND_FILE: Final = "price-kind"
@@ -44,17 +43,5 @@ def read_kind(folder: Path) -> PriceKind | None:
 def record_kind(folder: Path, held: PriceKind | None, added: PriceKind) -> None:
     """Durably record that `added` prices join the `held` ones. Raises DataFolderError."""
     kind = added if held in (None, PriceKind.UNKNOWN, added) else PriceKind.MIXED
-    if kind == read_kind(folder):
-        return
-    path, temporary = folder / KIND_FILE, folder / f".{KIND_FILE}.new"
-    try:
-        with temporary.open("w") as file:
-            file.write(f"{kind}\n")
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
-        sync_folder(folder)
-    except OSError as error:
-        raise DataFolderError(
-            f"{path}: cannot be written ({error.strerror}); check permissions and free space"
-        ) from error
+    if kind != read_kind(folder):
+        write_record(folder / KIND_FILE, kind)

@@ -21,6 +21,7 @@ from gossip_price.network.document import NetworkFile
 from gossip_price.network.durations import format_duration
 from gossip_price.network.keys import shorten
 from gossip_price.network.pairs import format_pairs
+from gossip_price.network.price_bounds import PriceBounds, describe_bounds
 
 #: From the banner until all nodes have started, on two cores at once, and met each other.
 START_S: Final = 6
@@ -46,6 +47,7 @@ class Start:
     database: str = field(repr=False)
     prices: str
     psql: str = "psql"
+    bounds: Mapping[str, PriceBounds] = field(default_factory=dict)
 
 
 def make_lines(start: Start, now_s: int) -> list[str]:
@@ -57,6 +59,7 @@ def make_lines(start: Start, now_s: int) -> list[str]:
         "",
         *list_processes(start.network, start.layout, start.prices),
         "",
+        *([f"bounds    {describe_bounds(start.bounds)}"] if start.bounds else []),
         *make_hints(
             start.folder, hide_password(start.database), program, start.network.file, start.psql
         ),

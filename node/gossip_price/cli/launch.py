@@ -44,6 +44,7 @@ from gossip_price.cli.prices import NoLivePricesError, choose_prices, describe_m
 from gossip_price.cli.wishes import Wishes, explain_differences, find_differences
 from gossip_price.network.database_url import DatabaseUrlError
 from gossip_price.network.presets import make_coinbase_like
+from gossip_price.network.price_bounds import make_bounds_variables
 from gossip_price.network.spec import make_price_variables, make_resource
 from gossip_price.network.spec_parts import PriceNetwork, PricePart
 
@@ -135,7 +136,7 @@ class Launch:
         network, wanted = self._take_network(folder)
         layout = self._choose_layout(len(network.nodes))
         pairs = network.file.epochs[-1].pairs
-        held = read_kind(folder.path)
+        held, bounds = read_kind(folder.path), folder.read_bounds()
         database = self._order.database or await self._start_postgres(folder, stack)
         with _reporting_database_errors():
             held = held or await infer_kind(network, database)
@@ -153,7 +154,8 @@ class Launch:
             prices = replace(prices, variables=make_price_variables(PricePart(sources=(source,))))
         record_kind(folder.path, held, prices.kind)
         self._display.show_start(
-            Start(network, layout, folder.path, database, prices.words, psql), int(time.time())
+            Start(network, layout, folder.path, database, prices.words, psql, bounds),
+            int(time.time()),
         )
         if warning := describe_mixing(held, prices.kind):
             self._display.warn("prices_mixed", warning)
@@ -164,7 +166,7 @@ class Launch:
             layout,
             network_path=folder.network_path,
             database=database,
-            prices=prices.variables,
+            prices={**prices.variables, **make_bounds_variables(bounds)},
             access=wanted.spec.access.mode.value,
         ):
             self._supervisor.start(child)
@@ -201,6 +203,8 @@ class Launch:
             if differences:
                 message = explain_differences(order.data, differences)
                 raise LaunchError(message, _EXIT_CONFIGURATION)
+            if order.resource is not None:
+                folder.write_bounds(wanted.spec.price_bounds)
             return held, wanted
         wanted = order.wishes.lay_over(
             order.resource or make_resource({"price": {"interval": INTERVAL_S}})

@@ -1,0 +1,89 @@
+"""The record of real or simulated prices in a data directory, and inference without one."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+from decimal import Decimal
+
+import pytest
+
+from gossip_price.adapters.datafolder import DataFolderError, Identity, LocalNetwork
+from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.price_evidence import infer_kind
+from gossip_price.adapters.price_kind import PriceKind, read_kind, record_kind
+from gossip_price.network.document import NetworkFile
+from networks import make_network
+
+NETWORK = make_network(start=1_800_000_000)
+#: What the feed of release a0bdc29 served at the start of the first round, and a second later.
+FIRST, SECOND = Decimal("2977.2054"), Decimal("2977.1762")
+MARKET = FIRST.quantize(Decimal("0.01"))
+INSERT = """
+INSERT INTO prices (id, price, first_signer, sign_data, lastsigned_time, pair, round, epoch, prices,
+                    proof)
+VALUES ($1, $2, $3, '[]', now(), 'ETH-USD', $4, $5, $5, '{}')
+"""
+
+
+@pytest.fixture
+def network(tmp_path):
+    node = Identity("node-1", NETWORK.document.members[0], tmp_path, tmp_path, tmp_path / "journal")
+    return LocalNetwork(NetworkFile((NETWORK.document,)), "", tmp_path, (node,))
+
+
+@pytest.mark.parametrize(
+    ("prices", "kind"),
+    [
+        ([], None),
+        ([FIRST], "simulated"),
+        ([(FIRST + SECOND) / 2], "simulated"),
+        ([MARKET], "real"),
+        ([FIRST, MARKET], "real"),
+    ],
+)
+async def test_stored_prices_are_compared_with_the_feed(network, postgres_url, sql, prices, kind):
+    signer, epoch = NETWORK.document.members[0].address, f"0x{NETWORK.document.hash.hex()}"
+    for index, price in enumerate(prices):
+        await sql.execute(INSERT, f"0x{index:064x}", price, signer, NETWORK.round(index), epoch)
+    assert await infer_kind(network, postgres_url) == kind
+
+
+@pytest.mark.parametrize(
+    ("prices", "kind"), [([], "unknown"), ([SECOND], "simulated"), ([FIRST, MARKET], "real")]
+)
+async def test_journals_are_evidence_if_the_database_is_new(network, empty_url, prices, kind):
+    path = network.nodes[0].journal
+    with closing(SqliteJournal(path, address=bytes(20), network_id=bytes(32), now_ms=0)) as journal:
+        for index, price in enumerate(prices):
+            journal.write([NETWORK.record(NETWORK.signed(index, int(price * 10**18)))])
+    assert await infer_kind(network, empty_url) == kind
+
+
+async def test_a_damaged_journal_is_not_assumed_to_be_simulated(network, empty_url):
+    network.nodes[0].journal.write_text("not a database")
+    assert await infer_kind(network, empty_url) == "unknown"
+
+
+async def test_format_1_rows_name_their_sources(network, postgres_url, sql):
+    await sql.execute("CREATE TABLE format1_prices (source jsonb, report bytea)")
+    await sql.execute("GRANT SELECT ON format1_prices TO PUBLIC")
+    for names, kind in ((None, None), ([], None), (["simulated"], "simulated"), (["okx"], "real")):
+        await sql.execute("INSERT INTO format1_prices VALUES ($1)", json.dumps(names))
+        assert await infer_kind(network, postgres_url) == kind
+
+
+@pytest.mark.parametrize(
+    "kinds", [(PriceKind.REAL, PriceKind.SIMULATED), (PriceKind.SIMULATED, PriceKind.REAL)]
+)
+def test_a_mixed_directory_stays_mixed(tmp_path, kinds):
+    one, other = kinds
+    for added, expected in ((one, one), (one, one), (other, "mixed"), (one, "mixed")):
+        record_kind(tmp_path, read_kind(tmp_path), added)
+        assert read_kind(tmp_path) == expected
+
+
+def test_a_damaged_record_is_an_error(tmp_path):
+    (tmp_path / "price-kind").write_text("")
+    with pytest.raises(DataFolderError, match="must contain one word"):
+        read_kind(tmp_path)

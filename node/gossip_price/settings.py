@@ -13,7 +13,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import ssl
 from collections.abc import Iterable, Mapping
 from enum import Enum
 from pathlib import Path
@@ -32,10 +31,12 @@ from pydantic import (
 )
 from pydantic_core import PydanticCustomError
 
+from gossip_price import user_files
 from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.network.document import DAY_S, MEMBERS_MAX
 from gossip_price.network.durations import format_duration, parse_duration
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.go_settings import find_go_file, find_go_settings
 from gossip_price.network.multiaddrs import check_dial, check_full, check_listen
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import PriceBounds, parse_bounds
@@ -45,6 +46,7 @@ from gossip_price.network.problems import (
     collect_problems,
     get_field_names,
     make_hidden_error,
+    show,
     suggest,
 )
 from gossip_price.network.source_mapping import SOURCES_MAX, parse_sources
@@ -52,6 +54,13 @@ from gossip_price.network.sources import Source
 from gossip_price.network.spec_parts import Access, Weights
 from gossip_price.network.spec_values import DerivedPairs, check_proxy
 from gossip_price.network.strict_yaml import load_mapping
+from gossip_price.setting_paths import (
+    check_authorities,
+    check_journal,
+    check_reachable,
+    check_readable,
+    explain_tilde,
+)
 
 PREFIX: Final = "GP_"
 CONFIG_FILE: Final = "GP_CONFIG_FILE"
@@ -59,8 +68,6 @@ CONFIG_FILE: Final = "GP_CONFIG_FILE"
 _SERVICE_LINK: Final = re.compile(
     r"GP_(?:\w+_)?(?:SERVICE_(?:HOST|PORT(?:_\w+)?)|PORT(?:_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)?)"
 )
-#: A database URL, a config file: nothing that we read whole may be larger.
-FILE_BYTES_MAX: Final = 1024 * 1024
 
 
 class SettingsError(ProblemsError):
@@ -162,37 +169,11 @@ def _parse_mapping(value: object) -> object:
         raise ValueError('JSON such as {"ETH-BTC": ["ETH-USD", "BTC-USD"]}') from None
 
 
-def _check_file(path: Path) -> Path:
-    try:
-        is_there = path.is_file()
-        if is_there:
-            path.open("rb").close()
-    except OSError as error:
-        raise ValueError(f"a file that can be read ({error.strerror})") from None
-    if not is_there:
-        raise ValueError("a file that is there")
-    return path
-
-
-def _check_authorities(path: Path) -> Path:
-    try:
-        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(path)
-    except OSError:
-        raise ValueError("a file with certificates as PEM") from None
-    return path
-
-
-def _check_journal(path: Path) -> Path:
-    if not path.parent.is_dir() or path.is_dir():
-        raise ValueError("a file in a folder that is there; the file is made if it is not")
-    return path
-
-
 def _lower(value: object) -> object:
     return value.strip().lower() if isinstance(value, str) else value
 
 
-ReadFile = Annotated[Path, AfterValidator(_check_file)]
+ReadFile = Annotated[Path, AfterValidator(check_readable)]
 Seconds = Annotated[int, BeforeValidator(parse_duration)]
 Count = Annotated[int, BeforeValidator(_parse_count)]
 List = BeforeValidator(_parse_list)
@@ -263,7 +244,7 @@ class SourceSettings(BaseModel):
         alias="GP_SOURCE_PROXY_FILE",
         description="a file with that URL, read at the start; instead of GP_SOURCE_PROXY",
     )
-    source_ca_file: Annotated[ReadFile, AfterValidator(_check_authorities)] | None = Field(
+    source_ca_file: Annotated[ReadFile, AfterValidator(check_authorities)] | None = Field(
         default=None,
         alias="GP_SOURCE_CAFILE",
         description="certificate authorities that price sources may have beside the usual ones"
@@ -275,7 +256,7 @@ class SourceSettings(BaseModel):
         if self.source_proxy_file is None:
             return None if self.source_proxy is None else self.source_proxy.get_secret_value()
         try:
-            return check_proxy(read_text("GP_SOURCE_PROXY_FILE", self.source_proxy_file).strip())
+            return check_proxy(read_text("GP_SOURCE_PROXY_FILE", self.source_proxy_file))
         except PydanticCustomError as error:
             allowed = f"a file that holds {error}"
             problem = Problem("GP_SOURCE_PROXY_FILE", str(self.source_proxy_file), allowed)
@@ -305,7 +286,7 @@ class Settings(SourceSettings):
         alias="GP_DATABASEURL",
         description="Postgres, `postgresql://…`; without it the node signs and never writes",
     )
-    database_url_file: Path | None = Field(
+    database_url_file: Annotated[Path, AfterValidator(check_reachable)] | None = Field(
         default=None,
         alias="GP_DATABASEURL_FILE",
         description="a file with that URL (a mounted Secret), read again at every reconnect;"
@@ -353,7 +334,7 @@ class Settings(SourceSettings):
     identity_key_file: ReadFile = Field(
         alias="GP_IDENTITYKEY_FILE", description="the key of our libp2p peer id"
     )
-    journal_file: Annotated[Path, AfterValidator(_check_journal)] | None = Field(
+    journal_file: Annotated[Path, AfterValidator(check_journal)] | None = Field(
         default=None,
         alias="GP_JOURNAL_FILE",
         description="what this node must not forget (SQLite); required unless GP_BOOTSTRAP",
@@ -394,7 +375,7 @@ class Settings(SourceSettings):
             return self.database_url.get_secret_value()
         if self.database_url_file is None:
             return None
-        text = read_text("GP_DATABASEURL_FILE", self.database_url_file).strip()
+        text = read_text("GP_DATABASEURL_FILE", self.database_url_file)
         try:
             DatabaseUrl.parse(text)
         except DatabaseUrlError as error:
@@ -412,7 +393,7 @@ def load_settings(environ: Mapping[str, str], config_file: Path | None = None) -
     problem.
     """
     values = read_given(environ, config_file)
-    problems = _find_unknown(values)
+    problems = find_go_settings(values) + _find_unknown(values)
     known = get_field_names(Settings)
     values = {name: value for name, value in values.items() if name in known}
     settings = None
@@ -455,7 +436,7 @@ def read_given(environ: Mapping[str, str], config_file: Path | None = None) -> d
     }
     named = given.pop(CONFIG_FILE, None)
     path = config_file or (Path(named) if named else None)
-    from_file = {} if path is None else _read_config(path)
+    from_file = {} if path is None else _read_config(path, given)
     return {name: value for name, value in from_file.items() if value not in (None, "")} | given
 
 
@@ -497,6 +478,14 @@ def _find_contradictions(values: Mapping[str, Any]) -> Iterable[Problem]:
 
 
 def _find_file_problems(settings: Settings) -> Iterable[Problem]:
+    if (journal := settings.journal_file) is not None and not settings.bootstrap:
+        for path in (journal.parent, journal):
+            if os.access(path, os.F_OK) and not os.access(path, os.W_OK):
+                message = (
+                    f"cannot write to {path} (Permission denied, or a read-only file system); give"
+                    " this user write access or choose another path"
+                )
+                yield Problem("GP_JOURNAL_FILE", None, message, is_sentence=True)
     reads = [settings.read_source_proxy]
     # A node signs without a database, and writes once it is told of one.
     if settings.database_url_file is None or os.access(settings.database_url_file, os.F_OK):
@@ -509,28 +498,33 @@ def _find_file_problems(settings: Settings) -> Iterable[Problem]:
 
 
 def read_text(name: str, path: Path) -> str:
-    """Return what is in the file that the setting `name` names. Raises SettingsError."""
+    """Return the secret in the file that the setting `name` names. Raises SettingsError."""
     try:
-        with path.open("rb") as file:
-            raw = file.read(FILE_BYTES_MAX + 1)
-        if len(raw) <= FILE_BYTES_MAX:
-            return raw.decode()
-        reason = f"more than {FILE_BYTES_MAX} bytes"
-    except OSError as error:
-        reason = error.strerror or "unreadable"
-    except UnicodeDecodeError:
-        reason = "not UTF-8"
-    raise SettingsError([Problem(name, f"{path} ({reason})", "a readable text file")])
+        return user_files.read_secret(path)
+    except user_files.UserFileError as error:
+        raise _explain_unreadable(name, path, error.reason) from None
 
 
-def _read_config(path: Path) -> dict[str, Any]:
+def _explain_unreadable(name: str, path: Path, reason: str) -> SettingsError:
+    shown = path if str(path).isprintable() else show(str(path))
+    message = f"{shown} ({reason}{explain_tilde(path)})"
+    return SettingsError([Problem(name, None, message, is_sentence=True)])
+
+
+def _read_config(path: Path, environ_names: Iterable[str]) -> dict[str, Any]:
     try:
-        loaded = load_mapping(read_text(CONFIG_FILE, path))
-    except SettingsError:
-        raise
+        text = user_files.read_text(path, limit=user_files.YAML_BYTES_MAX, windows_1252="comments")
+    except user_files.UserFileError as error:
+        raise _explain_unreadable(CONFIG_FILE, path, error.reason) from None
+    problems = find_go_file(text, environ_names)
+    try:
+        loaded = {str(name): value for name, value in load_mapping(text).items()}
     except ProblemsError as error:
-        raise SettingsError(problem.within(str(path)) for problem in error.problems) from None
-    return {str(name): value for name, value in loaded.items()}
+        problems += error.problems
+    else:
+        if not problems or any(name.startswith(PREFIX) for name in loaded):
+            return loaded
+    raise SettingsError(problem.within(str(path)) for problem in problems)
 
 
 def check_against(settings: Settings, chain: EpochChain, now_s: int) -> None:

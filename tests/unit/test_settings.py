@@ -66,6 +66,12 @@ def test_what_is_left_out_has_its_default(environ: Environ) -> None:
     assert settings.log_level is LogLevel.INFO
 
 
+@pytest.mark.parametrize("text", ["[coinbase, kraken]", '["coinbase", {"name": "kraken"}]'])
+def test_a_source_list_accepts_plain_names(environ, text):
+    sources = load_settings(environ | {"GP_SOURCES": text}).sources
+    assert sources == (PRESETS["coinbase"], PRESETS["kraken"])
+
+
 def test_every_name_is_read(environ: Environ, tmp_path: Path) -> None:
     full = f"/dns4/boot.example/tcp/8000/p2p/{PEER}"
     given = {
@@ -131,7 +137,7 @@ def test_a_bootstrap_node_needs_neither_signing_key_nor_journal(
 CASES: list[tuple[Environ, str]] = [
     ({"GP_BOOTSTRAP": "maybe"}, "GP_BOOTSTRAP: 'maybe' given, allowed: true or false"),
     ({"GP_DATABASEURL": f"mysql://{SECRET}"}, "GP_DATABASEURL: .* begin with postgresql://"),
-    ({"GP_DATABASEURL_FILE": "/"}, r"GP_DATABASEURL_FILE: / \(Is a directory\) given"),
+    ({"GP_DATABASEURL_FILE": "/"}, r"GP_DATABASEURL_FILE: / \(Is a directory"),
     ({"GP_CONNECTIONADDR": "0.0.0.0:8000"}, "GP_CONNECTIONADDR: '0.0.0.0:8000' given, .*/ip4/0"),
     ({"GP_CONNECTIONADDR": "/dns4/a.example/tcp/1"}, "a listen address"),
     ({"GP_CONNECTIONADDR": "/ip4/1.2.3/tcp/1"}, "after /ip4/ an IPv4 address"),
@@ -147,6 +153,7 @@ CASES: list[tuple[Environ, str]] = [
     ({"GP_MINIMUMSIGNERCOUNT": "three"}, "GP_MINIMUMSIGNERCOUNT: 'three' given, .*whole number"),
     ({"GP_MINIMUMSIGNERCOUNT": "0"}, "GP_MINIMUMSIGNERCOUNT: '0' given, .*or equal to 1"),
     ({"GP_FETCHPRICEINTERVAL": "10 min"}, "GP_FETCHPRICEINTERVAL: '10 min' given, .*30s, 10m"),
+    ({"GP_FETCHPRICEINTERVAL": "1:30"}, "GP_FETCHPRICEINTERVAL: .*ambiguous: write 1m30s or 1h30m"),
     ({"GP_NETWORK_FILE": ""}, "GP_NETWORK_FILE: it is required"),
     ({"GP_IDENTITYKEY_FILE": ""}, "GP_IDENTITYKEY_FILE: it is required"),
     ({"GP_SIGNINGKEY_FILE": "/"}, "GP_SIGNINGKEY_FILE: .*a file that is there"),

@@ -29,6 +29,7 @@ from gossip_price.network.document import (
     compute_minimum_signers,
     compute_skew,
 )
+from gossip_price.network.go_settings import find_go_file
 from gossip_price.network.keys import parse_address
 from gossip_price.network.price_bounds import BOUNDED_PAIRS_MAX
 from gossip_price.network.problems import Problem, ProblemsError, collect_problems, show
@@ -96,6 +97,8 @@ def parse_yaml(text: str) -> PriceNetwork:
 
 def load_yaml(text: str) -> dict[str, Any]:
     """Decode such a file without judging its fields. Raises SpecError, which names the line."""
+    if API_VERSION not in text and (hint := find_go_file(text)):
+        raise SpecError(hint)
     try:
         return load_resource(text, KIND)
     except ProblemsError as error:

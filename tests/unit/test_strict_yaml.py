@@ -43,6 +43,8 @@ def test_the_resource_is_found(text):
         ("kind: List\nitems: []", "no PriceNetwork;"),
         ("a:\n\tb: 1", "line 2: .*indented with a tab"),
         ("a: 1\nb: \x1b", "line 2: .*control character"),
+        ("a:\xa01\nb: 2", "line 1 has a non-breaking space"),
+        ("```yaml\na: 1\n```", "line 1 is a Markdown fence"),
         ("a: !!bool maybe", "does not fit"),
         ("a: &a [*a]", "alias must follow"),
         ("spec:\n  interval: 1:30", "line 2: spec.interval: 1:30 is ambiguous.*1m30s or 1h30m"),

@@ -27,7 +27,12 @@ DEPTH_MAX: Final = 64
 _LISTED_MAX: Final = 20
 _LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _SURROGATE_PAIR: Final = re.compile(r"\\\\|(\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2})", re.I)
-_SPACES: Final = {"\t": "a tab", "\xa0": "a non-breaking space"}
+#: Causes of syntax errors that the parser does not name.
+_HINTS: Final = {
+    r"^ *\t": "is indented with a tab: use spaces",
+    r"\xa0": "has a non-breaking space: use an ordinary one",
+    r"^```": "is a Markdown fence: remove it",
+}
 
 
 def load_mapping(text: str) -> dict[str, Any]:
@@ -201,14 +206,22 @@ def _reporting(text: str) -> Iterator[None]:
     except yaml.MarkedYAMLError as error:
         # Not str(error): it quotes the line, and the line may hold a secret.
         number = min(error.problem_mark.line if error.problem_mark else 0, text.count("\n"))
-        line = text.split("\n", number + 1)[number]
-        space = _SPACES.get(line.lstrip(" ")[:1])
-        fix = f"; the line is indented with {space}: use ordinary spaces" if space else ""
+        fix = _find_hint(text, number)
         raise _refuse(f"not YAML: {error.problem}{fix}", f"line {number + 1}") from None
     except (yaml.YAMLError, UnicodeError):
         found = yaml.reader.Reader.NON_PRINTABLE.search(text)
         number = text.count("\n", 0, found.start() if found else 0)
         raise _refuse("not YAML: remove the control character", f"line {number + 1}") from None
+
+
+def _find_hint(text: str, index: int) -> str:
+    """Look in the error's line and the one before, because the parser often fails a line late."""
+    lines = text.split("\n", index + 1)
+    for at in (index, max(index - 1, 0)):
+        for pattern, hint in _HINTS.items():
+            if re.search(pattern, lines[at]):
+                return f"; line {at + 1} {hint}"
+    return ""
 
 
 def _locate(item: Node | yaml.Event) -> str:

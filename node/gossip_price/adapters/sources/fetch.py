@@ -22,6 +22,7 @@ import httpx
 
 from gossip_price import __version__
 from gossip_price.adapters.sources.answer import WrongAnswerError, show
+from gossip_price.authorities import load_authorities
 
 USER_AGENT: Final = f"gossip-price/{__version__}"
 #: The largest that is asked for, all markets of an exchange together, has about 1.5 MB.
@@ -46,7 +47,7 @@ def make_tls(ca_file: Path | None = None) -> ssl.SSLContext:
     """
     context = httpx.create_ssl_context(trust_env=False)
     if ca_file is not None:
-        context.load_verify_locations(ca_file)
+        load_authorities(context, ca_file)
         # What a company signs itself often lacks the key ids that Python asks for since 3.13.
         context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context

@@ -20,6 +20,7 @@ from starlette.routing import BaseRoute
 from gossip_price import __version__
 from gossip_price.adapters.archive import Archive, RecentPrices
 from gossip_price.adapters.clock import SystemClock
+from gossip_price.adapters.format1_backlog import store_format1_backlog
 from gossip_price.adapters.health import NodeHealth
 from gossip_price.adapters.http import (
     NetworkFacts,
@@ -70,8 +71,10 @@ from gossip_price.core.events import NetworkChanged, Note, NoteKind, Recollectio
 from gossip_price.core.machine import Machine
 from gossip_price.core.wire import is_well_formed
 from gossip_price.engine import Engine, Turns, watch_store
+from gossip_price.legacy.documents import find_price_bounds, list_format1
+from gossip_price.legacy.journal import resume
 from gossip_price.network.admission import find_roles
-from gossip_price.network.document import Document
+from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.problems import Problem
@@ -110,7 +113,8 @@ async def run_member(settings: Settings) -> None:
         network_id=chain.network_id,
         now_ms=now.wall_ms,
     )
-    remembered = journal.load()
+    format1 = list_format1(network)
+    remembered = resume(journal.load(), format1)
     machine = Machine(
         chain=chain,
         me=signer.address,
@@ -119,17 +123,16 @@ async def run_member(settings: Settings) -> None:
         remembered=remembered,
         now=now,
     )
-    source = _make_source(settings, chain.newest.pairs)
+    source = _make_source(settings, network)
     store = PostgresStore(_make_database_url(settings), dice=random.random)
     store.set_epochs(chain.documents)
-    loop = asyncio.get_running_loop()
 
     def admit(author: str, data: bytes) -> bool:
         """Pass on only what is an envelope; tell the machine of the rest, so that it can blame."""
         site.expect_news()
         if is_well_formed(data):
             return True
-        loop.call_soon_threadsafe(engine.deliver, author, data)
+        asyncio.get_running_loop().call_soon(engine.deliver, author, data)
         return False
 
     transport = LibP2pTransport(
@@ -165,6 +168,7 @@ async def run_member(settings: Settings) -> None:
         remembered=remembered,
         database_url=_make_database_url(settings),
         source=source,
+        first_epoch=format1[-1].successor.epoch if format1 else 1,
     )
     del remembered  # for as long as we live it would hold a week of ids, and all that has waited
     engine = Engine(
@@ -197,7 +201,12 @@ async def run_member(settings: Settings) -> None:
     )
     await transport.start(engine.deliver, engine.respond)
     loops = [asyncio.create_task(run) for run in (engine.run(), watch.run())]
-    trying = asyncio.create_task(_try_sources(source, chain, signer.address))
+    startup = [
+        asyncio.create_task(_try_sources(source, chain, signer.address)),
+        asyncio.create_task(
+            store_format1_backlog(journal, format1, _make_database_url(settings), signer.address)
+        ),
+    ]
     try:
         await http.start()
         log_listening(role.value, transport, http, address=format_address(signer.address))
@@ -206,7 +215,7 @@ async def run_member(settings: Settings) -> None:
         log.info("leaving", extra={"unstored": machine.unstored})
         await engine.close(DRAIN_S)
     finally:
-        for task in (*loops, trying):
+        for task in (*loops, *startup):
             task.cancel()
         await leave(*(part.aclose() for part in (transport, store, site, http, source)))
         notes.flush()
@@ -228,6 +237,7 @@ class NodeSite:
         remembered: Recollection,
         database_url: Callable[[], str],
         source: HttpPriceSource,
+        first_epoch: int = 1,
     ) -> None:
         get_chain, find_settled = around.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -275,6 +285,7 @@ class NodeSite:
                     self._history,
                     get_chain=get_chain,
                     get_handover=machine.get_handover,
+                    first_epoch=first_epoch,
                 )
             ),
             *make_round_routes(live),
@@ -328,8 +339,10 @@ async def _tell_copies(transport: LibP2pTransport) -> None:
     log.warning("key_elsewhere", extra={"addresses": await transport.look_for_copies()})
 
 
-def _make_source(settings: Settings, pairs: Sequence[str]) -> HttpPriceSource:
-    source = make_price_source(settings, pairs)
+def _make_source(settings: Settings, network: NetworkFile) -> HttpPriceSource:
+    source = make_price_source(
+        settings, network.epochs[-1].pairs, default_bounds=find_price_bounds(network)
+    )
     has_proxy = settings.read_source_proxy() is not None
     if not has_proxy and not source.simulated and (unused := find_unused_proxies(os.environ)):
         log.warning("proxy_not_used", extra={"detail": unused})

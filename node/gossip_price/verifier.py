@@ -15,15 +15,12 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from gossip_price.adapters.price_json import PriceFormatError, check_time, read_epochs, read_price
-from gossip_price.core.proof import (
-    EpochBook,
-    UndecidedError,
-    UnprovenError,
-    format_price,
-    parse_hash,
-    verify_price,
-)
+from gossip_price.adapters.format1_json import read_any_price
+from gossip_price.adapters.json_values import read_hex
+from gossip_price.adapters.price_json import PriceFormatError, read_epochs, verify_given
+from gossip_price.core.proof import UndecidedError, UnprovenError, format_price
+from gossip_price.legacy.prices import Format1Price, verify_format1
+from gossip_price.legacy.trust import Epochs, MixedEpochBook
 from gossip_price.network.keys import format_address
 
 __all__ = ["PriceFormatError", "ProvenPrice", "UndecidedError", "UnprovenError", "verify"]
@@ -47,21 +44,20 @@ def verify(price: str | bytes | Mapping[str, Any], trust: str, epochs: bytes = b
     that does not hold (docs/protocol.md); UndecidedError, one of them, where epochs are missing;
     PriceFormatError for what is no price.
     """
-    given = read_price(price)
-    known = read_epochs(epochs) if epochs else {}
+    given = read_any_price(price)
+    known: Epochs = dict(read_epochs(epochs).items()) if epochs else {}
     if given.document is not None:
         known.setdefault(given.document, None)
-    report = given.price.report
-    document = EpochBook(known, [parse_hash(trust)]).find(report.epoch, report.round)
-    signers = verify_price(given.price, document)
-    check_time(given)
+    book = MixedEpochBook(known, [read_hex(trust, 32)])
+    if isinstance(given, Format1Price):
+        pair, amount, round_ = given.report.pair, given.report.amount, given.report.round
+        signers = verify_format1(given, book.find_format1(given.report.epoch, round_))
+    else:
+        pair, round_ = given.price.pair, given.price.report.round
+        amount = Decimal(format_price(given.price.price))
+        signers = verify_given(given, book.find(given.price.report.epoch, round_))
     try:
-        time = datetime.fromtimestamp(report.round, UTC)
+        time = datetime.fromtimestamp(round_, UTC)
     except (ValueError, OverflowError, OSError):
-        raise UnprovenError("wrong_time", f"no calendar has the round {report.round}") from None
-    return ProvenPrice(
-        given.price.pair,
-        Decimal(format_price(given.price.price)),
-        time,
-        tuple(map(format_address, signers)),
-    )
+        raise UnprovenError("wrong_time", f"no calendar has the round {round_}") from None
+    return ProvenPrice(pair, amount, time, tuple(map(format_address, signers)))

@@ -120,7 +120,9 @@ def test_a_file_that_is_no_text_is_named(
     monkeypatch.delenv("GP_DATABASEURL", raising=False)
     monkeypatch.setenv("GP_DATABASEURL_FILE", str(tmp_path / "url"))
     assert run(["migrate"]) == 2
-    assert f"GP_DATABASEURL_FILE: {tmp_path / 'url'} (not UTF-8)" in capsys.readouterr().err
+    assert (
+        f"GP_DATABASEURL_FILE: {tmp_path / 'url'} (line 1 is not UTF-8;" in capsys.readouterr().err
+    )
 
 
 @pytest.mark.parametrize(

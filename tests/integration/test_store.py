@@ -338,7 +338,11 @@ async def test_an_older_schema_is_met_with_patience(empty_url: str, open_store: 
 
 @pytest.mark.parametrize(
     ("revision", "remedy"),
-    [("r0000", "run gossip-price migrate"), ("0002", "give it an empty database")],
+    [
+        ("r0000", "run gossip-price migrate"),
+        ("0002", "c496f34: run gossip-price migrate"),
+        ("ae1027a6acf7", "give it an empty database"),
+    ],
 )
 async def test_tables_that_are_too_old_are_named_with_what_helps(
     revision: str, remedy: str, postgres_url: str, sql: asyncpg.Connection, open_store: Open

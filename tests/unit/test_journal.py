@@ -371,7 +371,7 @@ def test_a_record_of_garbage_names_the_remedy(path: Path, damage: str) -> None:
 @pytest.mark.parametrize(
     ("statement", "said"),
     [
-        ("ALTER TABLE votes ADD COLUMN pair", "another version.*remedy: run that.*move it aside"),
+        ("PRAGMA user_version = 99", "schema version is 99.*run the release.*that wrote it"),
         ("PRAGMA application_id = 7", "another program's file"),
     ],
 )

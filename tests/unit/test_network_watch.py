@@ -144,21 +144,21 @@ def test_what_is_half_written_is_told_once_and_the_network_known_stays(follower:
 @pytest.mark.parametrize(
     ("content", "reason"),
     [
-        (b"\xff", "malformed"),
+        (b"\xff", "not UTF-8"),
         (b'{"epochs": [], "peers": {"bootstrap": ["\xff"]}}', "not UTF-8"),
         (b'{"epochs": [], "\xff": 0}', "not UTF-8"),
-        (b"\0" * 100, "malformed"),
-        (b"", "truncated"),
-        (b"[" * 100_000, "Expected `object`"),
+        (b"\0" * 100, "binary data"),
+        (b"", "ends too early"),
+        (b"[" * 100_000, "levels of nesting"),
         (b'{"epochs": []}', "at least one"),
-        (b" " * 2_000, "more than 1000 bytes"),
+        (b" " * 2_000, "limit of 1000 bytes"),
     ],
 )
 def test_whatever_stands_in_the_file_is_told_once_and_the_network_known_stays(
     follower: Follower, monkeypatch: pytest.MonkeyPatch, content: bytes, reason: str
 ) -> None:
     if reason.startswith("more"):
-        monkeypatch.setattr(network_file, "BYTES_MAX", 1_000)
+        monkeypatch.setattr(network_file, "JSON_BYTES_MAX", 1_000)
     follower.path.write_bytes(content)
     (told,) = follower.look()
     assert reason in told

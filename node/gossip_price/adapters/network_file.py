@@ -7,21 +7,27 @@ import logging
 import os
 from collections.abc import Callable
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
+from gossip_price.adapters.json_values import decode_json, normalize, read_list
 from gossip_price.adapters.owned import sync_folder
+from gossip_price.legacy.documents import (
+    Format1Document,
+    is_format1,
+    list_format1,
+    parse_network_file,
+)
 from gossip_price.network.admission import get_admitted
-from gossip_price.network.document import Document, DocumentError, NetworkFile
+from gossip_price.network.document import Document, DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Clock
+from gossip_price.user_files import JSON_BYTES_MAX, read_text, require_regular
 
 log = logging.getLogger(__name__)
 
 #: The file is read this often. Its content is compared, not its time or inode: a mounted
 #: ConfigMap changes by a symbolic link two folders up, and an editor may keep the time.
 POLL_S: Final = 2.0
-#: A thousand epochs of 256 members have 40 MB.
-BYTES_MAX: Final = 64 * 1024 * 1024
 REMEDY: Final = "remedy: put back the file that the other members have"
 
 Take = Callable[[EpochChain], None]
@@ -31,19 +37,39 @@ Take = Callable[[EpochChain], None]
 def read_network(path: Path) -> NetworkFile:
     """Read a network file. Raises DocumentError, or OSError where it cannot be read; names it."""
     try:
-        network = NetworkFile.parse(_read_bytes(path))
+        text = read_text(path, limit=JSON_BYTES_MAX, windows_1252="nowhere")
+        network = parse_network_file(_decode(text))
         EpochChain(network.epochs)  # raises where they are no chain
         return network
     except DocumentError as error:
         raise DocumentError(f"{path}: {error}; {REMEDY}") from error
 
 
-def _read_bytes(path: Path) -> bytes:
-    with path.open("rb") as file:
-        content = file.read(BYTES_MAX + 1)
-    if len(content) > BYTES_MAX:
-        raise DocumentError(f"network file: it has more than {BYTES_MAX} bytes")
-    return content
+def parse_documents(text: str) -> tuple[Document | Format1Document, ...]:
+    """Return all epochs of a network file, or a single document. Raises DocumentError."""
+    fields = _decode(text)
+    file = parse_network_file({"epochs": [fields]} if "networkId" in fields else fields)
+    return (*list_format1(file), *file.epochs)
+
+
+def _decode(text: str) -> dict[str, Any]:
+    """Decode a network file or one document, which another tool may have re-serialised."""
+    try:
+        value = decode_json(text)
+        if not isinstance(value, dict):
+            raise ValueError("expected a JSON object with the key `epochs`")
+        if "epochs" not in value:
+            return dict(_normalize_document(value))
+        return value | {
+            "epochs": list(map(_normalize_document, read_list(value["epochs"]))),
+            "peers": normalize(value.get("peers") or {}, Peers),
+        }
+    except ValueError as error:
+        raise DocumentError(f"network file: {error}") from error
+
+
+def _normalize_document(value: object) -> Any:
+    return normalize(value, Format1Document if is_format1(value) else Document)
 
 
 def write_network(path: Path, network: NetworkFile) -> None:
@@ -88,7 +114,7 @@ class NetworkWatch:
         self._announce = announce
         self._admitted: frozenset[str] | None = None
         self._announced: tuple[str, ...] = ()
-        self._content: bytes | None = None
+        self._content: str | None = None
         self._trouble = ""
 
     @property
@@ -126,11 +152,13 @@ class NetworkWatch:
             self._announce(announced)
 
     def _read(self) -> None:
-        content = _read_bytes(self._path)
+        content = read_text(
+            self._path, limit=JSON_BYTES_MAX, windows_1252="nowhere", check=require_regular
+        )
         if content == self._content:
             return
         self._content = content
-        network = NetworkFile.parse(content)
+        network = parse_network_file(_decode(content))
         chain = EpochChain(network.epochs)
         problem = chain.find_break(self._chain)
         if problem is not None:

@@ -15,7 +15,6 @@ from gossip_price.network.document import (
     Document,
     DocumentError,
     Member,
-    NetworkFile,
     compute_fallback_delay,
     compute_faulty_default,
     compute_minimum_signers,
@@ -58,7 +57,7 @@ def run(options: argparse.Namespace) -> int:
         )
         if plan.document is not None:
             epochs = EpochChain((*network.epochs, plan.document)).documents
-            write_network(options.file, NetworkFile(epochs, network.peers))
+            write_network(options.file, msgspec.structs.replace(network, epochs=epochs))
     except (DocumentError, OSError) as error:
         print(f"gossip-price network: {error}", file=sys.stderr)
         return 2

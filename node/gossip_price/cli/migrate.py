@@ -62,6 +62,8 @@ def run(options: argparse.Namespace) -> int:
         print(f"{where}: made the schema, revision {done.after}")
     else:
         print(f"{where}: schema brought from revision {done.before} to {done.after}")
+    for notice in done.notices:
+        print(notice)
     if done.roles:
         print(f"rights given to {' and '.join(done.roles)}")
     print(f"store {done.store_id.hex()}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import shlex
 import sys
 import time
 from pathlib import Path
@@ -14,6 +15,7 @@ from gossip_price.cli.wishes import Wishes, add_wishes, read_resource
 from gossip_price.network.document import DocumentError
 from gossip_price.network.durations import format_duration
 from gossip_price.network.multiaddrs import check_dial
+from gossip_price.network.price_bounds import make_bounds_variables
 from gossip_price.network.spec import SpecError, make_resource
 from gossip_price.network.spec_parts import NetworkSpec
 
@@ -59,6 +61,8 @@ def run(options: argparse.Namespace) -> int:
     print(f"signers    {document.minimum_signers} of {len(document.members)}")
     print(f"bootstrap  {network.bootstrap_peer_id}")
     print(f"file       {options.folder / NETWORK_FILE}")
+    for name, value in make_bounds_variables(wanted.spec.price_bounds).items():
+        print(f"bounds     set on each node that you start by hand: {name}={shlex.quote(value)}")
     return 0
 
 

@@ -85,7 +85,7 @@ class Document(
 
         Raises DocumentError, which names the field, for anything that is not a valid document.
         """
-        return _read("network document", raw, cls)
+        return decode_as("network document", raw, cls)
 
     @cached_property
     def canonical(self) -> bytes:
@@ -127,8 +127,8 @@ class Document(
         return mapping
 
 
-def _read(name: str, raw: bytes | str | dict[str, Any], kind: type[_T]) -> _T:
-    """Decode what anybody may have written. Raises DocumentError."""
+def decode_as(name: str, raw: bytes | str | dict[str, Any], kind: type[_T]) -> _T:
+    """Decode untrusted JSON, which errors call `name`. Raises DocumentError."""
     try:
         if isinstance(raw, dict):
             return msgspec.convert(raw, kind)
@@ -280,9 +280,9 @@ class NetworkFile(msgspec.Struct, frozen=True, forbid_unknown_fields=True, renam
     peers: Peers = Peers()
 
     @classmethod
-    def parse(cls, raw: bytes | str) -> Self:
-        """Read a network file (JSON). Raises DocumentError, which names the field."""
-        return _read("network file", raw, cls)
+    def parse(cls, raw: bytes | str | dict[str, Any]) -> Self:
+        """Read a file of format 2 epochs. Raises DocumentError, which names the field."""
+        return decode_as("network file", raw, cls)
 
     def encode(self) -> bytes:
         """Return the file's bytes, indented for people."""

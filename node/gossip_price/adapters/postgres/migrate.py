@@ -22,6 +22,8 @@ from sqlalchemy.pool import NullPool
 
 from gossip_price.adapters.postgres.connection import open_connection
 from gossip_price.adapters.postgres.schema import find_foreign
+from gossip_price.legacy import migration as format1
+from gossip_price.legacy.rows import REVISION as FORMAT1_REVISION
 
 #: The first 8 bytes of keccak-256("gossip-price migrate") as a signed bigint.
 _LOCK_KEY: Final = -2_192_040_318_571_686_482
@@ -60,13 +62,14 @@ class ForeignSchemaError(Exception):
 class Migration(NamedTuple):
     """What was done: revisions before (None: an empty database) and after, and the store's id.
 
-    `roles` are those that may now do their work.
+    `roles` are those that received privileges; `notices` describe changes that affect queries.
     """
 
     before: str | None
     after: str
     store_id: bytes
     roles: tuple[str, ...]
+    notices: tuple[str, ...] = ()
 
 
 async def migrate(url: str) -> Migration:
@@ -93,7 +96,8 @@ def _upgrade(connection: Connection) -> Migration:
     connection.execute(text(f"SET LOCAL lock_timeout = '{_LOCK_WAIT_S}s'"))
     connection.execute(text("SELECT pg_advisory_xact_lock(:key)"), {"key": _LOCK_KEY})
     before = _read_revision(connection)
-    foreign = find_foreign(before)
+    is_format1 = before == FORMAT1_REVISION and format1.needs_upgrade(connection)
+    foreign = None if is_format1 else find_foreign(before)
     if foreign is not None:
         raise ForeignSchemaError(foreign)
     config = Config()
@@ -101,20 +105,24 @@ def _upgrade(connection: Connection) -> Migration:
     config.set_main_option("script_location", str(_MIGRATIONS).replace("%", "%%"))
     config.attributes["connection"] = connection
     head = cast("str", ScriptDirectory.from_config(config).get_current_head())
-    if before is None or before < head:
+    notices: tuple[str, ...] = ()
+    if is_format1:
+        notices = format1.upgrade(connection, lambda: command.upgrade(config, "r0001"))
+    if is_format1 or before is None or before < head:
         command.upgrade(config, "head")
     after = cast("str", _read_revision(connection))
     store_id: bytes = connection.execute(text("SELECT store_id FROM meta")).scalar_one()
-    return Migration(before, after, store_id, tuple(_grant(connection)))
+    return Migration(before, after, store_id, tuple(_grant(connection)), notices)
 
 
 def _grant(connection: Connection) -> Iterator[str]:
     """Give the roles that there are their rights; yield their names."""
     schema = connection.execute(text("SELECT format('%I', current_schema())")).scalar_one()
+    additional = format1.PRIVILEGES if format1.is_upgraded(connection) else {}
     for suffix, rights in _RIGHTS.items():
         role = connection.execute(text(_ROLES), {"suffix": f"_{suffix}"}).scalar()
         if role is not None:
-            for right in (f"USAGE ON SCHEMA {schema}", *rights):
+            for right in (f"USAGE ON SCHEMA {schema}", *rights, *additional.get(suffix, ())):
                 connection.exec_driver_sql(f"GRANT {right} TO {role}")
             yield role
 

@@ -19,7 +19,6 @@ def find_foreign(revision: str | None) -> str | None:
     if revision is None or _OURS.fullmatch(revision):
         return None
     return (
-        f"the database has tables of another program, or of a gossip-price before the first release"
-        f" (revision {revision[:40]}), and this version can neither use nor convert them; remedy:"
-        " give it an empty database, or drop these tables if nobody needs them"
+        f"the database has tables of another program (revision {revision[:40]}), which gossip-price"
+        " cannot use or convert; remedy: give it an empty database"
     )

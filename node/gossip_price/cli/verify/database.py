@@ -1,0 +1,122 @@
+"""Verify every price in a database, of both formats. Requires asyncpg."""
+
+from __future__ import annotations
+
+import math
+from contextlib import aclosing
+from datetime import datetime
+from typing import Final
+
+import asyncpg
+
+from gossip_price.adapters.postgres.connection import ConnectError, Connection, open_connection
+from gossip_price.adapters.postgres.errors import READ_TROUBLE, describe
+from gossip_price.adapters.postgres.read import StoredEpochs, read_epochs, read_rows
+from gossip_price.cli.verify.result import Check, StopError, UncheckableError
+from gossip_price.cli.verify.trust import Trust
+from gossip_price.core.proof import UnprovenError, verify_row
+from gossip_price.core.types import ClaimedRow
+from gossip_price.legacy import rows as format1
+from gossip_price.legacy.prices import verify_format1
+from gossip_price.legacy.trust import Epochs, MixedEpochBook
+from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
+
+_READ_TIMEOUT_S: Final = 120.0
+_GONE: Final = ". The database of `gossip-price up` (make run) is there only while that runs"
+
+
+async def check_database(url: str, trust: Trust, since: datetime | None, check: Check) -> None:
+    """Verify each row and record the result in `check`. Raises UncheckableError."""
+    try:
+        check.place = str(DatabaseUrl.parse(url))
+        connection = await open_connection(url, command_timeout_s=_READ_TIMEOUT_S)
+    except DatabaseUrlError as error:
+        raise UncheckableError(f"--database: {error}") from error
+    except ConnectError as error:
+        is_gone = isinstance(error.__cause__, OSError)
+        raise UncheckableError(f"{error}{_GONE if is_gone else ''}") from error
+    try:
+        # One moment's picture, and nothing that we could change by mistake.
+        async with connection.transaction(isolation="repeatable_read", readonly=True):
+            await _check_tables(connection, trust, since, check)
+    except StopError:
+        pass
+    except asyncpg.UndefinedTableError as error:
+        raise UncheckableError(
+            f"{check.place} has no prices: {describe(error)}; was gossip-price migrate run there?"
+        ) from error
+    except READ_TROUBLE as error:
+        raise UncheckableError(f"{check.place}: {describe(error)}") from error
+    finally:
+        connection.terminate()
+
+
+async def _check_tables(
+    connection: Connection, trust: Trust, since: datetime | None, check: Check
+) -> None:
+    prefix = await connection.fetchval(format1.FIND_TABLE_PREFIX)
+    has_format1, has_format2 = prefix is not None, prefix != ""
+    stored = await read_epochs(connection) if has_format2 else StoredEpochs({}, {})
+    found: Epochs = dict(stored.handovers.items())
+    if has_format1:
+        found |= dict.fromkeys(await format1.read_epochs(connection, prefix))
+    check.book = trust.open_book(found)
+    _require_trust(check.book, trust.hashes, is_empty=not found)
+    if has_format1:
+        first_round = None if since is None else math.ceil(since.timestamp())
+        async with aclosing(format1.read_rows(connection, prefix, first_round)) as records:
+            async for record in records:
+                _check_format1_row(record, check)
+    if has_format2:
+        async with aclosing(read_rows(connection, since=since)) as rows:
+            async for row in rows:
+                _check_row(row, stored.broken, check)
+
+
+def _check_format1_row(row: asyncpg.Record, check: Check) -> None:
+    try:
+        price = format1.parse_row(row)
+        report = price.report
+        signers = verify_format1(price, check.book.find_format1(report.epoch, report.round))
+    except UnprovenError as error:
+        check.fail(row["id"], error)
+    else:
+        check.count(len(signers), report.epoch, report.round)
+
+
+def _check_row(row: ClaimedRow, broken: dict[str, str], check: Check) -> None:
+    try:
+        if row.epoch in broken:
+            raise UnprovenError("wrong_epoch", f"{row.epoch}: {broken[row.epoch]}")
+        document = check.book.find_for(row)
+        signers = verify_row(row, document)
+    except UnprovenError as error:
+        check.fail(row.id, error)
+    else:
+        check.count(len(signers), document.hash, row.round or 0)
+
+
+def _require_trust(book: MixedEpochBook, trusted: set[bytes] | None, *, is_empty: bool) -> None:
+    """Refuse to go on where the table's epochs cannot tell what is true.
+
+    No trusted one is known here while others are; or none is trusted, and they are no single chain:
+    then anybody may have added some.
+    """
+    if trusted is None:
+        vouched = set(book.list_vouched())
+        stray = next((one for one in book.list_documents() if one not in vouched), None)
+        if stray is not None:
+            try:
+                book.find(stray.hash)
+            except UnprovenError as error:
+                raise UncheckableError(
+                    f"the epochs in this database are no single chain ({error.detail}), so that"
+                    " anybody may have added some; give --trust HASH of one that you have from its"
+                    " members, or --network FILE"
+                ) from error
+    elif trusted and not is_empty and not any(epoch in book for epoch in trusted):
+        newest = book.newest_of_any_format
+        there = "" if newest is None else f"; the newest there is 0x{newest.hash.hex()}"
+        raise UncheckableError(
+            f"--trust: no epoch in this database has the hash 0x{next(iter(trusted)).hex()}{there}"
+        )

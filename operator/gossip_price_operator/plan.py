@@ -407,7 +407,14 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
     if not_up:
         waits.append(Wait("NodesNotReady", _say_troubles(observed, not_up)))
     recheck = None
-    if up and _find_gone(desired, observed, file, now).issuperset(not_up):
+    if format1 := [number for number in up if observed.nodes[number].is_format1]:
+        # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
+        is_migrated = observed.migration is JobState.DONE
+        apply += format1 if is_migrated else []
+        said = f"{say_nodes(format1)}: release c496f34 is replaced at once after the migration"
+        waits.append(Wait("RollingOut" if is_migrated else "Migrating", said))
+        recheck = _SOON_S
+    elif up and _find_gone(desired, observed, file, now).issuperset(not_up):
         chosen, wait = _choose_next(desired, observed, file, up, now)
         if wait is not None:
             waits.append(wait)

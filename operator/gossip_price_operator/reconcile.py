@@ -20,6 +20,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any, Final
 
+from gossip_price.legacy.documents import find_price_bounds, list_format1
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.network.spec import SpecError, parse_network
 from gossip_price.network.spec_parts import PriceNetwork
@@ -236,6 +237,7 @@ class Reconciler:
         files = (names.epochs_record(name), names.network_file(name))
         await gather_named(self._kube, gathered, ((k.CONFIG_MAP, file) for file in files))
         file, blocker = _read_file(gathered, files)
+        blocker = blocker or _find_outdated_image(network, gathered, file)
         record = gathered.get(k.CONFIG_MAP, files[0])
         memory.begin_generation(metadata["generation"])
         return _Look(
@@ -248,6 +250,8 @@ class Reconciler:
                 database=Database(secret_name=""),
                 capabilities=capabilities,
                 has_supplied=is_supplied(record),
+                has_format1_bounds=bool(find_price_bounds(file))
+                and network.spec.document_ref is None,
             ),
             gathered=gathered,
             writer=Writer(
@@ -474,6 +478,30 @@ def _read_file(
     return None, wrong
 
 
+def _is_format1(deployment: Manifest, file: NetworkFile | None) -> bool:
+    """Return whether release c496f34 wrote this Deployment: it set no address annotation."""
+    annotations = deployment["metadata"].get("annotations") or {}
+    return bool(list_format1(file)) and names.ADDRESS not in annotations
+
+
+def _find_outdated_image(
+    network: PriceNetwork, gathered: Gathered, file: NetworkFile | None
+) -> Trouble | None:
+    """Block a spec that pins the image of format 1 nodes, which cannot read today's files."""
+    running = {
+        read_workload(live).image for _, live in _list_nodes(gathered) if _is_format1(live, file)
+    }
+    pinned = {"nodes": network.spec.nodes.image, "bootstrap": network.spec.bootstrap.image}
+    outdated = [f"spec.{part}.image" for part, image in pinned.items() if image in running]
+    if not outdated:
+        return None
+    return Trouble(
+        "ImageOutdated",
+        "the network is left unchanged because it is pinned to the image of release c496f34;"
+        f" remedy: remove {' and '.join(outdated)}, or set a current image with a different tag",
+    )
+
+
 def _observe(look: _Look) -> Observed:
     """Say what there is, and what the nodes said."""
     gathered, name = look.gathered, look.inputs.name
@@ -482,7 +510,9 @@ def _observe(look: _Look) -> Observed:
     words = None if job is None else look.reasons.get(job["metadata"]["uid"])
     return Observed(
         nodes={
-            number: read_workload(live, pods.get(number, ()))
+            number: replace(
+                read_workload(live, pods.get(number, ())), is_format1=_is_format1(live, look.file)
+            )
             for number, live in _list_nodes(gathered)
         },
         bootstrap=_read_stateful_set(look, names.bootstrap(name), names.BOOTSTRAP),

@@ -86,6 +86,8 @@ class Database:
     owner_key: str | None = None
     major: str | None = None
     roles_hash: str = ""
+    #: The managed database was created by release c496f34 and has a single role.
+    is_format1: bool = False
 
 
 @dataclass(frozen=True)
@@ -106,6 +108,8 @@ class Inputs:
     addresses: Mapping[str, tuple[str, ...]] = field(default_factory=lambda: MappingProxyType({}))
     #: The record says that the epochs came from outside: others' members are in them.
     has_supplied: bool = False
+    #: The network file carries price bounds from release c496f34, which the spec must override.
+    has_format1_bounds: bool = False
 
     @property
     def name(self) -> str:
@@ -160,6 +164,8 @@ class Workload:
     #: Where the newest pod is (`spec.nodeName`); which machine has fallen silent with a pod on it.
     machine: str | None = None
     lost_machine: str | None = None
+    #: The node runs release c496f34, which cannot sign together with later releases.
+    is_format1: bool = False
 
     @property
     def is_ready(self) -> bool:

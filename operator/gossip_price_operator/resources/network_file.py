@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
+from gossip_price.legacy.documents import parse_network_file
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.spec_parts import DeletionPolicy
 from gossip_price_operator import names
@@ -50,7 +51,7 @@ def make_network_files(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
 
 def read_network_file(config_map: Mapping[str, Any], key: str = FILE_KEY) -> NetworkFile:
     """Return the network file in a ConfigMap. Raises DocumentError, which names the field."""
-    return NetworkFile.parse((config_map.get("data") or {}).get(key, ""))
+    return parse_network_file((config_map.get("data") or {}).get(key, ""))
 
 
 def is_supplied(record: Mapping[str, Any] | None) -> bool:

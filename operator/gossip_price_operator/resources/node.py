@@ -156,7 +156,9 @@ def make_address_env(inputs: Inputs) -> list[Manifest]:
 def _make_env(inputs: Inputs) -> list[Manifest]:
     price = inputs.spec.price
     variables = make_price_variables(_point_to_files(price))
-    variables |= make_bounds_variables(inputs.spec.price_bounds)
+    variables |= make_bounds_variables(
+        inputs.spec.price_bounds, even_if_empty=inputs.has_format1_bounds
+    )
     return [
         *make_address_env(inputs),
         {"name": "GP_SIGNINGKEY_FILE", "value": f"{KEYS_PATH}/signing.key"},

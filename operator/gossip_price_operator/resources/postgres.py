@@ -18,6 +18,7 @@ from urllib.parse import quote
 from gossip_price.network.spec_parts import DeletionPolicy, Managed
 from gossip_price_operator import names
 from gossip_price_operator.database_roles import DATABASE, get_role, make_roles_script
+from gossip_price_operator.resources import format1_postgres as format1
 from gossip_price_operator.resources.metadata import (
     add_template_hash,
     compute_hash,
@@ -132,20 +133,15 @@ def make_postgres_service(inputs: Inputs) -> Manifest:
 def make_postgres(inputs: Inputs, managed: Managed) -> Manifest:
     """Return the database's StatefulSet."""
     name = names.postgres(inputs.name)
+    is_format1 = inputs.database.is_format1
+    environment = format1.make_environment(_SECRET_PATH) if is_format1 else _ENVIRONMENT
+    secret_key = format1.PASSWORD_KEY if is_format1 else _ROLES_SCRIPT
+    is_ready = format1.IS_READY if is_format1 else _IS_READY
     container = {
         "name": "postgres",
         "image": _get_image(inputs, managed),
         "imagePullPolicy": inputs.defaults.image_pull_policy,
-        "env": [
-            {"name": "PGDATA", "value": f"{_DATA_PATH}/pgdata"},
-            # Else whoever may forward a port is the superuser.
-            {"name": "POSTGRES_INITDB_ARGS", "value": "--auth-host=scram-sha-256"},
-            # The image wants a password for the superuser, which the first probe takes away.
-            {
-                "name": "POSTGRES_PASSWORD",
-                "valueFrom": {"fieldRef": {"fieldPath": "metadata.uid"}},
-            },
-        ],
+        "env": [{"name": "PGDATA", "value": f"{_DATA_PATH}/pgdata"}, *environment],
         "ports": [{"name": "postgres", "containerPort": POSTGRES_PORT, "protocol": "TCP"}],
         "resources": managed.resources or RESOURCES,
         "securityContext": make_container_security(),
@@ -156,9 +152,9 @@ def make_postgres(inputs: Inputs, managed: Managed) -> Manifest:
             {"name": "tmp", "mountPath": "/tmp"},  # noqa: S108 - the container's own
         ],
         # A recovery after a crash may take ten minutes; it listens only when it is done.
-        "startupProbe": _make_probe(_SET_ROLES, 5, 120),
-        "livenessProbe": _make_probe(_IS_READY, 20, 6),
-        "readinessProbe": _make_probe(_IS_READY, 5, 3),
+        "startupProbe": _make_probe(is_ready if is_format1 else _SET_ROLES, 5, 120),
+        "livenessProbe": _make_probe(is_ready, 20, 6),
+        "readinessProbe": _make_probe(is_ready, 5, 3),
     }
     template = make_pod_template(
         inputs,
@@ -170,7 +166,7 @@ def make_postgres(inputs: Inputs, managed: Managed) -> Manifest:
                 "name": "secret",
                 "secret": {
                     "secretName": name,
-                    "items": [{"key": _ROLES_SCRIPT, "path": _ROLES_SCRIPT}],
+                    "items": [{"key": secret_key, "path": secret_key}],
                     "defaultMode": 0o440,
                 },
             },
@@ -202,6 +198,12 @@ def make_postgres(inputs: Inputs, managed: Managed) -> Manifest:
     )
 
 
+_ENVIRONMENT: Final = (
+    # Otherwise anyone who can forward a port would be the superuser.
+    {"name": "POSTGRES_INITDB_ARGS", "value": "--auth-host=scram-sha-256"},
+    # The image requires a superuser password, which the startup probe removes.
+    {"name": "POSTGRES_PASSWORD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.uid"}}},
+)
 # By the socket, where the superuser needs no password; nobody can log in as he from outside.
 _SET_ROLES: Final = (
     *("psql", "--username=postgres", "--dbname=postgres", "--no-psqlrc", "--quiet"),
@@ -267,9 +269,11 @@ def make_managed_database(
     if major is None and server is not None and (server.get("status") or {}).get("readyReplicas"):
         major = find_major(server["spec"]["template"]["spec"]["containers"][0]["image"])
     roles = ((secret or {}).get("data") or {}).get(_ROLES_SCRIPT)
+    is_format1 = format1.is_format1_secret(secret)
     return Database(
         secret_name=name,
-        owner_key=OWNER_KEY,
+        owner_key=None if is_format1 else OWNER_KEY,
+        is_format1=is_format1,
         fingerprint=compute_hash([name, metadata.get("uid", "")]),
         major=major,
         roles_hash=compute_hash(["gossip-price roles", roles]),

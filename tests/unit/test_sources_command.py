@@ -85,6 +85,21 @@ def test_a_price_networks_own_sources_are_asked_for_its_pairs(
     assert "GP_MINSOURCES: 3 given, allowed: 1 to 1" in capsys.readouterr().err
 
 
+def test_bounds_come_from_the_manifest_or_a_format_1_network_file(
+    servers, tmp_path, capsys, monkeypatch
+):
+    servers.name(ours=make_response('{"ETH-USD": 2000000}'))
+    network = Path(__file__).parents[1] / "manifests" / "c496f34" / "everything.network.json"
+    monkeypatch.setenv("GP_NETWORK_FILE", str(network))
+    assert run(["sources", "--pair=ETH-USD"]) == 1
+    assert "out_of_range: 2000000 is above maxPrice 1000000" in capsys.readouterr().out
+    price = {"sources": json.loads(os.environ["GP_SOURCES"])}
+    file = tmp_path / "network.yaml"
+    for pair, exit_code in (("ETH-USD", 0), ({"name": "ETH-USD", "maxPrice": 5}, 1)):
+        file.write_text(json.dumps(make_resource({"pairs": [pair], "price": price})))
+        assert run(["sources", "-f", str(file)]) == exit_code
+
+
 def test_a_price_that_is_too_old_is_shown_with_its_age(
     servers: Servers, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -6,6 +6,8 @@ import argparse
 from collections.abc import Sequence
 from typing import Any
 
+from gossip_price.network.durations import parse_duration
+
 
 class Parser(argparse.ArgumentParser):
     """A parser that refuses what it does not know itself.
@@ -22,6 +24,14 @@ class Parser(argparse.ArgumentParser):
         if unknown:
             self.error(f"unrecognized arguments: {' '.join(unknown)}")
         return parsed, unknown
+
+
+def parse_duration_option(text: str) -> int:
+    """Parse a duration as an argparse `type`; argparse would hide a ValueError's message."""
+    try:
+        return parse_duration(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(f"{text!r} given, allowed: {error}") from None
 
 
 def add_command(commands: Any, name: str, summary: str) -> argparse.ArgumentParser:

@@ -12,7 +12,7 @@ import json
 import os
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Context
 from pathlib import Path
 from typing import Any, Final
@@ -23,9 +23,10 @@ from gossip_price.adapters.sources import SourceAnswer
 from gossip_price.cli.wishes import Wishes, read_resource
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import SourcePrice
-from gossip_price.network.document import PAIR_PATTERN, DocumentError
+from gossip_price.legacy.documents import find_price_bounds
+from gossip_price.network.document import PAIR_PATTERN, DocumentError, NetworkFile
 from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import make_bounds_variables
+from gossip_price.network.price_bounds import PriceBounds, make_bounds_variables
 from gossip_price.network.problems import ProblemsError
 from gossip_price.network.spec import make_price_variables
 from gossip_price.price_source import make_price_source
@@ -87,9 +88,11 @@ def run(options: argparse.Namespace) -> int:
         settings = load_source_settings(given)
         if "sources" not in settings.model_fields_set:
             settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
-        pairs = pairs or _read_pairs(given.get("GP_NETWORK_FILE"))
-        seen, answers, described = asyncio.run(_ask(settings, pairs))
-    except (ProblemsError, DocumentError, OSError, UnicodeDecodeError) as error:
+        network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not pairs)
+        pairs = pairs or (network.epochs[-1].pairs if network else (PAIR_DEFAULT,))
+        default_bounds = find_price_bounds(network) if options.file is None else {}
+        seen, answers, described = asyncio.run(_ask(settings, pairs, default_bounds))
+    except (ProblemsError, DocumentError, OSError) as error:
         print(f"gossip-price sources: {error}", file=sys.stderr)
         return NOT_ASKED
     if options.json:
@@ -105,10 +108,10 @@ def run(options: argparse.Namespace) -> int:
 
 
 async def _ask(
-    settings: SourceSettings, pairs: Sequence[str]
+    settings: SourceSettings, pairs: Sequence[str], default_bounds: Mapping[str, PriceBounds]
 ) -> tuple[tuple[SourcePrice, ...], tuple[SourceAnswer, ...], Any]:
     """Return the price of each pair, what each source said, and the same as the API says it."""
-    source = make_price_source(settings, pairs)
+    source = make_price_source(settings, pairs, default_bounds)
     try:
         seen = await source.observe(pairs, settings.source_timeout_s + SPARE_S)
         return seen, source.describe(), describe_sources(source)
@@ -174,10 +177,14 @@ def _align(rows: Sequence[Sequence[str]]) -> list[str]:
     ]
 
 
-def _read_pairs(network_file: Any) -> tuple[str, ...]:
-    if network_file is None:
-        return (PAIR_DEFAULT,)
-    return read_network(Path(str(network_file))).epochs[-1].pairs
+def _read_network(path: object, *, is_needed: bool) -> NetworkFile | None:
+    """Read the network file, if one is set. An unusable file is an error only if it is needed."""
+    try:
+        return None if path is None else read_network(Path(str(path)))
+    except (DocumentError, OSError):
+        if is_needed:
+            raise
+        return None
 
 
 def _parse_pair(text: str) -> str:

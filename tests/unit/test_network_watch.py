@@ -157,7 +157,7 @@ def test_what_is_half_written_is_told_once_and_the_network_known_stays(follower:
 def test_whatever_stands_in_the_file_is_told_once_and_the_network_known_stays(
     follower: Follower, monkeypatch: pytest.MonkeyPatch, content: bytes, reason: str
 ) -> None:
-    if reason.startswith("more"):
+    if reason.startswith("limit"):
         monkeypatch.setattr(network_file, "JSON_BYTES_MAX", 1_000)
     follower.path.write_bytes(content)
     (told,) = follower.look()

@@ -21,7 +21,7 @@ from gossip_price.network.admission import get_admitted
 from gossip_price.network.document import Document, DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Clock
-from gossip_price.user_files import JSON_BYTES_MAX, read_text, require_regular
+from gossip_price.user_files import JSON_BYTES_MAX, UserFileError, read_text, require_regular
 
 log = logging.getLogger(__name__)
 
@@ -37,8 +37,7 @@ Take = Callable[[EpochChain], None]
 def read_network(path: Path) -> NetworkFile:
     """Read a network file. Raises DocumentError, or OSError where it cannot be read; names it."""
     try:
-        text = read_text(path, limit=JSON_BYTES_MAX, windows_1252="nowhere")
-        network = parse_network_file(_decode(text))
+        network = parse_network_file(_decode(_read_text(path)))
         EpochChain(network.epochs)  # raises where they are no chain
         return network
     except DocumentError as error:
@@ -50,6 +49,16 @@ def parse_documents(text: str) -> tuple[Document | Format1Document, ...]:
     fields = _decode(text)
     file = parse_network_file({"epochs": [fields]} if "networkId" in fields else fields)
     return (*list_format1(file), *file.epochs)
+
+
+def _read_text(path: Path, *, is_polled: bool = False) -> str:
+    check = require_regular if is_polled else None
+    try:
+        return read_text(path, limit=JSON_BYTES_MAX, windows_1252="nowhere", check=check)
+    except UserFileError as error:
+        if error.errno is None:
+            raise DocumentError(f"network file: {error.reason}") from error
+        raise
 
 
 def _decode(text: str) -> dict[str, Any]:
@@ -152,9 +161,7 @@ class NetworkWatch:
             self._announce(announced)
 
     def _read(self) -> None:
-        content = read_text(
-            self._path, limit=JSON_BYTES_MAX, windows_1252="nowhere", check=require_regular
-        )
+        content = _read_text(self._path, is_polled=True)
         if content == self._content:
             return
         self._content = content

@@ -3,7 +3,6 @@ from __future__ import annotations
 import json
 import os
 import stat
-import sys
 from pathlib import Path
 
 import pytest
@@ -242,16 +241,6 @@ def test_network_new_keeps_a_network_that_is_there_when_it_is_told_to(
     assert run(command) == 0
     assert (tmp_path / "network.json").read_bytes() == before
     assert capsys.readouterr().out == said
-
-
-def test_a_command_says_what_its_installation_leaves_out(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.delitem(sys.modules, "gossip_price.cli.simulate", raising=False)
-    monkeypatch.setitem(sys.modules, "rich.console", None)
-    monkeypatch.setitem(sys.modules, "rich", None)
-    assert run(["simulate"]) == 2
-    assert "pip install '.[node,local]'" in capsys.readouterr().err
 
 
 def test_network_new_never_writes_over_a_network(

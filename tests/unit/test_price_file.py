@@ -14,10 +14,10 @@ from gossip_price.adapters.price_json import (
     make_epochs,
     read_epochs,
     read_price,
-    verify_given,
 )
-from gossip_price.verifier import UndecidedError, UnprovenError
-from reserialised import CASES, LONG, NETWORK, PRICE, rewrite_hex, rewrite_integers
+from gossip_price.cli import run
+from gossip_price.verifier import UndecidedError, UnprovenError, verify
+from reserialised import CASES, LONG, NETWORK, PRICE, TRUST, rewrite_hex, rewrite_integers
 
 BOTH = [LONG, PRICE]
 LAYOUTS = {
@@ -36,7 +36,7 @@ LAYOUTS = {
 
 def judge(price):
     try:
-        verify_given(read_price(price), NETWORK.document)
+        verify(price, TRUST)
     except PriceFormatError:
         return "undecided malformed"
     except UnprovenError as error:
@@ -45,9 +45,13 @@ def judge(price):
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_verdict_on_a_reserialised_price(name):
+def test_verdict_on_a_reserialised_price(name, tmp_path, capsys):
     price, verdict = CASES[name]
     assert judge(price) == judge(json.dumps(price).encode("utf-16")) == verdict
+    (tmp_path / "f").write_text(json.dumps(price))
+    code = run(["verify", str(tmp_path / "f"), "--trust", TRUST])
+    assert verdict.startswith(("proven", "false", "undecided")[code])
+    assert "give --epochs" not in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("name", LAYOUTS)

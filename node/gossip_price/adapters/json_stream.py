@@ -12,7 +12,7 @@ from gossip_price.user_files import JSON_BYTES_MAX, format_size
 
 #: Any number of values up to this size may follow each other. From the start of a larger one, the
 #: rest of the input is measured before it is decoded, so that oversized input fails quickly.
-STREAMED_MAX: Final = 4 << 20
+STREAMED_MAX: Final = 1 << 20
 
 #: Whitespace, the byte order marks of concatenated files, `jq --seq`'s separator, and Ctrl-Z.
 _SEPARATORS: Final = re.compile(r"[\s\ufeff\x1e\x1a]*")

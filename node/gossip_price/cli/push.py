@@ -20,8 +20,8 @@ from gossip_price.adapters.evm.pusher import ETHER, NoNodeError, Pusher, Terms
 from gossip_price.adapters.evm.wallet import GWEI, TooDearError, Wallet
 from gossip_price.adapters.logs import configure_logs
 from gossip_price.adapters.sources.credentials import Secrets, find_keys
+from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.status import DEFAULT_URL
-from gossip_price.network.durations import parse_duration
 from gossip_price.network.keys import KeyFormatError, parse_secret
 from gossip_price.user_files import read_secret
 
@@ -96,20 +96,20 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--heartbeat",
-        type=parse_duration,
+        type=parse_duration_option,
         default=3600,
         metavar="TIME",
         help="push one that is so much newer than the contract's (1h)",
     )
     parser.add_argument(
         "--standby",
-        type=parse_duration,
+        type=parse_duration_option,
         default=0,
         metavar="TIME",
         help="let others push first for so long: a second pusher pays only while they do not",
     )
     parser.add_argument(
-        "--every", type=parse_duration, default=5, metavar="TIME", help="look so often (5s)"
+        "--every", type=parse_duration_option, default=5, metavar="TIME", help="look so often (5s)"
     )
     parser.add_argument(
         "--metrics", type=int, metavar="PORT", help="serve metrics for Prometheus on this port"

@@ -18,19 +18,25 @@ from gossip_price_operator.resources.alerts import ALERTS
 from gossip_price_operator.rule_files import PLAIN
 from settings_page import fill_page, format_table
 
+_COLUMNS: Final = ("name", "type", "labels", "what it answers")
+
 
 def format_metrics(families: Iterable[Any]) -> str:
     """Return the table of these metrics, by name."""
-    rows = [
-        (
-            f"`{family.name}`",
-            family.type,
-            ", ".join(f"`{label}`" for label in family.labels),
-            family.question,
-        )
-        for family in sorted(families, key=lambda family: family.name)
-    ]
-    return format_table(("name", "type", "labels", "what it answers"), rows)
+    return format_table(
+        _COLUMNS, [_make_row(one) for one in sorted(families, key=lambda one: one.name)]
+    )
+
+
+def format_deprecated() -> str:
+    """Return the table of deprecated metrics with their replacements."""
+    rows = [(*_make_row(one), f"`{one.replacement}`") for one in NODE_FAMILIES if one.replacement]
+    return format_table((*_COLUMNS, "use instead"), rows)
+
+
+def _make_row(family: Any) -> tuple[str, ...]:
+    labels = ", ".join(f"`{label}`" for label in family.labels)
+    return f"`{family.name}`", family.type, labels, family.question
 
 
 def format_bootstrap() -> str:
@@ -55,7 +61,8 @@ def format_alerts() -> str:
 
 
 TABLES: Final[Mapping[str, Callable[[], str]]] = {
-    "node": lambda: format_metrics(NODE_FAMILIES),
+    "node": lambda: format_metrics(one for one in NODE_FAMILIES if not one.replacement),
+    "deprecated": format_deprecated,
     "bootstrap": format_bootstrap,
     "operator": lambda: format_metrics(OPERATOR_FAMILIES),
     "pusher": lambda: format_metrics(PUSHER_FAMILIES),

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Final
+from typing import Any, Final
 
 from starlette.routing import BaseRoute
 
@@ -81,6 +81,7 @@ def gather(
     deviations: Mapping[bytes, Deviation] = MappingProxyType({}),
     *,
     is_simulated: bool | None,
+    describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: [],
 ) -> NetworkFacts:
     """Return what is known of the network now; only a member has a machine and sees prices."""
     now, address = _CLOCK.now(), around.me.address
@@ -92,6 +93,7 @@ def gather(
         is_simulated=is_simulated,
         presences=() if machine is None else machine.describe_presence(now),
         deviations=deviations,
+        describe_observations=describe_observations,
         connections=around.transport.get_connections(),
         problems=around.find_problems(),
     )

@@ -15,6 +15,8 @@ from typing import Final
 ROOT: Final = Path(__file__).resolve().parents[2]
 #: One directory of recorded files per release, named after its commit.
 RELEASES: Final = Path(__file__).resolve().parent / "releases"
+#: Releases that use the current protocol and data formats.
+SAME_PROTOCOL: Final = ("a0bdc29",)
 _CLI: Final = ("-m", "gossip_price")
 
 

@@ -57,22 +57,22 @@ def resolve(schema: Any) -> Any:
     return resolved
 
 
-def check(name: str, value: Any) -> None:
+def check(expected: str | dict[str, Any], value: Any) -> None:
+    """Validate `value` against a schema, or the component of that name."""
     schema = {
-        "$ref": f"#/components/schemas/{name}",
+        **({"$ref": f"#/components/schemas/{expected}"} if isinstance(expected, str) else expected),
         "components": resolve(OPENAPI["components"]),
     }
     jsonschema.validate(value, schema, cls=Draft202012Validator)
 
 
-def find_answer(path: str, status: int) -> str:
-    """Return the name of the schema that this answer is promised to have."""
+def find_answer(path: str, status: int) -> dict[str, Any]:
+    """Return the schema that this answer is promised to have."""
     answer = OPENAPI["paths"][path]["get"]["responses"][str(status)]
     if "$ref" in answer:
         answer = OPENAPI["components"]["responses"][answer["$ref"].rpartition("/")[2]]
     (content,) = answer["content"].values()
-    name: str = content["schema"]["$ref"].rpartition("/")[2]
-    return name
+    return dict(content["schema"])
 
 
 @pytest.fixture
@@ -121,6 +121,7 @@ async def test_rounds_and_the_network_are_as_promised_at_every_moment() -> None:
             NETWORK.document.addresses[0],
             presences=machine.describe_presence(now),
             deviations=world.board.get_deviations(),
+            describe_observations=world.board.describe_observations,
             connections=[Connection(NETWORK.document.members[1].peer_id, True, 1, 1.5)],
             problems={"clock": "behind"},
         )

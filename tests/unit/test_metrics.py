@@ -7,6 +7,7 @@ from prometheus_client import CollectorRegistry, generate_latest
 
 from gossip_price import __version__
 from gossip_price.adapters.metrics import NodeMetrics, make_registry
+from gossip_price.adapters.metrics.deprecated import DEPRECATED_PAIRS_MAX
 from gossip_price.adapters.metrics.pairs import PAIRS_SHOWN_MAX
 from gossip_price.core.events import Note, NoteKind
 from gossip_price.network.keys import format_address
@@ -212,7 +213,7 @@ def test_of_many_pairs_there_are_few_series(registry: CollectorRegistry) -> None
         for pair in document.pairs[:200]:
             metrics.observe(Note(kind, round=100, prices=(PRICE,) * 1_000, pair=pair, **fields))
     series = generate_latest(registry).count(b"\n")
-    assert series < 4 * PAIRS_SHOWN_MAX + 400
+    assert series < 4 * PAIRS_SHOWN_MAX + 3 * DEPRECATED_PAIRS_MAX + 400
 
 
 def test_no_stranger_can_make_the_number_of_series_grow(

@@ -60,6 +60,7 @@ async def test_a_restarted_node_tells_the_newest_price_that_its_journal_has_sett
     (price,) = await tell_prices(make_site(node))
     (row,) = NETWORK.rows(REPORTS[2])
     assert price == {
+        "decimals": 0,
         "pair": PAIR,
         "round": row.report.round,
         "price": "2500",

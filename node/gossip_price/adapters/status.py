@@ -109,7 +109,8 @@ class StatusBoard:
         # Settled late, or the second of a round: what was told stays told.
         if known is None or about["round"] > known["round"]:
             text = {"pair": pair, "price": format_price(price), "id": "0x" + id_.hex()}
-            self._prices[pair] = text | about
+            # Clients of release c496f34 divide the price by 10^decimals.
+            self._prices[pair] = text | about | {"decimals": 0}
 
     def tell(self) -> dict[str, Any]:
         """Return the status as JSON values."""

@@ -33,6 +33,11 @@ Round = Annotated[int, Meta(ge=0, description="a round, named by its start in Un
 Pair = Annotated[str, Meta(pattern="^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$")]
 
 
+def deprecated(description: str) -> Meta:
+    """Mark a field that is kept for clients of an earlier release."""
+    return Meta(description=f"Deprecated: {description}", extra_json_schema={"deprecated": True})
+
+
 class Answer(Struct, rename="camel", kw_only=True):
     """All answers: fields in camelCase. More may come."""
 
@@ -75,6 +80,7 @@ class Price(Answer):
     pair: Pair
     price: Decimal
     time: Annotated[Time, Meta(description="when the round began")]
+    observed_at: Annotated[Time, deprecated("equal to `time`")]
     network_id: Annotated[Hash, Meta(description="the salt of the EIP-712 domain")]
     report: Report
     proof: Annotated[
@@ -145,6 +151,12 @@ class LatestPrices(Answer):
     ] = []
 
 
+class LatestPrice(Price):
+    """The response for one pair. The fields other than `prices` are a deprecated copy of it."""
+
+    prices: Annotated[list[Price], Meta(min_length=1, max_length=1)]
+
+
 class ReportSeen(Answer):
     """One report of a round, and who has signed it. Times are by this node's clock."""
 
@@ -161,9 +173,25 @@ class ReportSeen(Answer):
     stored_at: Annotated[Time | None, Meta(description="written by this node, or read there")]
 
 
+class Proposal(ReportSeen):
+    """A report that has a price for the pair."""
+
+    price: Decimal
+    proposer: Address
+    needed: Annotated[int, Meta(ge=1, description="signatures required for a quorum")]
+
+
+class SeenPrice(Answer):
+    """A price that one member observed."""
+
+    member: Address
+    price: Decimal
+
+
 class RoundSeen(Answer):
     """One round, as far as this node saw it."""
 
+    pair: Pair
     round: Round
     time: Time
     state: Literal["observing", "signing", "proven", "settled", "stored", "lost"]
@@ -171,6 +199,8 @@ class RoundSeen(Answer):
     needed: Annotated[int, Meta(ge=1, description="distinct signers that make a report proven")]
     observed: list[Observed]
     reports: Annotated[list[ReportSeen], Meta(description="one, or several where votes were split")]
+    observations: Annotated[list[SeenPrice], deprecated("use `observed`")]
+    proposals: Annotated[list[Proposal], deprecated("use `reports`")]
 
 
 class RoundList(Answer):
@@ -178,6 +208,13 @@ class RoundList(Answer):
 
     now: Time
     pair: Pair
+    rounds: list[RoundSeen]
+
+
+class AllPairsRoundList(Answer):
+    """The response without `pair` in a network of several: each round is listed once per pair."""
+
+    now: Time
     rounds: list[RoundSeen]
 
 
@@ -220,6 +257,7 @@ class Event(Answer, omit_defaults=True):
     time: Time | None = None
     member: Address | None = None
     id: Hash | None = None
+    proposer: Address | None = None
     price: Decimal | None = None
     signers: Count | None = None
     needed: Count | None = None

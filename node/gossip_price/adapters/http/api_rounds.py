@@ -1,4 +1,4 @@
-"""`/api/v1/rounds`: what happens now, and what became of the rounds before, of one pair."""
+"""`/api/v1/rounds`: what happens now, and what became of the rounds before."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from gossip_price.adapters.http.api_prices import answer_json
 from gossip_price.adapters.http.parameters import Parameters
 from gossip_price.adapters.http.problems import ProblemError
 from gossip_price.adapters.live import LiveBoard
+from gossip_price.adapters.live.board import ALL_PAIRS_MAX
 
 LIMIT_DEFAULT: Final = 20
-#: Rounds in one answer: at 256 members 25 000 signers and as many prices, 3 MB.
+#: Rounds in one answer: at 256 members 25 000 signers and as many prices, 6 MB.
 LIMIT_MAX: Final = 100
 
 
@@ -24,18 +25,21 @@ def make_round_routes(board: LiveBoard) -> list[BaseRoute]:
 
     async def rounds(request: Request) -> Response:
         given = Parameters(request, ("pair", "limit"))
-        pair = get_one_pair(given, board.list_pairs())
+        pair = select_pair(given, board.list_pairs())
         return answer_json(board.describe_rounds(pair, given.get_limit(LIMIT_DEFAULT, LIMIT_MAX)))
 
     return [Route("/api/v1/rounds", rounds, methods=["GET"])]
 
 
-def get_one_pair(given: Parameters, pairs: Collection[str]) -> str:
-    """Return `pair`, which may be left out where the network has one. Raises ProblemError."""
+def select_pair(given: Parameters, pairs: Collection[str]) -> str | None:
+    """Return the requested or the only pair, or None for all pairs. Raises ProblemError."""
     pair = given.get_pair(pairs)
     if pair is not None:
         return pair
-    if len(pairs) > 1:
-        detail = "pair: it is required where there are several; /api/v1/network names them"
+    if len(pairs) > ALL_PAIRS_MAX:
+        detail = (
+            f"pair: it is required where there are several (more than {ALL_PAIRS_MAX});"
+            " /api/v1/network lists them"
+        )
         raise ProblemError(400, detail, parameter="pair")
-    return next(iter(pairs))
+    return next(iter(pairs)) if len(pairs) == 1 else None

@@ -14,7 +14,7 @@ from starlette.requests import Request
 from starlette.routing import BaseRoute, Route
 from starlette.types import Message, Receive, Scope, Send
 
-from gossip_price.adapters.http.api_rounds import get_one_pair
+from gossip_price.adapters.http.api_rounds import select_pair
 from gossip_price.adapters.http.parameters import Parameters
 from gossip_price.adapters.http.problems import GIVEN_MAX, ProblemError
 from gossip_price.adapters.live import EventRing, Listener, TooManyListenersError
@@ -61,7 +61,14 @@ class EventStream:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer one request."""
         request = Request(scope)
-        pair = get_one_pair(Parameters(request, ("pair",)), self._list_pairs())
+        pair = select_pair(Parameters(request, ("pair",)), self._list_pairs())
+        if pair is None and "text/event-stream" not in request.headers.get("accept", ""):
+            # Release a0bdc29 refuses this request; an endless response would block its clients.
+            detail = (
+                "pair: it is required where there are several;"
+                " for all pairs, send the header Accept: text/event-stream"
+            )
+            raise ProblemError(400, detail, parameter="pair")
         place, opening = self._open(request)
         if request.method == "HEAD":
             await send(_START)

@@ -15,6 +15,7 @@ from gossip_price.adapters.http.answers import (
     Pair,
     Round,
     Time,
+    deprecated,
 )
 
 
@@ -42,6 +43,14 @@ class Deviation(Answer):
     ]
 
 
+class MemberSeen(Answer):
+    """A member's newest observation of a pair."""
+
+    pair: Pair
+    round: Round
+    price: Decimal
+
+
 class NetworkMember(Answer):
     """A member, by what its newest heartbeat says of it and what this node sees."""
 
@@ -64,6 +73,7 @@ class NetworkMember(Answer):
     ]
     database: bool | None
     deviation: Annotated[Deviation | None, Meta(description="null if it observed nothing")]
+    observations: Annotated[list[MemberSeen], deprecated("use `observed` of `/api/v1/rounds`")]
 
 
 class MatrixRow(Answer):
@@ -121,6 +131,7 @@ class Network(Answer):
         Meta(description="this node's prices are nobody's market; null at a bootstrap"),
     ]
     epoch: EpochStart
+    mode: Annotated[Literal["Rounds"], deprecated("there is only one mode")]
     interval: Annotated[int, Meta(ge=1, description="seconds")]
     minimum_signers: Annotated[int, Meta(ge=1)]
     settle: Annotated[int, Meta(ge=1, description="seconds")]
@@ -157,6 +168,7 @@ class StatusPrice(Answer):
     pair: Pair
     round: Round
     price: Decimal
+    decimals: Annotated[int, deprecated("always 0, because `price` needs no scaling")]
     signers: Count
     time: Annotated[int, Meta(ge=0, description="when it settled, Unix seconds")]
     id: Hash

@@ -20,6 +20,7 @@ from gossip_price.adapters.http import (
     rate_limit,
 )
 from gossip_price.adapters.http.parameters import TIME_ALLOWED
+from gossip_price.adapters.live.board import ALL_PAIRS_MAX
 from gossip_price.adapters.live.events import EVENTS_MAX, LISTENERS_MAX
 
 PROBLEM_TYPE: Final = "application/problem+json"
@@ -66,7 +67,10 @@ class Parameter(NamedTuple):
 
 
 class Endpoint(NamedTuple):
-    """One endpoint. `answer` is a type of `answers`, or a media type of text."""
+    """One endpoint. `answer` is a type of `answers`, or a media type of text.
+
+    `variant` is the response type for some parameters, if that differs.
+    """
 
     path: str
     name: str
@@ -75,12 +79,13 @@ class Endpoint(NamedTuple):
     answer: Any
     parameters: tuple[Parameter, ...] = ()
     problems: tuple[int, ...] = (400, 429)
+    variant: type | None = None
 
 
 _PAIR: Final = Parameter("pair", "one of the network's pairs", {"type": "string"})
 _ONE_PAIR: Final = Parameter(
     "pair",
-    "one of the network's pairs; may be left out where there is one",
+    f"one of the network's pairs (default: all); required if there are more than {ALL_PAIRS_MAX}",
     {"type": "string"},
 )
 _TIME: Final = {"type": "string", "format": "date-time"}
@@ -133,6 +138,7 @@ ENDPOINTS: Final = (
             ),
         ),
         (400, 404, 429, 502, 503),
+        answers.LatestPrice,
     ),
     Endpoint(
         "/api/v1/prices/{id}",
@@ -175,6 +181,7 @@ ENDPOINTS: Final = (
             ),
         ),
         (400, 404, 429),
+        answers.AllPairsRoundList,
     ),
     Endpoint(
         "/api/v1/events",
@@ -183,7 +190,8 @@ ENDPOINTS: Final = (
         "Server-sent events (`EventSource` in a browser). `data` is JSON. Events: "
         + "; ".join(f"**{name}**, {words}" for name, words in EVENTS.items())
         + f". The newest {EVENTS_MAX} are kept: who comes back with `Last-Event-ID` misses none of"
-        f" these. {LISTENERS_MAX} may listen; who does not read what is sent is cut off.",
+        f" these. {LISTENERS_MAX} may listen; who does not read what is sent is cut off."
+        " To receive several pairs, omit `pair` and send `Accept: text/event-stream`.",
         "text/event-stream",
         (
             _ONE_PAIR,
@@ -229,6 +237,7 @@ ENDPOINTS: Final = (
 def make_openapi() -> dict[str, Any]:
     """Return the document as JSON values."""
     shown = [one.answer for one in ENDPOINTS if not isinstance(one.answer, str)]
+    shown += [one.variant for one in ENDPOINTS if one.variant]
     references, schemas = answers.make_components(*shown, answers.Event, answers.Problem)
     by_type = {id(kind): reference for kind, reference in zip(shown, references, strict=False)}
     return {
@@ -258,7 +267,10 @@ def _describe(one: Endpoint, by_type: dict[int, dict[str, Any]]) -> dict[str, An
     if isinstance(one.answer, str):
         content: dict[str, Any] = {one.answer: {"schema": {"type": "string"}}}
     else:
-        content = {"application/json": {"schema": by_type[id(one.answer)]}}
+        schema = by_type[id(one.answer)]
+        if one.variant:
+            schema = {"anyOf": [schema, by_type[id(one.variant)]]}
+        content = {"application/json": {"schema": schema}}
     return {
         "operationId": one.name,
         "summary": one.title,

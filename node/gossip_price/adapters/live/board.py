@@ -6,6 +6,7 @@ A round is one for all pairs; whoever asks, or listens, is told of one pair's pr
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from itertools import islice
 from typing import Any, Final
 
 from gossip_price.adapters.live.deviations import Deviation, Deviations
@@ -28,6 +29,11 @@ from gossip_price.network.keys import format_address
 #: A round that began longer ago than this many intervals is no news: a node that catches up a week
 #: does not tell its listeners of each. What was settled then is found among the prices.
 NEWS_ROUNDS: Final = 240
+#: The most pairs in a response that covers all pairs. Release c496f34, whose clients expect such
+#: responses, allowed no more.
+ALL_PAIRS_MAX: Final = 64
+#: Recent rounds that are searched for a member's newest observation.
+_OBSERVATION_ROUNDS: Final = 3
 #: What changes the picture of the network beside heartbeats.
 _OF_NETWORK: Final = frozenset(
     {
@@ -97,20 +103,37 @@ class LiveBoard:
         """Return how far each member was from the agreed prices in the newest settled round."""
         return self._deviations.by_member
 
-    def describe_rounds(self, pair: str, limit: int) -> dict[str, Any]:
+    def describe_observations(self, member: bytes) -> list[dict[str, Any]]:
+        """Return the prices in a member's newest recent observation."""
+        for seen in islice(self._book, _OBSERVATION_ROUNDS):
+            if member in seen.observations:
+                return [
+                    {"pair": pair, "round": seen.start, "price": format_price(price)}
+                    for index, pair in enumerate(seen.document.pairs[:ALL_PAIRS_MAX])
+                    if (price := get_price(seen.observations[member], index))
+                ]
+        return []
+
+    def describe_rounds(self, pair: str | None, limit: int) -> dict[str, Any]:
         """Return the time and a pair's newest rounds, newest first, the current one among them.
 
-        Rounds of an epoch that does not have the pair are left out.
+        Rounds of an epoch that does not have the pair are left out. If `pair` is None, each round
+        is listed once per pair.
         """
         now_ms = self._wall_ms()
         document = self._get_chain().get_in_force(now_ms // 1000)
         if document is not None:
             self._find_round(document.get_round(now_ms // 1000))
-        newest = [seen for seen in self._book if pair in seen.document.pairs][:limit]
+        newest = (
+            _describe_round(seen, one, now_ms)
+            for seen in self._book
+            for one in (seen.document.pairs if pair is None else (pair,))
+            if one in seen.document.pairs
+        )
         return {
             "now": format_ms(now_ms),
-            "pair": pair,
-            "rounds": [_describe_round(seen, pair, now_ms) for seen in newest],
+            **({} if pair is None else {"pair": pair}),
+            "rounds": list(islice(newest, limit)),
         }
 
     def _add_observation(self, note: Note) -> None:
@@ -134,7 +157,8 @@ class LiveBoard:
         if note.prices and not report.prices and len(note.prices) == len(seen.document.pairs):
             # Votes may come before what they are for.
             report.prices = pack_prices(note.prices)
-            self._tell_report("proposal", seen, report, note.proposer or note.member)
+            report.proposer = note.proposer or note.member
+            self._tell_report("proposal", seen, report, report.proposer)
         now_ms = self._wall_ms()
         match note.kind:
             case NoteKind.COSIGNED if note.member not in report.signers:
@@ -197,6 +221,7 @@ class LiveBoard:
         settles_ms = report.compute_settles_ms(seen.document)
         facts = {
             "id": "0x" + report.id.hex(),
+            "proposer": format_address(report.proposer) if report.proposer else None,
             "signers": len(report.signers),
             "needed": seen.document.minimum_signers,
             "settlesAt": None if settles_ms is None else format_ms(settles_ms),
@@ -213,7 +238,8 @@ class LiveBoard:
     ) -> None:
         """Say what has happened in a round. It is put into words when somebody reads it."""
         about = (seen.document, seen.start, self._wall_ms(), member)
-        self._ring.append(name, _describe_event, about, facts, prices)
+        pairs = seen.document.pairs[:ALL_PAIRS_MAX]
+        self._ring.append(name, _describe_event, about, facts, prices, pairs=pairs)
 
 
 def _describe_event(
@@ -245,17 +271,28 @@ def _show_price(pair: str, document: Document, prices: bytes) -> str | None:
 
 
 def _describe_round(seen: RoundSeen, pair: str, now_ms: int) -> dict[str, Any]:
+    needed = seen.document.minimum_signers
+    observed = [
+        {"member": format_address(member), "price": _show_price(pair, seen.document, prices)}
+        for member, prices in sorted(seen.observations.items())
+    ]
+    reports = list(_describe_reports(seen, pair))
     return {
+        "pair": pair,
         "round": seen.start,
         "time": format_s(seen.start),
         "state": seen.get_state(now_ms),
         "reason": seen.lost_reason,
-        "needed": seen.document.minimum_signers,
-        "observed": [
-            {"member": format_address(member), "price": _show_price(pair, seen.document, prices)}
-            for member, prices in sorted(seen.observations.items())
+        "needed": needed,
+        "observed": observed,
+        "reports": reports,
+        # Deprecated forms of the two fields above, whose readers expect no null price.
+        "observations": [one for one in observed if one["price"]],
+        "proposals": [
+            described | {"proposer": format_address(report.proposer), "needed": needed}
+            for report, described in zip(seen.reports.values(), reports, strict=True)
+            if described["price"] and report.proposer
         ],
-        "reports": list(_describe_reports(seen, pair)),
     }
 
 

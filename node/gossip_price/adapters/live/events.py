@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
 from typing import Any, Final
 
@@ -30,9 +30,9 @@ class TooManyListenersError(Exception):
 
 
 class Listener:
-    """Somebody's place in the ring, who reads of `pair`. Wait for `news`, `take` them."""
+    """A position in the ring, for `pair` (None: all pairs). Wait for `news`, then `take`."""
 
-    def __init__(self, ring: EventRing, pair: str, after: int) -> None:
+    def __init__(self, ring: EventRing, pair: str | None, after: int) -> None:
         self._ring = ring
         self._pair = pair
         self._after = after
@@ -53,7 +53,7 @@ class EventRing:
 
     def __init__(self, boot_ms: int, *, size: int = EVENTS_MAX) -> None:
         self._boot_ms = boot_ms
-        self._events: deque[Callable[..., bytes]] = deque(maxlen=size)
+        self._events: deque[tuple[Callable[..., bytes], Sequence[str]]] = deque(maxlen=size)
         #: What was written out, by number and pair: most who listen hear of the same.
         self._write_out = lru_cache(maxsize=size)(self._encode_event)
         self._listeners: set[Listener] = set()
@@ -75,19 +75,26 @@ class EventRing:
         """The number of the oldest event that is still here."""
         return self.last - len(self._events) + 1
 
-    def append(self, name: str, describe: Callable[..., Mapping[str, Any]], *values: Any) -> None:
+    def append(
+        self,
+        name: str,
+        describe: Callable[..., Mapping[str, Any]],
+        *values: Any,
+        pairs: Sequence[str] = ("",),
+    ) -> None:
         """Add an event and wake everybody.
 
         Its data is `describe(pair, *values)`, whenever it is read; the values must not change.
+        A listener to all pairs receives it once for each of `pairs`.
         """
         self.last += 1
-        self._events.append(partial(_encode, self.place, name, describe, *values))
+        self._events.append((partial(_encode, name, describe, *values), pairs))
         for listener in self._listeners:
             listener.news.set()
 
     def encode(self, name: str, data: Mapping[str, Any]) -> bytes:
         """Return an event as it is sent, numbered as the newest."""
-        return _encode(self.place, name, lambda _pair: data, pair="")
+        return _encode(name, lambda _pair: data, place=self.place, pair="")
 
     def find_place(self, last_event_id: str) -> int | None:
         """Return the number after which to go on; None if not all after it is here any more.
@@ -102,7 +109,7 @@ class EventRing:
         known = int(boot) == self._boot_ms and self.first - 1 <= after <= self.last
         return after if known else None
 
-    def join(self, pair: str, after: int | None = None) -> Listener:
+    def join(self, pair: str | None, after: int | None = None) -> Listener:
         """Return a new listener, for what comes now or after a number. Raises TooManyListeners."""
         if len(self._listeners) >= LISTENERS_MAX:
             raise TooManyListenersError(f"{LISTENERS_MAX} listen already")
@@ -114,7 +121,7 @@ class EventRing:
         """Forget a listener."""
         self._listeners.discard(listener)
 
-    def read(self, pair: str, after: int) -> bytes | None:
+    def read(self, pair: str | None, after: int) -> bytes | None:
         """Return the events after this number, joined; None if some of them are gone."""
         if after < self.first - 1:
             return None
@@ -122,8 +129,12 @@ class EventRing:
             [self._write_out(number, pair) for number in range(after + 1, self.last + 1)]
         )
 
-    def _encode_event(self, number: int, pair: str) -> bytes:
-        return self._events[number - self.first](pair=pair)
+    def _encode_event(self, number: int, pair: str | None) -> bytes:
+        encode, pairs = self._events[number - self.first]
+        *leading, last = pairs if pair is None else (pair,)
+        # Only the last copy advances the id, so a client that resumes between two misses none.
+        copies = [encode(place=f"{self._boot_ms}-{number - 1}", pair=one) for one in leading]
+        return b"".join([*copies, encode(place=f"{self._boot_ms}-{number}", pair=last)])
 
     def close(self) -> None:
         """Let every listener go: the process is leaving."""
@@ -133,7 +144,7 @@ class EventRing:
 
 
 def _encode(
-    place: str, name: str, describe: Callable[..., Mapping[str, Any]], *values: Any, pair: str
+    name: str, describe: Callable[..., Mapping[str, Any]], *values: Any, place: str, pair: str
 ) -> bytes:
     head = f"id: {place}\nevent: {name}\ndata: ".encode()
     return head + msgspec.json.encode(describe(pair, *values)) + b"\n\n"

@@ -32,6 +32,7 @@ class ReportSeen:
 
     id: bytes
     prices: bytes = b""
+    proposer: bytes = b""
     signers: dict[bytes, None] = field(default_factory=dict)
     receipts: dict[bytes, None] = field(default_factory=dict)
     last_signed_ms: int | None = None

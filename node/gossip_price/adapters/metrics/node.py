@@ -17,6 +17,7 @@ from prometheus_client.registry import Collector
 
 from gossip_price.adapters.metrics.bounded import Bounded
 from gossip_price.adapters.metrics.counters import COUNTERS
+from gossip_price.adapters.metrics.deprecated import DEPRECATED_FAMILIES, DeprecatedMetrics
 from gossip_price.adapters.metrics.families import Family
 from gossip_price.adapters.metrics.pairs import PAIR_FAMILIES, PairGauges
 from gossip_price.core.events import Note, NoteKind
@@ -93,6 +94,7 @@ NOTED_FAMILIES: Final = (
     _PROVEN_ROUND,
     _SETTLED_SIGNERS,
     *PAIR_FAMILIES,
+    *DEPRECATED_FAMILIES,
 )
 
 
@@ -121,6 +123,7 @@ class NodeMetrics(Collector):
             kind: {} if family.labels else {(): 0} for kind, family in COUNTERS.items()
         }
         self._pairs = PairGauges()
+        self._deprecated = DeprecatedMetrics(me)
         registry.register(self)
         self._proven_after = _PROVEN_AFTER.make_histogram(registry)
         self._settled_after = _SETTLED_AFTER.make_histogram(registry)
@@ -145,6 +148,7 @@ class NodeMetrics(Collector):
             values = tuple([self._get_label(label, note) for label in family.labels])
             counts = self._counts[note.kind]
             counts[values] = counts.get(values, 0) + 1
+        self._deprecated.observe(note)
         match note.kind:
             case NoteKind.OBSERVED if note.member == self._me:
                 self._pairs.take_observed(note)
@@ -171,6 +175,7 @@ class NodeMetrics(Collector):
         for kind, counts in self._counts.items():
             yield COUNTERS[kind].show_all(counts)
         yield from self._pairs.collect()
+        yield from self._deprecated.collect()
 
     def add_epoch(self, document: Document) -> None:
         """Begin the series of an epoch's pairs and members at zero; those that began go on."""
@@ -179,6 +184,7 @@ class NodeMetrics(Collector):
                 for member in document.members:
                     self._counts[kind].setdefault((self._members.take(member.address),), 0)
         self._pairs.add_epoch(document)
+        self._deprecated.add_epoch(document)
 
     def _set_store(self, is_up: bool) -> None:
         if is_up != self._is_store_up:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
+from gossip_price.adapters.metrics.deprecated import DEPRECATED_PAIRS_MAX
 from gossip_price.adapters.metrics.families import Family
+from gossip_price.core.types import SourcePrice
 
 _REQUESTS = Family(
     "counter",
@@ -28,7 +30,14 @@ _FAILING_SINCE = Family(
     "Since when has each price source given no good answer for any pair, 0 while it does?",
     ("source",),
 )
-SOURCE_FAMILIES: Final = (_REQUESTS, _ANSWERS, _FAILING_SINCE)
+_OBSERVED_SOURCES = Family(
+    "gauge",
+    "gossip_price_observed_sources",
+    "How many sources contributed to this node's last observation?",
+    ("pair",),
+    replacement=_ANSWERS.name,
+)
+SOURCE_FAMILIES: Final = (_REQUESTS, _ANSWERS, _FAILING_SINCE, _OBSERVED_SOURCES)
 
 Outcomes = Mapping[tuple[str, str], int]
 """How often, by (source, outcome)."""
@@ -41,7 +50,9 @@ class SourceCollector(Collector):
         self,
         get_counters: Callable[[], tuple[Outcomes, Outcomes]],
         get_failing_since: Callable[[], Mapping[str, float]],
+        get_seen: Callable[[], Sequence[SourcePrice]] = tuple,
     ) -> None:
+        self._get_seen = get_seen
         self._get_counters = get_counters
         self._get_failing_since = get_failing_since
 
@@ -51,3 +62,5 @@ class SourceCollector(Collector):
             yield family.show_all({(name, how): count for (name, how), count in outcomes.items()})
         failing = self._get_failing_since()
         yield _FAILING_SINCE.show_all({(name,): since_s for name, since_s in failing.items()})
+        seen = self._get_seen()[:DEPRECATED_PAIRS_MAX]
+        yield _OBSERVED_SOURCES.show_all({(one.pair,): len(one.sources) for one in seen})

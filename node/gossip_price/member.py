@@ -184,7 +184,7 @@ async def run_member(settings: Settings) -> None:
 
     register(
         registry,
-        SourceCollector(source.get_counters, source.get_failing_since),
+        SourceCollector(source.get_counters, source.get_failing_since, lambda: source.seen),
         TransportCollector(transport.get_counters, transport.get_peers),
         TermsCollector(lambda: watch.chain, signer.address, lambda: clock.now().wall_ms // 1000),
         BacklogCollector(lambda: machine.describe_backlog(clock.now())),
@@ -263,7 +263,13 @@ class NodeSite:
         self.get_jumps = jumps.get_counts
 
         def gather_all() -> NetworkFacts:
-            return gather(around, machine, live.get_deviations(), is_simulated=source.simulated)
+            return gather(
+                around,
+                machine,
+                live.get_deviations(),
+                is_simulated=source.simulated,
+                describe_observations=live.describe_observations,
+            )
 
         network = NetworkPage(gather_all)
         status = make_status(

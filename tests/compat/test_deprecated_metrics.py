@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from prometheus_client import CollectorRegistry, generate_latest
 
-from gossip_price.adapters.metrics import NodeMetrics, SourceCollector
+from gossip_price.adapters.metrics import BacklogCollector, NodeMetrics, SourceCollector
 from gossip_price.core.events import Note, NoteKind
-from gossip_price.core.types import SourcePrice
-from networks import make_network
+from gossip_price.core.types import Now, SourcePrice
+from networks import START, make_network
+from world import World
 
 PAIRS = ("BTC-USD", "ETH-USD", "SOL-USD")
 DOCUMENT = make_network(4, pairs=PAIRS).document
@@ -52,6 +53,18 @@ def test_observed_sources_counts_the_sources_of_the_median() -> None:
     registry = CollectorRegistry()
     registry.register(SourceCollector(lambda: ({}, {}), dict, lambda: seen))
     assert by_pair(registry, "observed_sources") == [2, 0, None]
+
+
+def test_unstored_rows_counts_every_pair_of_a_waiting_report() -> None:
+    world = World(make_network(4, pairs=PAIRS), store_up=False)
+    world.run_until(START + 50)
+    turns = world.nodes[0].turns
+    assert turns is not None
+    backlog = turns.machine.describe_backlog(Now(world.wall_ms, world.mono_ms))
+    registry = CollectorRegistry()
+    registry.register(BacklogCollector(lambda: backlog))
+    assert registry.get_sample_value("gossip_price_unstored_reports") == 2
+    assert registry.get_sample_value("gossip_price_unstored_rows") == 6
 
 
 def test_help_text_names_the_replacement() -> None:

@@ -140,10 +140,11 @@ def test_a_stale_pid_file_that_names_a_stranger_hurts_nobody(place: Path, make: 
     pid_file = folder / "data" / "postmaster.pid"
     lines = pid_file.read_text().splitlines()
     server.stop()
-    with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as stranger:
-        pid_file.write_text("\n".join([str(stranger.pid), *lines[1:]]) + "\n")
-        owner = (folder / "data").stat()
-        os.chown(pid_file, owner.st_uid, owner.st_gid)
+    owner = (folder / "data").stat()
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE, user=owner.st_uid) as stranger:
+        for lock in (pid_file, pid_file.with_name(".s.PGSQL.5432.lock")):
+            lock.write_text("\n".join([str(stranger.pid), *lines[1:]]) + "\n")
+            os.chown(lock, owner.st_uid, owner.st_gid)
         assert ask(server.start(), "SELECT 1") == 1
         assert stranger.poll() is None
         stranger.communicate()

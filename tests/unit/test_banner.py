@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shlex
+from contextlib import closing
 from datetime import UTC
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
-from gossip_price.adapters.datafolder import LocalNetwork
+from gossip_price.adapters.datafolder import DataFolder, LocalNetwork
 from gossip_price.cli.banner import (
     QUERY,
     START_S,
@@ -28,6 +30,7 @@ from gossip_price.cli.banner import (
 )
 from gossip_price.cli.localnet import Layout
 from gossip_price.cli.network import make_network
+from gossip_price.legacy.documents import Format1Document
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import shorten
 from gossip_price.network.spec_parts import NetworkSpec
@@ -144,3 +147,22 @@ def test_it_says_when_the_first_price_will_be_stored(network: LocalNetwork) -> N
     assert foretell(network, NOON, NOON - 252, UTC) == (
         "Ctrl-C ends it. The first price is stored by 12:00:06 (in 4m18s)."
     )
+
+
+def test_an_upgraded_network_shows_all_its_nodes_and_prices(tmp_path: Path) -> None:
+    make_network(tmp_path, NetworkSpec.model_validate({"nodes": {"count": 5}}))
+    path = tmp_path / "network.json"
+    (first,) = json.loads(path.read_text())["epochs"]
+    first |= {
+        "mode": "Rounds",
+        "pairs": [{"pair": "ETH-USD", "decimals": 8, "minPrice": 1, "maxPrice": 9007199254740991}],
+    }
+    first_hash = f"0x{Format1Document.parse(first).hash.hex()}"
+    second = first | {"epoch": 2, "previous": first_hash, "start": first["start"] + 6000}
+    second |= {"members": first["members"][1:], "minimumSigners": 3}
+    path.write_text(json.dumps({"epochs": [first, second]}))
+    with closing(DataFolder.open(tmp_path)) as folder:
+        network = folder.load()
+    assert list(make_labels(network).values())[::4] == ["node-1", "node-5 (member 3)"]
+    hints = "".join(make_hints(tmp_path, URL, PROGRAM, network.file, has_older_rows=True))
+    assert f"FROM all_prices AS prices WHERE epoch IN ('{first_hash}', " in hints

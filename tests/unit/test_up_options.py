@@ -76,6 +76,7 @@ def test_without_options_it_is_four_nodes_and_rounds_of_fifteen_seconds(tmp_path
 @pytest.mark.parametrize(
     ("options", "said"),
     [
+        (["--for", "1:30"], "1:30 is ambiguous"),
         (["--for", "-1"], "argument --for"),
         (["--feed", "ftp://host"], "argument --feed: 'ftp://host' given, allowed: auto, live"),
         (["--feed", "Live"], "argument --feed: 'Live' given"),

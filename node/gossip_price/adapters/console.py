@@ -214,7 +214,8 @@ class LiveLog:
 
     def _tell_of_unpriced_pair(self, fields: Mapping[str, Any]) -> None:
         pair, reason = (clean(str(fields.get(name, ""))) for name in ("pair", "reason"))
-        if self._is_new("unpriced", pair, reason):
+        # A node's summary of repeated lines names no pair.
+        if pair and self._is_new("unpriced", pair, reason):
             self._print(Text(f"{pair} has no price: {_LOSSES.get(reason, reason)}", style=_WARN))
 
     def _tell_of_liar(self, fields: Mapping[str, Any]) -> None:

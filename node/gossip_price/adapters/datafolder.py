@@ -35,6 +35,7 @@ from gossip_price.adapters.keyfiles import (
 )
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.adapters.owned import OwnedError, sync_folder, take_lock
+from gossip_price.legacy.documents import list_format1
 from gossip_price.network.document import DocumentError, Member, NetworkFile
 from gossip_price.network.keys import compute_peer_id
 from gossip_price.network.price_bounds import PriceBounds, format_bounds, parse_bounds
@@ -139,8 +140,7 @@ class DataFolder:
         except DocumentError as error:
             raise DataFolderError(f"{error}, or {REMEDY}") from error
         network = self._describe(file)
-        members = file.epochs[0].members if file.epochs else ()
-        if {node.member for node in network.nodes} != set(members):
+        if {node.member for node in network.nodes} != set(_get_founders(file)):
             raise DataFolderError(
                 f"{self.path}: the keys are not those of the members in {NETWORK_FILE}; remedy: put"
                 f" that network's keys in their place, or {REMEDY}"
@@ -181,7 +181,8 @@ class DataFolder:
                 peer_id = compute_peer_id(read_key(self._bootstrap_key))
                 known = (*file.peers.bootstrap, f"{bootstrap}/p2p/{peer_id}")
                 file = replace(file, peers=replace(file.peers, bootstrap=known))
-            self.write_bounds(spec.price_bounds)
+            if spec.price_bounds:
+                self.write_bounds(spec.price_bounds)
             write_network(self.network_path, file)
         except KeyFileError as error:
             raise DataFolderError(str(error)) from error
@@ -191,11 +192,11 @@ class DataFolder:
             ) from error
         return self._describe(file)
 
-    def read_bounds(self) -> dict[str, PriceBounds]:
-        """Return the saved price bounds. Raises DataFolderError."""
+    def read_bounds(self) -> dict[str, PriceBounds] | None:
+        """Return the saved price bounds, or None if none were saved. Raises DataFolderError."""
         path = self.path / BOUNDS_FILE
         try:
-            return parse_bounds(read_text(path, limit=YAML_BYTES_MAX)) if path.exists() else {}
+            return parse_bounds(read_text(path, limit=YAML_BYTES_MAX)) if path.exists() else None
         except UserFileError as error:
             raise DataFolderError(str(error)) from error
         except ValueError as error:
@@ -205,9 +206,7 @@ class DataFolder:
 
     def write_bounds(self, bounds: Mapping[str, PriceBounds]) -> None:
         """Save price bounds for later runs without a manifest. Raises DataFolderError."""
-        path = self.path / BOUNDS_FILE
-        if bounds or path.exists():
-            write_record(path, format_bounds(bounds))
+        write_record(self.path / BOUNDS_FILE, format_bounds(bounds))
 
     @property
     def _bootstrap_key(self) -> Path:
@@ -233,7 +232,7 @@ class DataFolder:
         Here are the keys of the first epoch's members; who came later has its own elsewhere, and
         who was removed listens.
         """
-        count = len(file.epochs[0].members) if file.epochs else 0
+        count = len(_get_founders(file))
         try:
             nodes = [Identity.read(folder) for folder in self._list_folders(count)]
             bootstrap = compute_peer_id(read_key(self._bootstrap_key))
@@ -241,6 +240,12 @@ class DataFolder:
             instead = f"{error}, or" if error.remedy else f"{error}; remedy: {_RESTORE}, or"
             raise DataFolderError(f"{instead} {REMEDY}") from error
         return LocalNetwork(file, bootstrap, self._bootstrap_key, tuple(nodes))
+
+
+def _get_founders(file: NetworkFile) -> tuple[Member, ...]:
+    """Return the members of epoch 1, whichever format it has."""
+    epochs = list_format1(file) or file.epochs
+    return epochs[0].members if epochs else ()
 
 
 def write_record(path: Path, line: str) -> None:

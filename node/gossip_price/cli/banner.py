@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from gossip_price.adapters.datafolder import BOOTSTRAP, NETWORK_FILE, LocalNetwork
 from gossip_price.cli.localnet import Layout
+from gossip_price.legacy.documents import list_format1
 from gossip_price.network.database_url import hide_password
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.durations import format_duration
@@ -48,6 +49,8 @@ class Start:
     prices: str
     psql: str = "psql"
     bounds: Mapping[str, PriceBounds] = field(default_factory=dict)
+    #: Whether the database was upgraded from format 1, and so has the view `all_prices`.
+    has_older_rows: bool = False
 
 
 def make_lines(start: Start, now_s: int) -> list[str]:
@@ -61,7 +64,12 @@ def make_lines(start: Start, now_s: int) -> list[str]:
         "",
         *([f"bounds    {describe_bounds(start.bounds)}"] if start.bounds else []),
         *make_hints(
-            start.folder, hide_password(start.database), program, start.network.file, start.psql
+            start.folder,
+            hide_password(start.database),
+            program,
+            start.network.file,
+            start.psql,
+            has_older_rows=start.has_older_rows,
         ),
         "",
         foretell(start.network, first, now_s),
@@ -137,14 +145,24 @@ def list_processes(network: LocalNetwork, layout: Layout, prices: str) -> list[s
 
 
 def make_hints(
-    folder: Path, database: str, program: str, file: NetworkFile, psql: str = "psql"
+    folder: Path,
+    database: str,
+    program: str,
+    file: NetworkFile,
+    psql: str = "psql",
+    *,
+    has_older_rows: bool = False,
 ) -> list[str]:
     """Return where things are, and commands for a shell.
 
     `database` shows no password; `program` is what `describe_program` returns.
     """
     url = shlex.quote(database)
-    query = QUERY.format(epochs=", ".join(f"'0x{one.hash.hex()}'" for one in file.epochs))
+    older = [one.hash for one in list_format1(file)]
+    hashes = older + [one.hash for one in file.epochs]
+    query = QUERY.format(epochs=", ".join(f"'0x{one.hex()}'" for one in hashes))
+    if older and has_older_rows:
+        query = query.replace("FROM prices", "FROM all_prices AS prices")
     network = shlex.quote(str(folder / NETWORK_FILE))
     hidden = "  (write its password in place of ***)" if "***" in database else ""
     return [

@@ -24,6 +24,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from gossip_price.adapters import watchdog
 from gossip_price.adapters.datafolder import POSTGRES, DataFolder, DataFolderError, LocalNetwork
 from gossip_price.adapters.feed import SOURCE_NAME
+from gossip_price.adapters.postgres.connection import open_connection
 from gossip_price.adapters.postgres.embedded import EmbeddedPostgres, EmbeddedPostgresError
 from gossip_price.adapters.postgres.errors import TROUBLE, describe
 from gossip_price.adapters.postgres.migrate import ForeignSchemaError, migrate
@@ -42,6 +43,8 @@ from gossip_price.cli.display import Display
 from gossip_price.cli.localnet import Layout
 from gossip_price.cli.prices import NoLivePricesError, choose_prices, describe_mixing
 from gossip_price.cli.wishes import Wishes, explain_differences, find_differences
+from gossip_price.legacy.documents import find_price_bounds
+from gossip_price.legacy.rows import FIND_TABLE_PREFIX
 from gossip_price.network.database_url import DatabaseUrlError
 from gossip_price.network.presets import make_coinbase_like
 from gossip_price.network.price_bounds import make_bounds_variables
@@ -137,12 +140,15 @@ class Launch:
         layout = self._choose_layout(len(network.nodes))
         pairs = network.file.epochs[-1].pairs
         held, bounds = read_kind(folder.path), folder.read_bounds()
+        if bounds is None:
+            bounds = find_price_bounds(network.file)
         database = self._order.database or await self._start_postgres(folder, stack)
         with _reporting_database_errors():
             held = held or await infer_kind(network, database)
         prices = await choose_prices(self._order.feed, wanted.spec.price, pairs, os.environ, held)
         with _reporting_database_errors():
-            await migrate(database)
+            migration = await migrate(database)
+            has_older_rows = await _has_older_rows(database)
 
         self._display.take_network(folder, network)
         stack.push_async_callback(self._supervisor.stop)
@@ -154,9 +160,13 @@ class Launch:
             prices = replace(prices, variables=make_price_variables(PricePart(sources=(source,))))
         record_kind(folder.path, held, prices.kind)
         self._display.show_start(
-            Start(network, layout, folder.path, database, prices.words, psql, bounds),
+            Start(
+                network, layout, folder.path, database, prices.words, psql, bounds, has_older_rows
+            ),
             int(time.time()),
         )
+        for notice in migration.notices:
+            self._display.say("database_upgraded", f"database upgraded: {notice}")
         if warning := describe_mixing(held, prices.kind):
             self._display.warn("prices_mixed", warning)
         for child in localnet.make_node_children(
@@ -166,7 +176,7 @@ class Launch:
             layout,
             network_path=folder.network_path,
             database=database,
-            prices={**prices.variables, **make_bounds_variables(bounds)},
+            prices={**prices.variables, **make_bounds_variables(bounds, even_if_empty=True)},
             access=wanted.spec.access.mode.value,
         ):
             self._supervisor.start(child)
@@ -286,6 +296,14 @@ class Launch:
     def _give_up(self) -> None:
         if self._work is not None:
             self._work.cancel()
+
+
+async def _has_older_rows(database: str) -> bool:
+    connection = await open_connection(database)
+    try:
+        return bool(await connection.fetchval(FIND_TABLE_PREFIX))
+    finally:
+        await connection.close()
 
 
 @contextlib.contextmanager

@@ -14,7 +14,7 @@ from gossip_price.cli.launch import COMMAND, INTERVAL_S, Launch, LaunchError, Or
 from gossip_price.cli.prices import FEEDS, make_feed_source
 from gossip_price.cli.wishes import Wishes, add_wishes, read_resource
 from gossip_price.network.database_url import DatabaseUrl
-from gossip_price.network.durations import ALLOWED, parse_duration
+from gossip_price.network.durations import parse_duration
 from gossip_price.network.problems import ProblemsError
 
 EXIT_CONFIGURATION: Final = 2
@@ -129,9 +129,12 @@ def _read_whole(low: int, high: int) -> Callable[[str], int]:
 
 
 def _read_duration(text: str) -> int:
-    seconds = parse_duration(text)
+    try:
+        seconds = parse_duration(text)
+    except ValueError as error:
+        raise ValueError(f"{text!r} given, allowed: {error}") from None
     if seconds < 1:
-        raise ValueError
+        raise ValueError("the duration must be at least 1s")
     return seconds
 
 
@@ -147,6 +150,6 @@ def _read_database(text: str) -> str:
 
 
 _parse_port = _option(_read_whole(1, 65_000), "a port from 1 to 65000")
-_parse_seconds = _option(_read_duration, f"{ALLOWED}, at least 1s")
+_parse_seconds = _option(_read_duration, "")
 _parse_feed = _option(_read_feed, "auto, live, simulated, or an http(s) URL")
 _parse_database = _option(_read_database, "")

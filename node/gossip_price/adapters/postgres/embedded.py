@@ -16,9 +16,12 @@ import signal
 import subprocess
 import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import IO, Final
 from urllib.parse import quote
+
+import psutil
 
 from gossip_price.adapters.owned import OwnedError, take_lock
 from gossip_price.adapters.postgres.programs import (
@@ -271,11 +274,16 @@ class EmbeddedPostgres:
             raise EmbeddedPostgresError(f"the database could not be made: {done.stderr.strip()}")
 
     def _end_leftover(self) -> None:
-        """End the server that an owner left behind; a stale pid file is Postgres' own matter."""
+        """Stop the server that a previous owner left behind, or remove its stale lock files."""
         lines = _read_lines(self._data / "postmaster.pid")
         if not lines or not lines[0].isdigit():
             return
         pid = int(lines[0])
+        # PostgreSQL refuses to start if any process of its user has reused the id.
+        with suppress(psutil.Error):
+            if not psutil.Process(pid).name().startswith(("postgres", "postmaster")):
+                for name in (f"{_SOCKET_NAME}.lock", "postmaster.pid"):
+                    (self._data / name).unlink(missing_ok=True)
         for number in (signal.SIGINT, signal.SIGQUIT):
             deadline = time.monotonic() + _STOP_TIMEOUT_S
             if not is_server(pid, self._data):

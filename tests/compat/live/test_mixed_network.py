@@ -1,0 +1,161 @@
+"""Two released and two current nodes form one network, and released clients read from it."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from compat.database import create_database, query
+from compat.processes import PAIRS, Network, create_network
+from compat.source_tree import CURRENT, SAME_PROTOCOL, SourceTree, extract_release
+from gossip_price.adapters.postgres.embedded import EmbeddedPostgres
+
+#: Nodes 0 and 1 run the release.
+CURRENT_NODE = 2
+
+VERIFY_IN_PYTHON = """
+import json, pathlib, sys
+from gossip_price.verifier import verify
+
+trust, epochs, prices = sys.argv[1], *(pathlib.Path(one).read_bytes() for one in sys.argv[2:])
+for price in json.loads(prices):
+    print(format(verify(price, trust, epochs).price, "f"))
+"""
+VERIFY_IN_JAVASCRIPT = """
+import { readFileSync } from "node:fs";
+import { verifyPrice } from "gossip-price-verify";
+
+const [trust, ...paths] = process.argv.slice(2);
+const [{ epochs }, prices] = paths.map((path) => JSON.parse(readFileSync(path)));
+for (const price of prices) console.log(verifyPrice(price, [trust], epochs).id);
+"""
+
+
+@pytest.fixture(scope="module", params=SAME_PROTOCOL)
+def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> SourceTree:
+    return extract_release(request.param, tmp_path_factory.mktemp(request.param))
+
+
+@pytest.fixture(scope="module")
+def network(release: SourceTree, postgres_server: EmbeddedPostgres) -> Iterator[Network]:
+    """A rolling upgrade at its midpoint: the current schema, and an epoch from the current CLI."""
+    directory = release.path / "data"
+    database = create_database(postgres_server, f"mixed_{release.path.name}")
+    create_network(release, directory, settle="2s")
+    for version in (release, CURRENT):
+        version.run("migrate", "--database", database)
+    with Network(directory, database) as network:
+        network.start([release, release, CURRENT, CURRENT])
+        network.hand_over(CURRENT)
+        yield network
+
+
+@pytest.fixture(scope="module")
+def trust(network: Network) -> Any:
+    return network.get("epochs")["epochs"][0]["hash"]
+
+
+@pytest.fixture(scope="module")
+def epochs(network: Network) -> Path:
+    return download(network, "epochs")
+
+
+@pytest.fixture(scope="module")
+def responses(network: Network) -> list[Path]:
+    """Every kind of price response from a current node."""
+    newest = network.get("prices", CURRENT_NODE)["prices"][0]["id"]
+    latest = "prices/latest"
+    paths = "prices", f"prices/{newest}", latest, f"{latest}?pair=ETH-USD", f"{latest}?encoding=evm"
+    return [download(network, path) for path in paths]
+
+
+@pytest.fixture
+def prices(responses: list[Path], tmp_path: Path) -> Path:
+    path = tmp_path / "prices.json"
+    path.write_text(json.dumps([price for one in responses for price in list_prices(one)]))
+    return path
+
+
+def download(network: Network, path: str) -> Path:
+    file = network.directory / re.sub(r"\W", "-", path)
+    file.write_bytes(network.nodes[CURRENT_NODE].get(f"/api/v1/{path}").raise_for_status().content)
+    return file
+
+
+def list_prices(response: Path) -> Any:
+    body = json.loads(response.read_bytes())
+    return body.get("prices", [body])
+
+
+def test_released_python_verifier_reads_current_responses(
+    release: SourceTree, trust: str, epochs: Path, prices: Path
+) -> None:
+    output = release.python("-c", VERIFY_IN_PYTHON, trust, epochs, prices)
+    assert output.split() == [one["price"] for one in json.loads(prices.read_bytes())]
+
+
+def test_released_javascript_verifier_reads_current_responses(
+    release: SourceTree, trust: str, epochs: Path, prices: Path
+) -> None:
+    assert shutil.which("node"), "this test needs Node.js 20 or later: apt-get install nodejs"
+    package = release.path / "verifier"
+    subprocess.run(["sh", "copy.sh"], cwd=package, check=True)
+    script = package / "client.js"
+    script.write_text(VERIFY_IN_JAVASCRIPT)
+    output = subprocess.check_output(["node", script, trust, epochs, prices], text=True)
+    assert output.split() == [one["id"] for one in json.loads(prices.read_bytes())]
+
+
+def test_released_command_verifies_current_responses(
+    release: SourceTree, trust: str, epochs: Path, responses: list[Path]
+) -> None:
+    for response in responses:
+        output = release.run("verify", response, "--trust", trust, "--epochs", epochs, "--json")
+        assert json.loads(output)["rows"] == len(list_prices(response)) > 0
+
+
+def test_both_versions_sign_and_write(network: Network) -> None:
+    addresses = [network.get("status", node)["address"] for node in range(4)]
+    released, current = set(addresses[:CURRENT_NODE]), set(addresses[CURRENT_NODE:])
+
+    def have_both_written() -> bool:
+        writers = {row["writer"] for row in query(network.database, "TABLE prices")}
+        return bool(writers & released and writers & current)
+
+    network.wait_for("rows written by both versions", have_both_written)
+    rows = query(network.database, "TABLE prices")
+    assert {row["pair"] for row in rows} == set(PAIRS)
+    for row in rows:
+        signers = {one["signer"] for one in json.loads(row["sign_data"])}
+        assert signers & released
+        assert signers & current
+    assert query(network.database, "TABLE quarantine") == []
+    for node in network.nodes:
+        assert not re.search(r"gossip_price_rejected_total\{.*\} [1-9]", node.get("/metrics").text)
+
+
+def test_both_versions_verify_the_database(
+    release: SourceTree, network: Network, trust: str
+) -> None:
+    for version in (release, CURRENT):
+        result = json.loads(
+            version.run("verify", "--database", network.database, "--trust", trust, "--json")
+        )
+        assert (result["proven"], result["epochs"]) == (True, 2)
+
+
+def test_running_node_fills_deprecated_fields_and_metrics(network: Network) -> None:
+    def observed_pairs() -> set[str]:
+        members = network.get("network", CURRENT_NODE)["members"]
+        return {one["pair"] for member in members for one in member["observations"]}
+
+    assert observed_pairs() == set(PAIRS)
+    scrape = network.nodes[CURRENT_NODE].get("/metrics").text
+    assert 'gossip_price_observed_sources{pair="ETH-USD"}' in scrape

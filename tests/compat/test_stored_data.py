@@ -1,0 +1,185 @@
+"""The current version opens everything that a release wrote, without loss."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sqlite3
+from contextlib import closing
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import pytest
+
+from compat.database import execute, query
+from compat.processes import Network
+from compat.source_tree import CURRENT, RELEASES, SAME_PROTOCOL
+from evm_chain import Chain
+from gossip_price.adapters.evm.calldata import encode_follow, encode_terms, encode_update, join
+from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.price_json import read_epochs, read_price
+from gossip_price.cli import run
+from gossip_price.core.events import VoteRecord
+from gossip_price.ports import JournalError
+from gossip_price.verifier import verify
+
+Capture = pytest.CaptureFixture[str]
+
+
+@pytest.fixture(params=SAME_PROTOCOL)
+def recorded(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    """A copy of a release's files. Git does not keep the permissions of keys."""
+    copy = tmp_path / "recorded"
+    shutil.copytree(RELEASES / request.param, copy)
+    for key in copy.rglob("*.key"):
+        key.chmod(0o600)
+    return copy
+
+
+@pytest.fixture
+def restored(recorded: Path, empty_url: str) -> str:
+    execute(empty_url, (recorded / "database.sql").read_text())
+    return empty_url
+
+
+def load(path: Path) -> Any:
+    return json.loads(path.read_bytes())
+
+
+def first_epoch(recorded: Path) -> Any:
+    """Trusting only this hash makes verification depend on the recorded handover."""
+    return load(recorded / "epochs.json")["epochs"][0]["hash"]
+
+
+def run_json(capsys: Capture, *arguments: str | Path) -> Any:
+    capsys.readouterr()
+    assert run([*map(str, arguments), "--json"]) == 0
+    return json.loads(capsys.readouterr().out)
+
+
+def without(mapping: dict[str, Any], *names: str) -> dict[str, Any]:
+    return {name: value for name, value in mapping.items() if name not in names}
+
+
+def test_migrated_database_keeps_every_value_and_verifies(
+    recorded: Path, restored: str, capsys: Capture
+) -> None:
+    before = {
+        table: query(restored, f"TABLE {table} ORDER BY 1")
+        for table in ("prices", "epochs", "meta")
+    }
+    assert run(["migrate", "--database", restored]) == 0
+    for table, rows in before.items():
+        after = query(restored, f"TABLE {table} ORDER BY 1")
+        assert [{column: row[column] for column in rows[0]} for row in after] == rows
+    result = run_json(capsys, "verify", "--database", restored, "--trust", first_epoch(recorded))
+    assert without(load(recorded / "verify.json"), "seconds").items() <= result.items()
+
+
+def test_node_starts_on_the_data_and_serves_the_same_prices(recorded: Path, restored: str) -> None:
+    assert run(["migrate", "--database", restored]) == 0
+    with Network(recorded / "data", restored) as network:
+        network.start([CURRENT])
+        for old, new in zip(
+            load(recorded / "epochs.json")["epochs"], network.get("epochs")["epochs"], strict=True
+        ):
+            assert old.items() <= new.items()
+        for price in load(recorded / "prices.json")["prices"]:
+            signed = without(price, "local", "observed", "state", "storedAt")
+            assert signed.items() <= network.get(f"prices/{price['id']}").items()
+
+
+def test_journal_keeps_every_record(recorded: Path) -> None:
+    path = recorded / "data/node-1/journal.sqlite"
+    with closing(sqlite3.connect(path)) as raw:
+        meta = dict(raw.execute("SELECT name, value FROM meta"))
+        votes = raw.execute("SELECT round, id FROM votes ORDER BY round").fetchall()
+        reports = dict(raw.execute("SELECT id, signed FROM proven"))
+        waiting = dict(raw.execute("SELECT id, observations FROM proven WHERE stored = 0"))
+        handovers = set(raw.execute("SELECT epoch, member, signature FROM handovers"))
+        peers = dict(raw.execute("SELECT peer, addresses FROM peers"))
+    assert all((votes, reports, waiting, handovers, peers)), "the recording is incomplete"
+
+    encode = msgspec.msgpack.encode
+    with closing(
+        SqliteJournal(path, address=meta["address"], network_id=meta["network_id"], now_ms=1)
+    ) as journal:
+        loaded = journal.load()
+        assert (loaded.birth_ms, loaded.highest_round) == (meta["birth_ms"], meta["highest_round"])
+        assert loaded.epoch is not None
+        assert (loaded.epoch.epoch, loaded.epoch.hash) == (2, meta["epoch_hash"])
+        assert [(one.round, one.id) for one in loaded.votes] == votes
+        assert {one.id: encode(one.signed.observations) for one in loaded.proven} == waiting
+        assert {(one.epoch, one.member, one.signature) for one in loaded.handovers} == handovers
+        assert {
+            peer: encode(addresses) for peer, addresses in journal.load_peers().items()
+        } == peers
+        assert reports == {
+            one.id: encode(msgspec.structs.replace(one.signed, observations=()))
+            for one in journal.read_proven(list(reports))
+        }
+        with pytest.raises(JournalError):
+            journal.write([VoteRecord(votes[-1][0], bytes(32))])
+
+
+def test_keys_identify_the_same_members(recorded: Path, capsys: Capture) -> None:
+    members = load(recorded / "data/network.json")["epochs"][0]["members"]
+    for member, directory in zip(members, sorted(recorded.glob("data/node-*")), strict=True):
+        assert member.items() <= run_json(capsys, "keys", "show", "--folder", directory).items()
+
+
+def test_network_file_can_be_extended(recorded: Path) -> None:
+    path = recorded / "data/network.json"
+    before = load(path)
+    assert run(["network", "next", str(path), "--interval", "6s", "--proven"]) == 0
+    after = load(path)
+    assert after["epochs"].pop()["previous"] == load(recorded / "verify.json")["newestEpoch"]
+    assert after == before
+
+
+@pytest.mark.parametrize("name", ["price.json", "prices.json"])
+def test_exported_prices_verify(recorded: Path, name: str, capsys: Capture) -> None:
+    exported, epochs, trust = load(recorded / name), recorded / "epochs.json", first_epoch(recorded)
+    prices = exported.get("prices", [exported])
+    result = run_json(capsys, "verify", recorded / name, "--trust", trust, "--epochs", epochs)
+    assert result["rows"] == len(prices) > 0
+    for price in prices:
+        proven = verify(price, trust, epochs.read_bytes())
+        assert (proven.pair, proven.price) == (price["pair"], Decimal(price["price"]))
+        assert set(proven.signers) == {one["signer"] for one in price["signatures"]}
+
+
+@pytest.mark.parametrize("name", ["network", "everything"])
+def test_manifest_yields_the_same_parameters(recorded: Path, name: str) -> None:
+    manifest = recorded / f"manifests/{name}.yaml"
+    assert run(["network", "new", "--folder", str(recorded / name), "--file", str(manifest)]) == 0
+    (old,) = load(manifest.with_suffix(".json"))["epochs"]
+    (new,) = load(recorded / name / "network.json")["epochs"]
+    assert without(old, "networkId", "start", "members").items() <= new.items()
+    assert len(new["members"]) == len(old["members"])
+
+
+def test_deployed_contracts_accept_current_calldata(recorded: Path) -> None:
+    code = {
+        name: bytes.fromhex(one["bytecode"].removeprefix("0x"))
+        for name, one in load(recorded / "contracts.json").items()
+    }
+    (first, handover), (second, _) = read_epochs((recorded / "epochs.json").read_bytes()).items()
+    price = read_price((recorded / "price.json").read_bytes()).price
+    signatures = {
+        bytes.fromhex(signer[2:]): bytes.fromhex(one[2:]) for signer, one in price.signatures
+    }
+    pair = int.from_bytes(price.pair.encode().ljust(32, b"\0"))
+
+    chain = Chain()
+    network = chain.deploy(
+        code["PriceNetwork"] + join(int(first.network_id, 16), encode_terms(first))
+    )
+    feed = chain.deploy(code["PriceFeed"] + join(int(network, 16), pair, 8))
+    chain.send(network, encode_follow(first, second, dict(handover or ())))
+    chain.send(network, encode_update(second, [price], signatures))
+
+    assert chain.read_latest(network, price.pair) == (price.price, price.report.round)
+    assert chain.call(feed, "latestRoundData()")[1] == price.price // 10**10

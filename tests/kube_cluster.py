@@ -7,9 +7,9 @@ run (see kube_kubelet). Every request stands in an audit log, by user.
 from __future__ import annotations
 
 import asyncio
+import itertools
 import json
 import os
-import socket
 import ssl
 import subprocess
 from collections.abc import Iterator, Mapping
@@ -23,6 +23,7 @@ import yaml
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from gossip_price.adapters.tcp_ports import is_free
 from kube_rights import make_roles
 
 PROGRAMS: Final = ("etcd", "kube-apiserver", "kube-controller-manager", "kubectl")
@@ -39,6 +40,11 @@ OPERATORS: Final = ("operator", "second")
 #: and this one nothing.
 STRANGER: Final = "stranger"
 WRITES: Final = frozenset({"create", "update", "patch", "delete", "deletecollection"})
+#: A block per test process, below the ephemeral range: there, an outgoing connection could take
+#: a port before its server binds it.
+_PORT_COUNT: Final = 50
+_FIRST_PORT: Final = 10_000 + os.getpid() % 100 * _PORT_COUNT
+_PORTS: Final = itertools.cycle(range(_FIRST_PORT, _FIRST_PORT + _PORT_COUNT))
 _POLICY: Final = """
 apiVersion: audit.k8s.io/v1
 kind: Policy
@@ -110,8 +116,11 @@ class Cluster:
 
     def read_requests(self, *users: str) -> list[dict[str, Any]]:
         """Return all that users asked for and had an answer to, oldest first."""
-        lines = (self.folder / "audit.log").read_text().splitlines()
-        entries = [json.loads(line) for line in lines]
+        # The server may be in the middle of writing the last line.
+        *lines, _ = (self.folder / "audit.log").read_text().split("\n")
+        # Parsing the whole log would block the fake kubelet's event loop.
+        names = [f'"username":"{user}"' for user in users]
+        entries = [json.loads(line) for line in lines if any(name in line for name in names)]
         return [entry for entry in entries if entry["user"]["username"] in users]
 
 
@@ -125,7 +134,7 @@ def say_write(entry: Mapping[str, Any]) -> str:
 def run_cluster(folder: Path) -> Iterator[Cluster]:
     assets = find_assets()
     _write_keys(folder)
-    etcd_port, peer_port, api_port, manager_port = (_find_port() for _ in range(4))
+    etcd_port, peer_port, api_port, manager_port = (allocate_port() for _ in range(4))
     with ExitStack() as stack:
         stack.enter_context(
             _run(
@@ -231,11 +240,9 @@ async def _is_ready(client: httpx.AsyncClient) -> bool:
         return False
 
 
-def _find_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
+def allocate_port() -> int:
+    """Return a free port for a server that starts later."""
+    return next(port for port in itertools.islice(_PORTS, _PORT_COUNT) if is_free(port))
 
 
 def _write_keys(folder: Path) -> None:

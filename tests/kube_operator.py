@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import os
 import signal
-import socket
 import sys
 from contextlib import suppress
 from typing import Final
@@ -13,7 +12,7 @@ from typing import Final
 import httpx
 
 from kube_api import eventually
-from kube_cluster import Cluster
+from kube_cluster import Cluster, allocate_port
 from kube_rights import grant, revoke
 
 #: What `gossip-price-operator` runs, but that epochs start as soon as a test can wait for.
@@ -32,9 +31,7 @@ class Operator:
         self, cluster: Cluster, namespace: str, *, user: str = "operator", url: str | None = None
     ) -> None:
         self.log = cluster.folder / f"{namespace}-{user}.log"
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.port: int = probe.getsockname()[1]
+        self.port = allocate_port()
         self.environ = {
             "PATH": os.environ["PATH"],
             "PYTHONPATH": os.environ.get("PYTHONPATH", ""),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 
 from gossip_price.core.types import SourcePrice
 from kube_api import Api, eventually, get_condition
@@ -30,13 +29,11 @@ NOBODY = "16Uiu2".ljust(53, "z")
 
 def count_reads(cluster: Cluster, namespace: str) -> int:
     """How often the operator looked at a network."""
-    lines = map(json.loads, (cluster.folder / "audit.log").read_text().splitlines())
     return sum(
         line["verb"] == "get"
-        and line["user"]["username"] == "operator"
         and (line.get("objectRef") or {}).get("resource") == "pricenetworks"
         and line["objectRef"].get("namespace") == namespace
-        for line in lines
+        for line in cluster.read_requests("operator")
     )
 
 

@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… is the base of the images (python:3.13-slim), IMAGES=… and TAG=… their name.
 
 .DEFAULT_GOAL := help
-.PHONY: help run test test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-page bench-operator bench-cluster docs screenshots test-js contracts manifests images clean
+.PHONY: help run kind kind-down test test-install test-compat test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-page bench-operator bench-cluster docs screenshots test-js contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -17,30 +17,51 @@ PYTHON_IMAGE ?=
 IMAGES ?= ghcr.io/gossip-price
 VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' pyproject.toml)
 TAG ?= $(VERSION)
+# Tests marked `long` run only in test-long, or when ARGS selects tests by name.
+MARKERS ?= $(if $(filter -k%,$(ARGS)),,not long)
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: .venv/.ready ## run a whole network here: bootstrap, 4 nodes, Postgres (Ctrl-C ends it)
 	@exec .venv/bin/gossip-price up $(ARGS)
 
-test: .venv/.ready ## every test that needs no cluster
+kind: ## run a network in a local kind cluster and verify a stored price (FEED=simulated needs no exchange)
+	@exec scripts/kind-cluster up "$(VERSION)"
+
+kind-down: ## delete that cluster, with its keys and prices
+	@exec scripts/kind-cluster down
+
+test: .venv/.ready ## unit, property, integration and browser tests; needs no cluster
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
 	@# One more than there are cores: many tests wait for something.
 	@exec .venv/bin/python -m pytest -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) --dist worksteal $(ARGS)
 
-faults: .venv/.ready ## real processes through bad days, then under attack (root; 15 minutes)
+test-install: .venv/.ready ## install the package outside the checkout, then store and verify a price
+	@exec .venv/bin/python -m pytest tests/install -m '$(MARKERS)' $(ARGS)
+
+test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
+	@exec .venv/bin/python -m pytest tests/compat/live -m '$(MARKERS)' $(ARGS)
+
+test-explore: .venv/.ready ## property tests with random instead of seeded inputs
+	@HYPOTHESIS_PROFILE=explore exec .venv/bin/python -m pytest -m hypothesis -n auto $(ARGS)
+
+test-long: ## the slow scenarios that the other test targets omit (needs root, Docker, kind)
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 test-install test-compat faults test-kube e2e MARKERS=long
+
+faults: .venv/.ready ## fault injection and hostile peers, with real processes (needs root)
 	@scripts/check-fault-tools
-	@exec .venv/bin/python tests/faults/run_all.py $(ARGS)
+	@exec .venv/bin/python tests/faults/run_all.py -m '$(MARKERS)' $(ARGS)
 
 test-kube: .venv/.ready ## the operator on a real API server (needs KUBEBUILDER_ASSETS)
-	@exec .venv/bin/python -m pytest tests/kube $(ARGS)
+	@# Each worker has its own API server, and mostly waits for the operator.
+	@exec .venv/bin/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder tests/kube -m '$(MARKERS)' $(ARGS)
 
 e2e: .venv/.ready ## everything for real, in kind (needs docker, kind, kubectl, helm; KEEP=1 keeps the cluster)
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
-	@exec .venv/bin/python -m pytest tests/e2e $(ARGS)
+	@exec .venv/bin/python -m pytest tests/e2e -m '$(MARKERS)' $(ARGS)
 
 sim: .venv/.ready ## simulate SEEDS bad days on all cores (1000; a failing seed tells its story)
 	@exec .venv/bin/gossip-price simulate --seeds $(SEEDS) --first $(FIRST) $(ARGS)
@@ -89,7 +110,7 @@ test-js: .venv/.ready ## the verifier as an npm package, and the example with vi
 	@exec scripts/test-js
 
 contracts: ## compile the contracts (needs Node.js)
-	@command -v npm >/dev/null || { echo "make contracts needs Node.js with npm, 20 or newer: apt-get install nodejs npm" >&2; exit 1; }
+	@scripts/check-prerequisites js >/dev/null
 	@cd contracts && npm ci --silent && node build.js
 
 manifests: .venv/.ready ## write what ships from code: CRD, alerts, dashboard, the chart's part (needs helm)

@@ -34,9 +34,9 @@ def read_pods(cluster: Cluster, namespaces: tuple[str, ...]) -> dict[str, Any]:
 def main() -> None:
     """Print the times and the table."""
     built = images.build()
-    with open_cluster(artefacts.FOLDER / "bench", NAME, workers=0) as cluster:
+    with open_cluster(artefacts.FOLDER / "bench", NAME) as cluster:
         cluster.load(built)
-        cluster.apply(*price_feed.make_namespace(), *price_feed.make_feed("feed", str(images.NODE)))
+        cluster.apply(*price_feed.make_feed("feed", str(images.NODE)))
         Release(cluster).install()
         network = Network(cluster, "prices")
         network.make_namespace()

@@ -29,8 +29,6 @@ kubeadmConfigPatches:
 nodes:
   - role: control-plane
 """
-#: Beside the control plane, for what is spread over machines and what loses some.
-_WORKERS: Final = 2
 #: Images on their way to the machines are files for a moment.
 _LOAD_DEADLINE_S: Final = 300.0
 
@@ -84,8 +82,8 @@ class Cluster:
 
 
 @contextmanager
-def open_cluster(folder: Path, name: str = NAME, *, workers: int = _WORKERS) -> Iterator[Cluster]:
-    """Yield a cluster that is deleted at the end, come what may, unless KEEP=1."""
+def open_cluster(folder: Path, name: str) -> Iterator[Cluster]:
+    """Yield an empty single-node cluster, and delete it afterwards unless KEEP=1."""
     missing = find_missing()
     assert not missing, "make e2e lacks\n  " + "\n  ".join(missing)
     is_kept = os.environ.get("KEEP") == "1"
@@ -99,16 +97,22 @@ def open_cluster(folder: Path, name: str = NAME, *, workers: int = _WORKERS) -> 
             if is_there and is_kept:
                 run("kind", "export", "kubeconfig", "--name", name, *_kubeconfig_of(cluster))
             else:
-                _create(cluster, workers)
+                _create(cluster)
             yield cluster
         finally:
             if not is_kept:
                 _delete(name)
 
 
-def _create(cluster: Cluster, workers: int) -> None:
-    config = cluster.kubeconfig.with_name("kind.yaml")
+def write_config(folder: Path, workers: int = 0) -> Path:
+    """Write kind's configuration for a control plane and `workers` more nodes."""
+    config = folder / "kind.yaml"
     config.write_text(_CONFIG + workers * "  - role: worker\n")
+    return config
+
+
+def _create(cluster: Cluster) -> None:
+    config = write_config(cluster.kubeconfig.parent)
     image = os.environ.get("KIND_NODE_IMAGE")
     named = ("--name", cluster.name, "--config", str(config))
     run(

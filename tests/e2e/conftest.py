@@ -9,18 +9,20 @@ from typing import Any, Final
 
 import pytest
 
-from e2e import artefacts, images, measured, monitoring, port_forward, price_feed
-from e2e.cluster import Cluster, open_cluster
+from e2e import artefacts, images, measured, monitoring, port_forward
+from e2e.cluster import Cluster
 from e2e.early import begin_acme, begin_two_pairs
 from e2e.external_postgres import PASSWORD, ExternalPostgres, make_external_network
 from e2e.federation import Federation
 from e2e.network import Network, make_network
 from e2e.outage import Outage
+from e2e.quickstart import Quickstart, open_quickstart
 from e2e.release import NAMESPACE as RELEASE_NAMESPACE
 from e2e.release import Release
 
 #: The order in which the files run: what breaks machines comes last.
 _ORDER: Final = (
+    "test_quickstart",
     "test_first_prices",
     "test_external_postgres",
     "test_scaling",
@@ -55,27 +57,30 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 @pytest.fixture(scope="session")
-def cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    """The cluster, with all images and the price source."""
-    built = images.build()
-    with open_cluster(artefacts.FOLDER) as cluster:
-        request.config.stash[_CLUSTER] = cluster
-        cluster.load(built)
-        cluster.apply(*price_feed.make_namespace(), *price_feed.make_feed("feed", str(images.NODE)))
-        measured.report("images built, cluster made", f"{time.monotonic() - _BEGAN:.0f} s")
-        yield cluster
-        del request.config.stash[_CLUSTER]  # what fails from here on finds none to look at
+def quickstart(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Quickstart]:
+    """The result of `make kind FEED=simulated`: cluster, operator, feed and one network."""
+    with open_quickstart(tmp_path_factory.mktemp("quickstart")) as quickstart:
+        quickstart.up()
+        measured.report("make kind, to a verified price", f"{time.monotonic() - _BEGAN:.0f} s")
+        request.config.stash[_CLUSTER] = quickstart.cluster
+        yield quickstart
+        del request.config.stash[_CLUSTER]  # later failures have no cluster to collect logs from
+
+
+@pytest.fixture(scope="session")
+def cluster(quickstart: Quickstart) -> Cluster:
+    """That cluster, with the additional images that tests deploy."""
+    quickstart.cluster.load(images.build())
+    return quickstart.cluster
 
 
 @pytest.fixture(scope="session")
 def release(cluster: Cluster) -> Release:
-    """The operator, installed by helm."""
-    release = Release(cluster)
-    if release.is_installed:  # in a cluster that was kept
-        release.uninstall()
-    monitoring.make_kinds(cluster)  # as where the Prometheus operator runs, before anybody looks
-    release.install()
-    return release
+    """The operator of `make kind`, upgraded to the suite's chart values."""
+    monitoring.make_kinds(cluster)  # first, so that the chart and the new operator detect them
+    return Release.adopt(cluster)
 
 
 @pytest.fixture

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from pathlib import Path
 from typing import Final
 
@@ -20,14 +19,19 @@ _VALUES: Final = {"operator": {"resync": "10s", "resyncMoving": "2s"}}
 class Release:
     """The chart's one release in the cluster."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self._cluster = cluster
-        #: When the first `helm install` began, on the monotonic clock.
-        self.began = 0.0
+    def __init__(self, cluster: Cluster, node: Image = NODE) -> None:
+        self._cluster, self._node = cluster, node
+
+    @classmethod
+    def adopt(cls, cluster: Cluster) -> Release:
+        """Upgrade the installed release to the suite's values, keeping its node image."""
+        values = json.loads(cluster.helm("get", "values", NAME, "-n", NAMESPACE, "-o", "json"))
+        release = cls(cluster, Image(**values["nodeImage"]))
+        release.upgrade(CHART, OPERATOR)
+        return release
 
     def install(self) -> None:
         """`helm install --wait`."""
-        self.began = self.began or time.monotonic()
         self._run_helm("install", CHART, OPERATOR)
 
     def upgrade(self, chart: Path, operator: Image) -> None:
@@ -37,12 +41,6 @@ class Release:
     def uninstall(self) -> None:
         """`helm uninstall --wait`."""
         self._cluster.helm("uninstall", NAME, "-n", NAMESPACE, "--wait", "--timeout=2m")
-
-    @property
-    def is_installed(self) -> bool:
-        """Whether helm knows the release."""
-        listed = json.loads(self._cluster.helm("list", "-n", NAMESPACE, "-a", "-o", "json"))
-        return any(release["name"] == NAME for release in listed)
 
     def scale(self, replicas: int) -> None:
         """Scale the operator's Deployment and wait until its pods are as many."""
@@ -58,7 +56,7 @@ class Release:
     def _run_helm(self, verb: str, chart: Path, operator: Image) -> None:
         images = {
             "image": {"repository": operator.repository, "tag": operator.tag},
-            "nodeImage": {"repository": NODE.repository, "tag": NODE.tag},
+            "nodeImage": {"repository": self._node.repository, "tag": self._node.tag},
             "postgresImage": get_postgres(),
         }
         self._cluster.helm(

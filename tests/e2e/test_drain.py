@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from datetime import datetime
 
+import pytest
+
 from e2e import measured
 from e2e.cluster import Cluster
 from e2e.network import Network, is_pod_ready
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
+
+pytestmark = pytest.mark.long
 
 QUORUM = 3
 #: How far the clocks of two machines may be apart, by the document: for it a new journal waits.

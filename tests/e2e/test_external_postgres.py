@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from e2e.api import get_condition
 from e2e.external_postgres import PASSWORD, ExternalPostgres, make_external_network
 from e2e.network import READY_S, Network
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
+
+pytestmark = pytest.mark.long
 
 
 def test_a_wrong_password_is_told_and_a_corrected_one_is_taken_up_by_itself(

@@ -28,6 +28,8 @@ from e2e.rounds import check_no_round_lost, get_round
 from e2e.suite_name import NAME
 from e2e.waiting import eventually
 
+pytestmark = pytest.mark.long
+
 #: The document travels by hand here: to two clusters, and on to every kubelet.
 LEAD_S: Final = 60
 #: Of the four members that there are in the end; each organisation has two.
@@ -39,9 +41,9 @@ BACK_S: Final = 60
 @pytest.fixture(scope="module")
 def abroad() -> Iterator[Cluster]:
     """Another cluster, of one machine, with an operator of its own."""
-    with open_cluster(artefacts.FOLDER / "abroad", f"{NAME}-abroad", workers=0) as cluster:
+    with open_cluster(artefacts.FOLDER / "abroad", f"{NAME}-abroad") as cluster:
         cluster.load([str(images.NODE), str(images.OPERATOR), images.get_postgres()])
-        cluster.apply(*price_feed.make_namespace(), *price_feed.make_feed("feed", str(images.NODE)))
+        cluster.apply(*price_feed.make_feed("feed", str(images.NODE)))
         Release(cluster).install()
         yield cluster
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
+import pytest
+
 from e2e.api import Object
 from e2e.network import Network
 from e2e.programs import run
@@ -12,6 +14,8 @@ from e2e.prover import prove
 from e2e.release import Release
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
+
+pytestmark = pytest.mark.long
 
 #: All that an operator makes, and what others make of it.
 KINDS: Final = (

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from e2e.external_postgres import ExternalPostgres
 from e2e.network import Network
 from e2e.outage import Outage
 from e2e.rounds import check_no_round_lost
+
+pytestmark = pytest.mark.long
 
 
 def test_what_settles_while_the_database_is_gone_is_stored_when_it_is_back(

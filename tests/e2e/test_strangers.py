@@ -5,12 +5,16 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from e2e.federation import Federation
 from e2e.network import Network
 from e2e.prover import prove
 from e2e.rounds import get_round
 from e2e.unknown_node import UnknownNode
 from e2e.waiting import eventually
+
+pytestmark = pytest.mark.long
 
 
 def test_a_node_with_an_unknown_key_hears_nothing_until_it_is_listed(

@@ -168,6 +168,20 @@ async def test_the_two_commands_that_the_notes_give_can_be_copied(
     assert "  kubectl wait --for=condition=Ready pn/eth-usd --timeout=10m" in notes
 
 
+@pytest.mark.parametrize(
+    ("replaced", "warns"), [((), True), (("image",), True), (("image", "nodeImage"), False)]
+)
+def test_the_notes_explain_how_to_replace_unpublished_images(
+    cluster: Cluster, replaced: tuple[str, ...], warns: bool
+) -> None:
+    options = ["--dry-run=server", "--set=crds.install=false"]
+    options += [f"--set={name}.repository=registry.example/own" for name in replaced]
+    kubeconfig = cluster.write_kubeconfig("person")
+    output = helm("install", "prices", str(CHART), *options, kubeconfig=kubeconfig)
+    notes = output.partition("NOTES:")[2]
+    assert ("are not published" in notes) == ("docker push" in notes) == warns
+
+
 @pytest.mark.parametrize("case", CASES)
 async def test_the_server_knows_each_field_and_pod_security_admits_the_pods(
     cluster: Cluster, api: Api, case: str

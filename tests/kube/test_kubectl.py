@@ -37,8 +37,10 @@ async def test_get_and_describe_tell_how_a_network_is_and_since_when(
 async def test_what_the_readme_applies_becomes_a_network_that_is_ready(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
-    readme = (ROOT / "README.md").read_text()
-    commands = re.findall(r"kubectl (apply (?:--server-side )?-f [\w/.-]+\.yaml)", readme)
+    pages = "".join(
+        (ROOT / name).read_text() for name in ("README.md", "docs/images.md", "docs/operator.md")
+    )
+    commands = set(re.findall(r"kubectl (apply (?:--server-side )?-f [\w/.-]+\.yaml)", pages))
     assert sorted(commands) == [
         "apply --server-side -f deploy/gossip-price.yaml",
         "apply -f examples/network.yaml",

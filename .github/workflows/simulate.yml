@@ -23,7 +23,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
-      - run: sudo apt-get update && sudo apt-get install -y libgmp-dev
       # Other seeds every night: the run's number says where they begin.
       - run: make sim SEEDS=$((${SEEDS:-100000} / 4)) FIRST=$(((RUN * 4 + PART) * 25000))
         env:
@@ -39,7 +38,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
-      - run: sudo apt-get update && sudo apt-get install -y libgmp-dev
       - run: make .venv/.ready
       - run: .venv/bin/gossip-price simulate --seed "$RUN" --days 30 --interval 600 --members 4 --cheap
         env:
@@ -52,5 +50,4 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
-      - run: sudo apt-get update && sudo apt-get install -y libgmp-dev
       - run: make mutants

@@ -8,6 +8,7 @@ from hostile.attack_process import Attack
 from hostile.hostile_network import HostileNetwork
 
 
+@pytest.mark.long
 def test_a_line_without_end_costs_no_memory(network: HostileNetwork) -> None:
     """60 connections without a key, before Noise; each sends 8 MB of its line."""
     endless = [
@@ -17,6 +18,7 @@ def test_a_line_without_end_costs_no_memory(network: HostileNetwork) -> None:
     network.attack("no key: lines of 16 and 500 MB before the handshake", *endless)
 
 
+@pytest.mark.long
 def test_who_ignores_the_window_costs_no_memory(network: HostileNetwork) -> None:
     beyond = Attack("ignore_window", {"megabytes": 600}, nodes=(1,))
     network.attack("a member: 600 MB past the muxer's window", beyond)
@@ -28,6 +30,7 @@ def test_who_never_reads_costs_no_memory(network: HostileNetwork) -> None:
     network.attack("a member: never reads what it is sent", Attack("never_read"), large)
 
 
+@pytest.mark.long
 def test_who_reads_no_pongs_costs_no_memory(network: HostileNetwork) -> None:
     pings = Attack("ping_the_muxer", {"megabytes": 100})
     network.attack("a member: pings of the muxer without end, no pong read", pings)
@@ -36,6 +39,7 @@ def test_who_reads_no_pongs_costs_no_memory(network: HostileNetwork) -> None:
 @pytest.mark.parametrize(
     ("is_stranger", "half_negotiated"), [(False, False), (False, True), (True, False)], ids=str
 )
+@pytest.mark.long
 def test_prices_flow_while_somebody_opens_streams_and_leaves_them(
     network: HostileNetwork, is_stranger: bool, half_negotiated: bool
 ) -> None:

@@ -15,6 +15,7 @@ def name(is_stranger: bool) -> str:
 
 
 @WHO
+@pytest.mark.long
 def test_one_frame_of_thousands_of_messages_stops_nobody(
     network: HostileNetwork, is_stranger: bool
 ) -> None:
@@ -23,6 +24,7 @@ def test_one_frame_of_thousands_of_messages_stops_nobody(
 
 
 @pytest.mark.parametrize(("is_stranger", "rate"), [(False, 20), (False, 200), (True, 200)], ids=str)
+@pytest.mark.long
 def test_prices_flow_while_somebody_sends_empty_messages(
     network: HostileNetwork, is_stranger: bool, rate: int
 ) -> None:
@@ -33,6 +35,7 @@ def test_prices_flow_while_somebody_sends_empty_messages(
 @pytest.mark.parametrize(
     ("kind", "rate"), [("badly signed", 200), ("subscriptions", 5), ("control", 10)]
 )
+@pytest.mark.long
 def test_prices_flow_while_a_member_floods(network: HostileNetwork, kind: str, rate: int) -> None:
     network.attack(
         f"a member: {rate} frames a second, {kind}", Attack("flood", {"kind": kind, "rate": rate})
@@ -40,6 +43,7 @@ def test_prices_flow_while_a_member_floods(network: HostileNetwork, kind: str, r
 
 
 @pytest.mark.parametrize("kind", ["observations", "votes", "proposals"])
+@pytest.mark.long
 def test_prices_flow_while_strangers_speak_in_a_members_name(
     network: HostileNetwork, kind: str
 ) -> None:
@@ -48,12 +52,14 @@ def test_prices_flow_while_strangers_speak_in_a_members_name(
     network.attack(f"strangers: {kind} in a member's name", flood)
 
 
+@pytest.mark.long
 def test_prices_flow_while_a_member_that_has_a_vote_floods(network: HostileNetwork) -> None:
     """Validly signed: 4 observations and 16 votes a message, of the round that goes on."""
     flood = Attack("flood", {"kind": "observations and votes", "rate": 20}, has_vote=True)
     network.attack("a member with a vote: 400 observations and votes a second", flood)
 
 
+@pytest.mark.long
 def test_nobody_is_blamed_for_passing_on_a_padded_message(network: HostileNetwork) -> None:
     padded = Attack("flood", {"kind": "padded", "rate": 1})
     network.attack("a member: one message a second, padded to a full frame", padded)
@@ -65,6 +71,7 @@ def test_nobody_is_blamed_for_what_somebody_else_replays(network: HostileNetwork
     )
 
 
+@pytest.mark.long
 def test_who_wants_a_message_thousands_of_times_is_not_given_it_so_often(
     network: HostileNetwork,
 ) -> None:

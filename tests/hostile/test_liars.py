@@ -11,6 +11,8 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+import pytest
+
 from faults.fault_network import get_told
 from faults.fault_table import report
 from faults.real_network import MEMBERS, RealNetwork
@@ -138,6 +140,7 @@ def check_who_is_named(lied_to: LiedTo, place: Path) -> None:
         lied_to.network.wait_for(is_counted, "metric that counts what the log tells")
 
 
+@pytest.mark.long
 def test_one_liar_of_four_moves_no_price_keeps_none_out_and_is_named(
     place: Path, postgres: EmbeddedPostgres, template: str
 ) -> None:

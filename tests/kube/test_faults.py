@@ -88,6 +88,7 @@ def is_ready(network: Object) -> bool:
     return bool(is_new and ready["status"] == "True")
 
 
+@pytest.mark.long
 async def test_killed_after_every_single_write_the_next_one_completes(
     cluster: Cluster, api: Api, kubelet: Kubelet, proxy: Proxy, behind: Operator
 ) -> None:
@@ -106,6 +107,7 @@ async def test_killed_after_every_single_write_the_next_one_completes(
     assert len(await api.list("jobs")) == 1
 
 
+@pytest.mark.long
 async def test_killed_after_every_write_of_a_rollout_the_next_one_goes_on_with_it(
     cluster: Cluster, api: Api, kubelet: Kubelet, proxy: Proxy, behind: Operator
 ) -> None:
@@ -124,6 +126,7 @@ async def test_killed_after_every_write_of_a_rollout_the_next_one_goes_on_with_i
     assert find_most_down(kubelet) <= 1  # of 4 with 3 signers
 
 
+@pytest.mark.long
 async def test_killed_after_every_write_of_scaling_the_quorum_and_the_keys_are_kept(
     cluster: Cluster, api: Api, kubelet: Kubelet, proxy: Proxy, behind: Operator
 ) -> None:

@@ -1,0 +1,101 @@
+# The suites that need a package index, root or a cluster. Called by ci.yml and nightly.yml.
+name: system
+on:
+  workflow_call:
+    inputs:
+      markers:
+        description: pytest marker expression that selects the tests
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+env:
+  MARKERS: ${{ inputs.markers }}
+
+jobs:
+  install:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      # The short tests run nightly too: a new release of a dependency can break them.
+      - run: make test-install MARKERS="$MARKERS or not long"
+
+  compat:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      # Earlier releases are checked out from the history.
+      - uses: actions/checkout@v4
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/setup-node@v4
+        with: { node-version: 20 }
+      - uses: azure/setup-helm@v4
+        with: { version: v3.19.0 }
+      - uses: helm/kind-action@v1
+        with: { version: v0.30.0, install_only: true }
+      - run: make test-compat
+
+  faults:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      - run: make .venv/.ready
+      # Root: namespaces, a small disk; it installs nftables, iproute2 and faketime.
+      - name: make faults
+        run: sudo -E env "PATH=$PATH" make faults
+        timeout-minutes: 20
+
+  operator:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 25
+    env:
+      KUBERNETES: 1.34.1
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/setup-go@v5
+        with: { go-version: stable, cache: false }
+      - uses: azure/setup-helm@v4
+        with: { version: v3.19.0 }
+      # A real API server without a cluster; the garbage collector is not among envtest's programs.
+      - name: API server
+        run: |
+          assets=$(go run sigs.k8s.io/controller-runtime/tools/setup-envtest@release-0.22 use -p path "$KUBERNETES")
+          chmod -R u+w "$assets"
+          curl -fsSLo "$assets/kube-controller-manager" \
+            "https://dl.k8s.io/v$KUBERNETES/bin/linux/amd64/kube-controller-manager"
+          chmod +x "$assets/kube-controller-manager"
+          echo "KUBEBUILDER_ASSETS=$assets" >>"$GITHUB_ENV"
+      - run: make test-kube
+
+  kind:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: azure/setup-helm@v4
+        with: { version: v3.19.0 }
+      # The program alone: the suite makes its own cluster.
+      - uses: helm/kind-action@v1
+        with: { version: v0.30.0, install_only: true }
+      - run: docker compose config --quiet
+      - name: make e2e
+        run: make e2e
+        timeout-minutes: 50
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with: { name: e2e, path: build/e2e, if-no-files-found: ignore }

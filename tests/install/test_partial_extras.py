@@ -1,0 +1,52 @@
+"""Every command with every combination of extras, simulated by hiding the other packages."""
+
+import json
+import subprocess
+import sys
+from itertools import combinations
+
+import pytest
+
+from dependencies import RUNTIME_EXTRAS, map_modules, resolve
+from gossip_price.cli import EXTRAS
+
+#: Prints the exit code and error output of each command. Without settings, `node` and the operator
+#: stop before they open a socket.
+SCRIPT = """
+import contextlib, io, json, sys
+sys.modules.update(dict.fromkeys(sys.argv[1:]))
+from gossip_price.cli import COMMANDS, run
+from gossip_price_operator.__main__ import main
+
+def attempt(function, *arguments):
+    errors = io.StringIO()
+    with contextlib.redirect_stdout(io.StringIO()), contextlib.redirect_stderr(errors):
+        try:
+            code = function(*arguments)
+        except SystemExit as exit:
+            code = exit.code
+    return code, errors.getvalue()
+
+results = {name: attempt(run, [name, "--help"]) for name in COMMANDS}
+print(json.dumps(results | {"node": attempt(run, ["node"]), "operator": attempt(main)}))
+if "libp2p" not in sys.argv:
+    import gossip_price.member
+"""
+SUBSETS = [one for size in range(len(RUNTIME_EXTRAS)) for one in combinations(RUNTIME_EXTRAS, size)]
+NEEDS = EXTRAS | {"verify": (), "operator": ("operator",)}
+
+
+@pytest.mark.parametrize("extras", SUBSETS, ids=lambda extras: ",".join(extras) or "none")
+def test_command_loads_or_names_its_extras(extras):
+    available = resolve(extras) | {"gossip-price", "pip"}
+    hidden = [module for module, names in map_modules().items() if not names & available]
+    command = [sys.executable, "-c", SCRIPT, *hidden]
+    done = subprocess.run(command, env={}, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    for name, (code, errors) in json.loads(done.stdout).items():
+        needed = NEEDS.get(name, ())
+        if set(needed) <= set(extras):
+            assert "; run: " not in errors, name
+        elif not resolve(needed) <= available:
+            assert (name, code, errors.count("\n")) == (name, 2, 1)
+            assert f"needs the {' and '.join(needed)} extra" in errors

@@ -1,0 +1,117 @@
+"""Installations by pip outside the checkout, without constraints.txt."""
+
+import json
+import shutil
+import tempfile
+import zipfile
+from pathlib import Path
+
+import httpx
+import pytest
+
+from dependencies import list_declared
+from live_network import find_free_ports
+from virtual_environment import VirtualEnvironment
+
+
+def wait_for_event(process, name):
+    lines = []
+    for line in process.stdout:
+        lines.append(line)
+        if line.startswith("{") and (event := json.loads(line))["event"] == name:
+            return event
+    raise AssertionError(f"no {name} event:\n{''.join(lines)}")
+
+
+def store_and_verify_price(installed):
+    """Run a network until it stores a price. Leave price.json and network.json in `installed`."""
+    port = find_free_ports(5)
+    options = ("--feed", "simulated", "--interval", "5s", "--settle", "2s", "--for", "3m")
+    with (
+        # Not in tmp_path: under root, Postgres runs as a user who cannot enter it.
+        tempfile.TemporaryDirectory() as data,
+        installed.start(
+            "gossip-price", "up", *options, "--data", data, "--port", port, "--log-format", "json"
+        ) as up,
+        httpx.Client(base_url=f"http://127.0.0.1:{port + 1}", trust_env=False, timeout=60) as node,
+    ):
+        try:
+            database = wait_for_event(up, "started")["database"]
+            wait_for_event(up, "stored")
+            network = shutil.copy(Path(data, "network.json"), installed.path)
+            report = installed.run(
+                "gossip-price", "verify", "--database", database, "--network", network, "--json"
+            )
+            assert json.loads(report)["rows"] >= 1
+            price = node.get("/api/v1/prices/latest?pair=ETH-USD").raise_for_status()
+            (installed.path / "price.json").write_bytes(price.content)
+            for page in ("/", "/docs", "/metrics"):
+                node.get(page).raise_for_status()
+        finally:
+            up.terminate()
+            output, _ = up.communicate(timeout=60)
+    assert up.returncode == 0, output
+
+
+@pytest.fixture(scope="module")
+def bare(wheel, tmp_path_factory):
+    return VirtualEnvironment(tmp_path_factory.mktemp("bare"), wheel)
+
+
+def verify_without_extras(bare, folder):
+    arguments = (folder / "price.json", "--network", folder / "network.json", "--json")
+    assert json.loads(bare.run("gossip-price", "verify", *arguments))["rows"] == 1
+
+
+def test_wheel_built_from_sdist_contains_every_source_file(source, wheel):
+    expected = {
+        path.relative_to(package.parent).as_posix()
+        for package in (source / "node/gossip_price", source / "operator/gossip_price_operator")
+        for path in package.rglob("*")
+        if path.is_file()
+    }
+    with zipfile.ZipFile(wheel) as archive:
+        assert {name for name in archive.namelist() if ".dist-info/" not in name} == expected
+
+
+def test_wheel_with_all_extras_stores_a_price(wheel, bare, tmp_path):
+    installed = VirtualEnvironment(tmp_path, f"{wheel}[all]")
+    store_and_verify_price(installed)
+    verify_without_extras(bare, tmp_path)
+    installed.run("gossip-price", "deploy", "--help")
+    assert "GPO_NODE_IMAGE" in installed.run("gossip-price-operator", code=2)
+
+
+def test_git_url_with_the_suggested_extras_stores_a_price(git_url, bare, tmp_path):
+    installed = VirtualEnvironment(tmp_path, f"gossip-price @ {git_url}")
+    installed.install_missing_extra("gossip-price", "up", "--feed", "simulated", "--for", "1s")
+    store_and_verify_price(installed)
+    verify_without_extras(bare, tmp_path)
+
+
+@pytest.mark.long
+def test_oldest_allowed_dependencies_store_a_price(wheel, tmp_path):
+    oldest = [str(one).replace(">=", "==") for one in list_declared(["node", "local", "push"])]
+    installed = VirtualEnvironment(tmp_path, wheel, *oldest)
+    store_and_verify_price(installed)
+    installed.run("gossip-price", "deploy", "--help")
+
+
+def test_operator_extra_can_be_added_after_the_wheel_is_deleted(wheel, tmp_path):
+    download = Path(shutil.copy(wheel, tmp_path))
+    installed = VirtualEnvironment(tmp_path / "venv", download)
+    download.unlink()
+    installed.install_missing_extra("gossip-price-operator")
+    output = installed.run("gossip-price-operator", code=2, GPO_NODE_IMAGE="n", KUBECONFIG="absent")
+    assert "absent: No such file" in output
+
+
+def test_bare_install_creates_a_network(bare, tmp_path):
+    bare.run("gossip-price", "network", "new", "--folder", tmp_path)
+    assert (tmp_path / "network.json").is_file()
+
+
+@pytest.mark.parametrize("command", ["node", "verify --database postgresql://user@127.0.0.1:1/db"])
+def test_bare_install_explains_a_late_import(bare, wheel, command):
+    (line,) = bare.run("gossip-price", *command.split(), code=2).splitlines()
+    assert line.endswith(f"; run: {bare.path}/bin/python -m pip install '{wheel}[node]'")

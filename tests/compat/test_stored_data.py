@@ -130,9 +130,10 @@ def test_keys_identify_the_same_members(recorded: Path, capsys: Capture) -> None
         assert member.items() <= run_json(capsys, "keys", "show", "--folder", directory).items()
 
 
-def test_network_file_can_be_extended(recorded: Path) -> None:
+def test_network_file_can_be_extended(recorded: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = recorded / "data/network.json"
     before = load(path)
+    monkeypatch.setattr("time.time", lambda: before["epochs"][-1]["start"] + 60)
     assert run(["network", "next", str(path), "--interval", "6s", "--proven"]) == 0
     after = load(path)
     assert after["epochs"].pop()["previous"] == load(recorded / "verify.json")["newestEpoch"]

@@ -17,7 +17,7 @@ from gossip_price.adapters.price_json import (
 )
 from gossip_price.cli import run
 from gossip_price.verifier import UndecidedError, UnprovenError, verify
-from reserialised import CASES, LONG, NETWORK, PRICE, TRUST, rewrite_hex, rewrite_integers
+from reserialised import CASES, LONG, NETWORK, PRICE, TRUST, rewrite, rewrite_hex, rewrite_integers
 
 BOTH = [LONG, PRICE]
 LAYOUTS = {
@@ -29,6 +29,7 @@ LAYOUTS = {
     "PowerShell array": json.dumps({"value": BOTH, "Count": 2}),
     "repeated beside its list": json.dumps([one | {"prices": [one]} for one in BOTH]),
     "different beside its list": json.dumps(LONG | {"prices": [PRICE]}),
+    "export with metadata": json.dumps({"id": 7, "time": "today", "prices": BOTH}),
     "brackets in text": json.dumps([one | {"note": '"' + "[" * 99} for one in BOTH]),
     "long number": json.dumps(BOTH).replace(f'"{LONG["price"]}"', LONG["price"]),
 }
@@ -60,6 +61,13 @@ def test_layouts(tmp_path, name):
         (tmp_path / "f").write_bytes(LAYOUTS[name].encode(encoding))
         with open_prices(str(tmp_path / "f"), lambda one: read_price(one).price) as prices:
             assert list(prices) == [read_price(one).price for one in BOTH]
+
+
+@pytest.mark.parametrize("key", [str, str.capitalize, str.upper])
+@pytest.mark.parametrize("change", [{}, {"price": "1"}, {"signatures": []}])
+def test_the_price_beside_a_list_is_verified_in_any_spelling(key, change, tmp_path):
+    (tmp_path / "f").write_text(json.dumps(rewrite(PRICE | change | {"prices": [PRICE]}, key=key)))
+    assert run(["verify", str(tmp_path / "f"), "--trust", TRUST]) == (1 if change else 0)
 
 
 def test_reserialised_epochs():

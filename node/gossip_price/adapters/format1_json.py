@@ -10,6 +10,7 @@ import msgspec
 from gossip_price.adapters.json_times import matches_time
 from gossip_price.adapters.json_values import (
     decode_json,
+    get_field,
     may_be_rounded,
     normalize,
     normalize_hex,
@@ -53,16 +54,11 @@ def read_any_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice | Format1
     """Read one price of either format. Raises PriceFormatError, which names the field."""
     try:
         value = decode_json(raw) if isinstance(raw, bytes | str) else raw
-        if _get(_get(value, "report"), "proposer") is None:
+        if get_field(get_field(value, "report"), "proposer") is None:
             return read_price(value)
         return _to_price(msgspec.convert(normalize(value, _Price), _Price))
     except (ValueError, msgspec.ValidationError) as error:
         raise PriceFormatError(str(error)) from error
-
-
-def _get(value: object, key: str) -> object:
-    items = value.items() if isinstance(value, Mapping) else ()
-    return next((item for name, item in items if str(name).lower() == key), None)
 
 
 def _to_price(read: _Price) -> Format1Price:

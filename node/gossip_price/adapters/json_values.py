@@ -115,6 +115,14 @@ def read_list(value: object) -> list[Any]:
     return [] if value is None else [value]
 
 
+def get_field(value: object, name: str) -> Any:
+    """Return an object's field by its lower-case name, or else in any other case; or None."""
+    if not isinstance(value, Mapping):
+        return None
+    others = (item for key, item in value.items() if str(key).lower() == name)
+    return value[name] if name in value else next(others, None)
+
+
 def normalize_hex(value: Any) -> Any:
     """Return hex as 0x and lower case, and anything else unchanged."""
     match = _HEX.fullmatch(value) if isinstance(value, str) else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from sqlalchemy import Connection, text
@@ -18,19 +18,15 @@ PRIVILEGES: Final = {
     "writer": (_READ, "INSERT ON format1_prices, format1_epochs"),
 }
 
+_TABLES: Final = ("prices", "epochs", "quarantine", "meta")
+_INDEXES: Final = (
+    *("prices_pkey", "prices_pair_round", "prices_round_id", "prices_created_time"),
+    *("epochs_pkey", "quarantine_pkey", "quarantine_id", "meta_pkey"),
+)
 _RENAME: Final = (
-    *(
-        f"ALTER {kind} {name} RENAME TO format1_{name}"
-        for kind, names in {
-            "TABLE": ("prices", "epochs", "quarantine", "meta"),
-            "SEQUENCE IF EXISTS": ("quarantine_number_seq",),
-            "INDEX IF EXISTS": (
-                *("prices_pkey", "prices_pair_round", "prices_round_id", "prices_created_time"),
-                *("epochs_pkey", "quarantine_pkey", "quarantine_id", "meta_pkey"),
-            ),
-        }.items()
-        for name in names
-    ),
+    *(f"ALTER TABLE {name} RENAME TO format1_{name}" for name in _TABLES),
+    *(f"ALTER INDEX IF EXISTS {name} RENAME TO format1_{name}" for name in _INDEXES),
+    "ALTER SEQUENCE IF EXISTS quarantine_number_seq RENAME TO format1_quarantine_number_seq",
     "DELETE FROM alembic_version",
 )
 
@@ -54,30 +50,45 @@ _CARRY_OVER: Final = (
     "COMMENT ON VIEW all_prices IS 'Prices of both formats, with the columns of format 1.'",
 )
 
-# Roles keep their access to each replaced table. Roles that insert epochs are nodes, which also
-# update two columns that format 1 did not have.
+# Roles keep their access to each replaced relation and column, unless row-level security limited
+# it. Roles that insert epochs are nodes, which also update two columns that format 1 did not have.
 _GRANTS: Final = """
-SELECT format('GRANT %s ON %I TO %s', coalesce(granted, privilege_type), target,
+SELECT format('GRANT %s ON %I TO %s', coalesce(granted, privilege_type || columns), target,
               CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
 FROM (VALUES ('prices', NULL, 'prices', NULL), ('epochs', NULL, 'epochs', NULL),
              ('quarantine', NULL, 'quarantine', NULL), ('meta', NULL, 'meta', NULL),
+             ('quarantine_number_seq', 'SELECT', 'quarantine_number_seq', NULL),
              ('prices', 'SELECT', 'all_prices', NULL),
              ('epochs', 'INSERT', 'epochs', 'UPDATE (handover)'),
              ('epochs', 'INSERT', 'meta', 'UPDATE (network_id)')
      ) AS copied (source, held, target, granted)
 JOIN pg_class ON oid = to_regclass('format1_' || source),
-     aclexplode(coalesce(relacl, acldefault('r', relowner)))
+     LATERAL (SELECT '', coalesce(relacl, acldefault('r', relowner))
+              UNION ALL
+              SELECT format(' (%I)', attname), attacl FROM pg_attribute
+              WHERE attrelid = pg_class.oid AND attname IN (
+                  SELECT attname FROM pg_attribute WHERE attrelid = to_regclass(target))
+     ) AS lists (columns, acl),
+     aclexplode(acl)
 WHERE privilege_type = coalesce(held, privilege_type)
+  AND (NOT relrowsecurity OR grantee = relowner)
 """
 
+# A view depends on a table through its rule. The table's own parts are left out.
 _DEPENDENTS: Final = """
-SELECT 'view ' || ev_class::regclass FROM pg_depend JOIN pg_rewrite ON pg_rewrite.oid = objid
-WHERE classid = 'pg_rewrite'::regclass AND refobjid = 'prices'::regclass
-UNION
-SELECT format('trigger %I', tgname) FROM pg_trigger
-WHERE tgrelid = 'prices'::regclass AND NOT tgisinternal
+SELECT DISTINCT coalesce(pg_describe_object(refclassid, ev_class, 0),
+                         pg_describe_object(classid, objid, 0))
+FROM pg_depend
+LEFT JOIN pg_rewrite ON classid = 'pg_rewrite'::regclass AND oid = objid AND ev_type = '1'
+WHERE refclassid = 'pg_class'::regclass AND refobjid = to_regclass(:table)
+  AND deptype IN ('n', 'a') AND classid <> 'pg_attrdef'::regclass
+  AND (classid, objid) NOT IN (
+      SELECT tableoid, oid FROM pg_constraint WHERE conrelid = refobjid
+      UNION ALL
+      SELECT tableoid, oid FROM pg_class WHERE relname = ANY(:indexes))
 ORDER BY 1
 """
+_HAS_ROW_SECURITY: Final = "SELECT relrowsecurity FROM pg_class WHERE oid = to_regclass(:table)"
 
 
 def needs_upgrade(connection: Connection) -> bool:
@@ -92,16 +103,25 @@ def is_upgraded(connection: Connection) -> bool:
 
 def upgrade(connection: Connection, create_schema: Callable[[], None]) -> tuple[str, ...]:
     """Replace the format 1 schema inside the caller's transaction; return notices for the user."""
-    dependents = connection.execute(text(_DEPENDENTS)).scalars().all()
+    notices = tuple(_list_notices(connection))
     for statement in _RENAME:
         connection.exec_driver_sql(statement)
     create_schema()
-    for statement in (*_CARRY_OVER, *connection.execute(text(_GRANTS)).scalars()):
+    for statement in _CARRY_OVER:
         connection.exec_driver_sql(statement)
-    return (
-        "existing prices are now in table format1_prices; view all_prices has old and new prices",
-        *(
-            f"{name} now refers to format1_prices; recreate it to include new prices"
-            for name in dependents
-        ),
-    )
+    for statement in connection.execute(text(_GRANTS)).scalars():
+        connection.exec_driver_sql(statement)
+    return notices
+
+
+def _list_notices(connection: Connection) -> Iterator[str]:
+    yield "existing prices are now in table format1_prices; view all_prices has old and new prices"
+    for table in _TABLES:
+        values = {"table": table, "indexes": _INDEXES}
+        if connection.execute(text(_HAS_ROW_SECURITY), values).scalar():
+            yield (
+                f"format1_{table} has row-level security, so its privileges were not copied;"
+                f" recreate its policies and grants on {table}"
+            )
+        for name in connection.execute(text(_DEPENDENTS), values).scalars():
+            yield f"{name} now refers to format1_{table}; recreate it to include new rows"

@@ -35,13 +35,17 @@ _ROWS: Final = """
 SELECT left(id, 80) AS id, substr(report, 1, 257) AS report, left(pair, 80) AS pair,
        left(price::text, 80) AS price, left(first_signer, 80) AS first_signer, round, decimals,
        left(epoch, 80) AS epoch, extract(epoch FROM observed_time)::text AS observed_time,
-       left(sign_data::text, 65536) AS sign_data,
-       ARRAY(SELECT ARRAY[left(signer, 80), left(signature, 140)] FROM signatures
-             WHERE signatures.id = p.id LIMIT 256) AS late
+       left(sign_data::text, 65536) AS sign_data, {late} AS late
 FROM {prefix}prices AS p
 WHERE $1::bigint IS NULL OR round >= $1
 ORDER BY round, p.id COLLATE "C"
 """
+_LATE_SIGNATURES: Final = """
+ARRAY(SELECT ARRAY[left(signer, 80), left(signature, 140)] FROM signatures
+      WHERE signatures.id = p.id LIMIT 256)
+"""
+# A row holds a quorum by itself, and release c496f34 verified it without this privilege.
+_MAY_READ_LATE: Final = "SELECT has_table_privilege(to_regclass('signatures'), 'SELECT')"
 _INSERT_EPOCH: Final = """
 INSERT INTO format1_epochs (hash, network_id, epoch, previous, start_time, document)
 VALUES ($1, $2, $3, $4, to_timestamp($5), $6) ON CONFLICT DO NOTHING
@@ -67,7 +71,9 @@ async def read_rows(
     connection: asyncpg.Connection, prefix: str, first_round: int | None
 ) -> AsyncGenerator[asyncpg.Record]:
     """Yield rows for `parse_row`, oldest first. The caller holds a transaction."""
-    async for row in connection.cursor(_ROWS.format(prefix=prefix), first_round, prefetch=500):
+    late = _LATE_SIGNATURES if await connection.fetchval(_MAY_READ_LATE) else "ARRAY[]::text[]"
+    query = _ROWS.format(prefix=prefix, late=late)
+    async for row in connection.cursor(query, first_round, prefetch=500):
         yield row
 
 

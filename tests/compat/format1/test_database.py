@@ -1,6 +1,7 @@
 """`migrate` keeps every row of the release's database, and `verify` accepts them."""
 
 import asyncio
+import re
 
 import asyncpg
 import pytest
@@ -9,6 +10,7 @@ from compat.format1.recorded import EPOCH_2, NETWORK, STORED_ROWS, verify
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.adapters.postgres.schema import SCHEMA_NEEDED
 from gossip_price.cli import run
+from gossip_price.legacy.rows import parse_row, read_rows
 
 MOVE_SIGNATURE = """
 INSERT INTO signatures SELECT id, sign_data->0->>'signer', sign_data->0->>'signature' FROM prices;
@@ -79,10 +81,60 @@ async def test_roles_keep_their_privileges_and_gain_none(database, empty_url):
             await database.execute(statement)
 
 
-async def test_a_view_that_stays_on_the_old_table_is_reported(database, empty_url, capsys):
-    await database.execute("CREATE VIEW highest AS SELECT max(price) FROM prices")
+async def test_column_and_sequence_privileges_are_copied(database, empty_url):
+    await database.execute("""
+        CREATE ROLE format1_columns;
+        GRANT SELECT (price, decimals) ON prices TO format1_columns;
+        GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO format1_columns;
+    """)
+    await migrate(empty_url)
+    await database.execute("SET ROLE format1_columns")
+    assert await database.fetch("SELECT price FROM prices") == []
+    assert len(await database.fetch("SELECT price, decimals FROM all_prices")) == STORED_ROWS
+    assert await database.fetchval("SELECT last_value FROM quarantine_number_seq") == 1  # pg_dump
+    with pytest.raises(asyncpg.InsufficientPrivilegeError):
+        await database.execute("SELECT pair FROM all_prices")
+
+
+async def test_row_level_security_is_not_bypassed(database, empty_url):
+    await database.execute("""
+        CREATE ROLE format1_tenant;
+        GRANT SELECT ON prices TO format1_tenant;
+        ALTER TABLE prices ENABLE ROW LEVEL SECURITY;
+    """)
+    assert "format1_prices has row-level security" in (await migrate(empty_url)).notices[1]
+    await database.execute("SET ROLE format1_tenant")
+    for table in ("prices", "all_prices"):
+        with pytest.raises(asyncpg.InsufficientPrivilegeError):
+            await read_tables(database, table)
+
+
+async def test_reading_rows_needs_no_access_to_late_signatures(database):
+    await database.execute("CREATE ROLE format1_auditor; GRANT SELECT ON prices TO format1_auditor")
+    async with database.transaction():
+        await database.execute("SET ROLE format1_auditor")
+        assert len([parse_row(row) async for row in read_rows(database, "", None)]) == STORED_ROWS
+
+
+async def test_objects_that_stay_on_the_old_tables_are_reported(database, empty_url, capsys):
+    await database.execute("""
+        CREATE VIEW highest AS SELECT max(price), max(round) AS round FROM prices;
+        CREATE MATERIALIZED VIEW starts AS SELECT start_time FROM epochs;
+        CREATE INDEX by_price ON prices (price);
+        CREATE TABLE notes (id text CONSTRAINT noted REFERENCES prices);
+        CREATE PUBLICATION warehouse FOR TABLE prices;
+        CREATE TRIGGER quiet BEFORE UPDATE ON prices
+            FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger();
+    """)
     assert await asyncio.to_thread(run, ["migrate", "--database", empty_url]) == 0
-    assert "view highest now refers to format1_prices" in capsys.readouterr().out
+    assert set(re.findall("(.*) now refers to format1_(.*);", capsys.readouterr().out)) == {
+        ("view highest", "prices"),
+        ("materialized view starts", "epochs"),
+        ("index by_price", "prices"),
+        ("constraint noted on table notes", "prices"),
+        ("publication of table prices in publication warehouse", "prices"),
+        ("trigger quiet on table prices", "prices"),
+    }
 
 
 async def test_a_failed_migration_changes_nothing(database, empty_url):

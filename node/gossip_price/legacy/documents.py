@@ -118,7 +118,7 @@ class UpgradedNetworkFile(NetworkFile, frozen=True):
 
 def is_format1(document: object) -> bool:
     """Return whether a decoded network document is in format 1."""
-    return isinstance(document, dict) and "mode" in document
+    return isinstance(document, dict) and "mode" in map(str.lower, document)
 
 
 def parse_network_file(raw: bytes | str | dict[str, Any]) -> NetworkFile:

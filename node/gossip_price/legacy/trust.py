@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from typing import NoReturn
 
 from gossip_price.core.handovers import Handover
 from gossip_price.core.proof import EpochBook, UndecidedError, UnprovenError
@@ -80,6 +81,26 @@ class MixedEpochBook(EpochBook):
         if document.protocol != 1:
             raise UndecidedError("unknown_protocol", f"{name} has protocol {document.protocol}")
         return document
+
+    def _refuse(self, document: Document) -> NoReturn:
+        # An outdated format 1 file yields a successor that never existed. It cannot contradict a
+        # chain that left format 1 later.
+        oldest = document
+        while before := self._documents.get(_get_previous(oldest)):
+            oldest = before
+        vouched = self.list_vouched()
+        if vouched and all(
+            _get_previous(one) in self._format1
+            and one.network_id == oldest.network_id
+            and one.epoch < oldest.epoch
+            for one in vouched
+        ):
+            raise UndecidedError(
+                "epoch_untrusted",
+                f"no trusted epoch leads to epoch {document.epoch} (0x{document.hash.hex()});"
+                " pass the members' current network file",
+            )
+        super()._refuse(document)
 
     def _walk_back(self, anchors: Iterable[bytes]) -> dict[bytes, Format1Document]:
         found: dict[bytes, Format1Document] = {}

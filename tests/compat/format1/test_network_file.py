@@ -7,13 +7,14 @@ import msgspec
 import pytest
 
 from compat.format1.recorded import EPOCH_1, EPOCH_2, NETWORK
-from gossip_price.adapters.network_file import read_network
+from gossip_price.adapters.network_file import parse_documents, read_network
 from gossip_price.cli import run
-from gossip_price.core.proof import UnprovenError
+from gossip_price.core.proof import UndecidedError, UnprovenError
 from gossip_price.legacy.documents import find_price_bounds, parse_network_file
 from gossip_price.legacy.trust import MixedEpochBook
 from gossip_price.network.document import DocumentError
 from gossip_price.network.planner import make_next
+from reserialised import rewrite
 
 FILE = read_network(NETWORK)
 
@@ -83,6 +84,17 @@ def test_trust_passes_forward_only_to_the_successor_of_the_last_epoch():
     assert MixedEpochBook(epochs, {first.hash}).list_vouched() == ()
 
 
+def test_an_outdated_network_file_does_not_make_later_epochs_false():
+    first, last = FILE.format1
+    rival = msgspec.structs.replace(first.successor, skew=6)
+    epochs = dict.fromkeys([first, first.successor, last.successor, rival])
+    book = MixedEpochBook(epochs, {first.hash, first.successor.hash})
+    with pytest.raises(UndecidedError, match="current network file"):
+        book.find(last.successor.hash)
+    with pytest.raises(UnprovenError, match="epoch_foreign"):
+        book.find(rival.hash)
+
+
 def test_format_1_epochs_expire_when_the_successor_is_replaced():
     (successor,) = FILE.epochs
     later = make_next(successor, successor, now_s=successor.start + 1000)
@@ -98,3 +110,8 @@ def test_a_format_1_epoch_planted_beside_a_chain_is_not_trusted():
     book = MixedEpochBook(dict.fromkeys([*FILE.format1, *FILE.epochs, planted]))
     with pytest.raises(UnprovenError, match="epoch_foreign"):
         book.find_format1(planted.hash)
+
+
+def test_the_case_of_a_documents_keys_does_not_hide_its_format():
+    document = rewrite(json.loads(NETWORK.read_text())["epochs"][0], key=str.upper)
+    assert parse_documents(json.dumps(document))[0] == FILE.format1[0]

@@ -219,11 +219,10 @@ class ConsensusPart(Part):
     def compute_threshold(self, members: int) -> int:
         """Return how many of `members` must sign."""
         faulty = compute_faulty_default(members)
-        default = compute_minimum_signers(members, faulty)
         if self.minimum_signers is None:
-            return default
-        if self.mode is Mode.EVERY_NODE and 2 * self.minimum_signers <= members + faulty:
-            return min(default, members)
+            return compute_minimum_signers(members, faulty)
+        if self.mode is Mode.EVERY_NODE:
+            return max(self.minimum_signers, (members + faulty) // 2 + 1)
         return self.minimum_signers
 
 

@@ -14,6 +14,7 @@ from gossip_price.legacy.documents import find_price_bounds, parse_network_file
 from gossip_price.legacy.trust import MixedEpochBook
 from gossip_price.network.document import DocumentError
 from gossip_price.network.planner import make_next
+from gossip_price.network.spec_parts import ConsensusPart
 from reserialised import rewrite
 
 FILE = read_network(NETWORK)
@@ -115,3 +116,13 @@ def test_a_format_1_epoch_planted_beside_a_chain_is_not_trusted():
 def test_the_case_of_a_documents_keys_does_not_hide_its_format():
     document = rewrite(json.loads(NETWORK.read_text())["epochs"][0], key=str.upper)
     assert parse_documents(json.dumps(document))[0] == FILE.format1[0]
+
+
+@pytest.mark.parametrize(("count", "faulty"), [(2, 0), (3, 0), (4, 1)])
+def test_an_every_node_manifest_still_matches_its_network(count, faulty):
+    old = FILE.format1[0]
+    document = msgspec.structs.replace(
+        old, mode="EveryNode", minimum_signers=1, faulty=faulty, members=old.members[:count]
+    )
+    consensus = ConsensusPart.model_validate({"mode": "EveryNode", "minimumSigners": 1})
+    assert consensus.compute_threshold(count) == document.successor.minimum_signers

@@ -1,0 +1,91 @@
+"""Install each release on kind from its own chart and images, then upgrade it with Helm."""
+
+import json
+import os
+import time
+
+import pytest
+import yaml
+
+from compat.source_tree import extract_release
+from e2e import images, port_forward
+from e2e.cluster import open_cluster
+from e2e.database import Database
+from e2e.network import Network, make_network
+from e2e.price_feed import make_feed
+from e2e.programs import run
+from e2e.prover import prove
+from e2e.release import CHART, NAME, NAMESPACE
+from e2e.suite_name import NAME as SUITE
+from e2e.waiting import eventually
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    with open_cluster(tmp_path / "cluster", f"{SUITE}-releases") as cluster:
+        cluster.load(images.build())
+        cluster.apply(*make_feed("feed", str(images.NODE)))
+        yield cluster
+        port_forward.close_all()
+
+
+def build_images(source, tag):
+    base = os.environ.get("PYTHON_IMAGE")
+    options = ("--build-arg", f"PYTHON_IMAGE={base}") if base else ()
+    for part in ("node", "operator"):
+        image, file = f"{images.REPOSITORY}/{part}:{tag}", f"{source}/Dockerfile.{part}"
+        run("docker", "build", "-q", "-f", file, *options, "-t", image, str(source), deadline_s=900)
+        yield image
+
+
+def deploy(cluster, chart, tag):
+    cluster.helm(
+        *(
+            "upgrade",
+            "--install",
+            NAME,
+            str(chart),
+            "-n",
+            NAMESPACE,
+            "--create-namespace",
+            "--wait",
+        ),
+        f"--set=image.repository={images.OPERATOR.repository},image.tag={tag}",
+        f"--set=nodeImage.repository={images.NODE.repository},nodeImage.tag={tag}",
+        f"--set=postgresImage={images.get_postgres()}",
+    )
+
+
+@pytest.mark.parametrize("commit", ["c496f34", "a0bdc29"])
+def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_path):
+    source = extract_release(commit, tmp_path / commit).path
+    cluster.load(list(build_images(source, commit)))
+    deploy(cluster, source / "charts/gossip-price", commit)
+    network = Network(cluster, "prices")
+    network.database = Database(cluster, "prices", "eth-usd-postgres", "eth-usd-postgres")
+    manifest = yaml.safe_load((source / "examples/network.yaml").read_text())
+    manifest["spec"] |= {part: make_network()["spec"][part] for part in ("price", "consensus")}
+    network.make_namespace()
+    network.apply(manifest)
+    network.wait()
+    document, identities = network.get_document(), network.read_identities()
+    eventually("a price is stored", lambda: prove(network.database, document, tmp_path)["rows"])
+    before = prove(network.database, document, tmp_path)
+
+    deploy(cluster, CHART, images.NODE.tag)
+
+    def is_upgraded():
+        running = [pod["spec"]["containers"][0]["image"] for pod in network.list_pods("node")]
+        return running == [str(images.NODE)] * 4
+
+    eventually("all nodes run the current image", is_upgraded, 600)
+    network.database.wait_for_price(after=int(time.time()))
+    network.apply(manifest)
+    network.wait()
+    assert network.read_identities() == identities
+    assert network.get()["status"]["networkId"] == json.loads(document)["epochs"][0]["networkId"]
+    after = prove(network.database, document, tmp_path)
+    assert after["from"] == before["from"]
+    assert after["rows"] > before["rows"]

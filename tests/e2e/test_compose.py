@@ -98,6 +98,7 @@ def test_a_second_start_finds_the_same_network(network: Composed) -> None:
     assert "already" in said
 
 
+@pytest.mark.long
 def test_told_to_end_each_leaves_by_itself_and_goes_on_afterwards(network: Composed) -> None:
     stored = wait_stored(network, 0)
     containers = [network.get_container(service) for service in PROGRAMS]

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from statistics import median
 
+import pytest
+
 from e2e.network import Network
 from e2e.rounds import get_round
 from e2e.waiting import eventually
+
+pytestmark = pytest.mark.long
 
 PAIRS = {"ETH-USD", "BTC-USD"}
 SOURCES = {"feed", "second-feed"}

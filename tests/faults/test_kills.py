@@ -6,6 +6,8 @@ import random
 from pathlib import Path
 from typing import Final
 
+import pytest
+
 from faults.fault_network import MARKS
 from faults.fault_table import report
 from faults.island import DOOMED_S, Island
@@ -15,6 +17,7 @@ from gossip_price.adapters.postgres.embedded import EmbeddedPostgres
 EACH: Final = 15
 
 
+@pytest.mark.long
 def test_killed_at_every_mark_nothing_is_lost_doubled_or_contradicted(
     place: Path, postgres: EmbeddedPostgres, template: str
 ) -> None:

@@ -152,7 +152,10 @@ async def test_killed_after_every_write_of_scaling_the_quorum_and_the_keys_are_k
     assert Counter(kubelet.started).most_common(1)[0][1] == 1
 
 
-@pytest.mark.parametrize("status", [409, 410, 429, 500, 503, 0])
+@pytest.mark.parametrize(
+    "status",
+    [409, 429, 500, *(pytest.param(code, marks=pytest.mark.long) for code in (410, 503, 0))],
+)
 async def test_errors_of_the_api_server_are_waited_out(
     cluster: Cluster, api: Api, kubelet: Kubelet, proxy: Proxy, behind: Operator, status: int
 ) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from gossip_price.core.types import SourcePrice
 from kube_api import Api, eventually, get_condition
 from kube_cluster import Cluster, say_write
@@ -80,6 +82,7 @@ async def test_the_operator_counts_its_looks_and_requests_and_shows_who_is_ready
     await eventually("a deleted network leaves no series", is_forgotten)
 
 
+@pytest.mark.long
 async def test_at_rest_nothing_is_written_though_the_operator_looks_again_and_again(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

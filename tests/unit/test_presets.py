@@ -234,6 +234,6 @@ def test_the_page_of_sources_has_each_preset_as_it_is() -> None:
 @pytest.mark.parametrize("block", re.findall(r"```yaml\n(.*?)```", PAGE.read_text(), re.DOTALL))
 def test_an_example_on_the_page_is_a_price_network_s(block: str) -> None:
     given = yaml.safe_load(block)
-    price = {"sources": given} if isinstance(given, list) else given["price"]
-    pairs = ["ETH-USD", *price.get("derived", ())]
+    price = {"sources": given} if isinstance(given, list) else given.get("price", {})
+    pairs = given["pairs"] if "pairs" in given else ["ETH-USD", *price.get("derived", ())]
     parse_network(make_resource({"pairs": pairs, "price": price}))

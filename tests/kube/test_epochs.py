@@ -27,6 +27,13 @@ async def test_a_mistyped_pair_is_corrected_though_no_price_of_it_was_ever_prove
             return len(epochs) == epoch and epochs[-1]["pairs"] == [pair]
 
         await eventually(f"epoch {epoch} has {pair}", is_made)
+
+    # Any earlier, the fake nodes would prove the mistyped pair, which alone makes a network Ready.
+    async def is_corrected_epoch_active() -> bool:
+        status = (await api.get("pricenetworks", "eth"))["status"]
+        return bool(status["epoch"]["number"] == 3)
+
+    await eventually("epoch 3 is active", is_corrected_epoch_active)
     kubelet.is_market_open = True
     network = await wait_ready(cluster, api)
     assert network["status"]["lastPrice"]["pair"] == "ETH-USD"

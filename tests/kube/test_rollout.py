@@ -85,7 +85,7 @@ async def test_what_nodes_can_reload_restarts_nobody(
 
     async def is_told() -> bool:
         status = (await api.get("pricenetworks", "eth"))["status"]
-        return bool(status["lastPrice"]["pair"] == "BTC-USD")
+        return bool(status.get("lastPrice", {}).get("pair") == "BTC-USD")
 
     await eventually("the new pair has a price", is_told)
     assert kubelet.started == []

@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import json
 from contextlib import closing
+from dataclasses import replace
 from decimal import Decimal
 
 import pytest
 
 from gossip_price.adapters.datafolder import DataFolderError, Identity, LocalNetwork
+from gossip_price.adapters.feed import Walk, make_feed_server
 from gossip_price.adapters.journal import SqliteJournal
 from gossip_price.adapters.price_evidence import infer_kind
 from gossip_price.adapters.price_kind import PriceKind, read_kind, record_kind
 from gossip_price.network.document import NetworkFile
+from gossip_price.network.presets import make_coinbase_like
 from networks import make_network
+from price_observer import observe_all
 
 NETWORK = make_network(start=1_800_000_000)
 #: What the feed of release a0bdc29 served at the start of the first round, and a second later.
@@ -58,6 +62,38 @@ async def test_journals_are_evidence_if_the_database_is_new(network, empty_url, 
         for index, price in enumerate(prices):
             journal.write([NETWORK.record(NETWORK.signed(index, int(price * 10**18)))])
     assert await infer_kind(network, empty_url) == kind
+
+
+@pytest.mark.parametrize(
+    "pairs",
+    [
+        ("BTC-USD", "ETH-USD"),
+        ("ETH-EUR", "ETH-USD"),
+        ("BTC-JPY", "ETH-JPY"),
+        ("SHIB-BTC", "SOL-BTC"),
+        ("BTC-SHIB", "ETH-SHIB"),
+    ],
+)
+async def test_whatever_nodes_observe_from_the_feed_is_simulated(network, empty_url, pairs):
+    sample = make_network(start=1_800_000_000, pairs=pairs)
+    seconds = []
+
+    async def observe(unix_s):
+        seconds.append(unix_s)
+        prices, _, _ = await observe_all(make_coinbase_like("feed", feed.url), pairs=pairs)
+        return [prices[pair].price for pair in pairs]
+
+    feed = make_feed_server("127.0.0.1:0", Walk(), lambda: seconds[-1])
+    await feed.start()
+    path = network.nodes[0].journal
+    with closing(SqliteJournal(path, address=bytes(20), network_id=bytes(32), now_ms=0)) as journal:
+        for index in range(8):
+            early, late = [await observe(sample.round(index) + delay) for delay in (0, index % 4)]
+            medians = tuple((one + other) // 2 for one, other in zip(early, late, strict=True))
+            journal.write([sample.record(sample.signed(index, prices=medians))])
+    await feed.aclose()
+    network = replace(network, file=NetworkFile((sample.document,)))
+    assert await infer_kind(network, empty_url) == "simulated"
 
 
 async def test_a_damaged_journal_is_not_assumed_to_be_simulated(network, empty_url):

@@ -21,7 +21,7 @@ from gossip_price.adapters.datafolder import LocalNetwork
 from gossip_price.adapters.feed import SOURCE_NAME, Walk
 from gossip_price.adapters.postgres.connection import open_connection
 from gossip_price.adapters.price_kind import PriceKind
-from gossip_price.core.proof import format_price
+from gossip_price.adapters.sources.answer import WrongAnswerError, invert_rate, to_units
 from gossip_price.core.types import SignedReport, unpack_prices
 from gossip_price.network.document import Document
 
@@ -30,7 +30,7 @@ _COLUMNS: Final = "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass
 _TABLES_WITH_SOURCES: Final = ("prices", "format1_prices")
 #: One price for each round is enough, because all pairs of a round come from the same feed.
 _NEXT_ROUNDS: Final = """
-SELECT DISTINCT ON (round) round, epoch, pair, price FROM prices
+SELECT DISTINCT ON (round) round, epoch, pair, price * 1e18 FROM prices
 WHERE round > $1 AND epoch = ANY($2::text[]) ORDER BY round LIMIT 1000
 """
 _JOURNAL_TABLES: Final = "SELECT name FROM sqlite_master WHERE name IN ('proven', 'format1_proven')"
@@ -57,17 +57,25 @@ async def infer_kind(network: LocalNetwork, database: str) -> PriceKind | None:
     return PriceKind.UNKNOWN if journals else None
 
 
-def _is_simulated(epoch: Document, round_s: int, pair: str, price: Decimal) -> bool:
-    """Return whether `price` is a median of what the simulated feed served during the round."""
-    base, _, quote = pair.partition("-")
-    served = set()
+def _is_simulated(epoch: Document, round_s: int, pair: str, units: int) -> bool:
+    """Return whether a price is a median of what nodes read from the feed during the round."""
+    observed = set()
     for offset in chain(range(epoch.interval), range(-epoch.skew, 0)):
-        rate = Decimal(_WALK.compute_rate(base, quote, round_s + offset))
-        served.add(rate)
-        # The median of an even number of observations is the mean of two of them.
-        if 2 * price - rate in served:
-            return True
+        for one in _list_observations(pair, round_s + offset):
+            observed.add(one)
+            # The median of an even number of observations is the mean of two, rounded down.
+            if not observed.isdisjoint((2 * units - one, 2 * units - one + 1)):
+                return True
     return False
+
+
+def _list_observations(pair: str, unix_s: int) -> Iterator[int]:
+    """Yield what a node can observe in one second. With several pairs it may invert a rate."""
+    base, _, quote = pair.partition("-")
+    with suppress(WrongAnswerError):
+        yield to_units(Decimal(_WALK.compute_rate(base, quote, unix_s)))
+    with suppress(WrongAnswerError, ZeroDivisionError):
+        yield to_units(invert_rate(Decimal(_WALK.compute_rate(quote, base, unix_s))))
 
 
 async def _check_database(url: str, epochs: _Epochs) -> set[bool]:
@@ -86,8 +94,8 @@ async def _check_database(url: str, epochs: _Epochs) -> set[bool]:
         while all(found) and (rows := await connection.fetch(_NEXT_ROUNDS, after, list(epochs))):
             found.add(
                 all(
-                    _is_simulated(epochs[row["epoch"]], row["round"], row["pair"], row["price"])
-                    for row in rows
+                    _is_simulated(epochs[epoch], round_s, pair, int(units))
+                    for round_s, epoch, pair, units in rows
                 )
             )
             after = rows[-1]["round"]
@@ -120,5 +128,5 @@ def _check_report(row: dict[str, bytes], epochs: _Epochs) -> Iterator[bool]:
     if epoch := epochs.get(f"0x{signed.report.epoch.hex()}"):
         for pair, price in zip(epoch.pairs, unpack_prices(signed.prices), strict=False):
             if price:
-                yield _is_simulated(epoch, signed.report.round, pair, Decimal(format_price(price)))
+                yield _is_simulated(epoch, signed.report.round, pair, price)
                 return

@@ -104,7 +104,7 @@ class Answer:
                 raise WrongAnswerError("wrong_pair", detail)
         price = _read_price(self._follow(reading.path, reading.own))
         if reading.is_inverted:
-            price = _INVERSION.divide(Decimal(1), price)
+            price = invert_rate(price)
         time_ms = None
         if reading.time_path:
             time_ms = _read_time(self._follow(reading.time_path), time_unit)
@@ -173,6 +173,11 @@ class Answer:
                 index = {str(position): entry for position, entry in enumerate(listed)}
             self._indexes[id(listed), key] = index
         return index
+
+
+def invert_rate(rate: Decimal) -> Decimal:
+    """Return the price of a pair, given the rate of the opposite pair."""
+    return _INVERSION.divide(Decimal(1), rate)
 
 
 def to_units(price: Decimal) -> int:

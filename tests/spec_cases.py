@@ -9,6 +9,23 @@ from gossip_price.network.document import Member
 from gossip_price.network.keys import compute_peer_id, format_address
 
 NETWORK_ID = bytes(range(32))
+#: What remains of a section when all its lines are commented out.
+EMPTY_SECTIONS = (
+    dict.fromkeys(("price", "consensus", "nodes", "postgres", "access", "keys", "monitoring")),
+    {"price": {"derived": None, "sources": [{"name": "kraken", "aliases": None}]}},
+    {"postgres": {"managed": {"storage": None}}},
+    {"access": {"peers": {"listeners": None}, "extraEgress": None}},
+    {"nodes": {"tolerations": None, "resources": {"limits": None, "requests": {"cpu": 1}}}},
+    {"nodes": {"podTemplate": {"metadata": {"labels": None}, "spec": {"volumes": None}}}},
+)
+
+
+def drop_nulls(value):
+    if isinstance(value, list):
+        return [drop_nulls(item) for item in value]
+    if isinstance(value, dict):
+        return {key: drop_nulls(item) for key, item in value.items() if item is not None}
+    return value
 
 
 def make_raw(spec: object = None, **fields: object) -> dict[str, Any]:

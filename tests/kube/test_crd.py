@@ -17,6 +17,7 @@ from gossip_price_operator.status import View, compute_status
 from kube_api import Api
 from kube_cluster import Cluster
 from operator_cases import START, make_desired, make_inputs, observe_running
+from spec_cases import EMPTY_SECTIONS
 
 EXAMPLES = {
     file.name: file.read_text() for file in (Path(__file__).parents[2] / "examples").glob("*.yaml")
@@ -233,6 +234,13 @@ async def test_names_and_mappings_survive_kubectl_apply_and_get(cluster, api, se
             "get", target, "-n", api.namespace, output, "--show-managed-fields"
         )
         assert parse_yaml(saved).spec == parse_network(resource).spec
+
+
+@pytest.mark.parametrize("spec", EMPTY_SECTIONS, ids=str)
+async def test_an_empty_section_means_the_same_in_a_file_and_in_a_cluster(cluster, api, spec):
+    text = yaml.safe_dump(make(spec))
+    await cluster.kubectl("apply", "-n", api.namespace, "-f-", text=text)
+    assert parse_network(await api.get("pricenetworks", "eth")).spec == parse_yaml(text).spec
 
 
 async def test_a_null_in_a_pod_template_arrives_by_a_server_side_apply(

@@ -76,7 +76,7 @@ def test_selecting_pairs_by_option_keeps_their_bounds():
         ([ENTRY, "ETH-USD"], "only once"),
         ([ENTRY | {"minPrice": 5001}], r"pairs\[0\]: maxPrice 5000 excludes every price"),
         ([ENTRY | {"minprice": 1}], "did you mean minPrice"),
-        ([None], r"pairs\[0\]: None given"),
+        ([None], r"pairs\[0\]: no value given"),
         *(
             ([ENTRY | {"minPrice": value}], r"pairs\[0\].minPrice: .* in quotes")
             for value in (0.1, -1, True, "NaN", "1e999999999", "1,5")

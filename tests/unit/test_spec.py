@@ -17,7 +17,7 @@ from gossip_price.network.spec import (
     parse_yaml,
 )
 from gossip_price.network.spec_parts import Access, DeletionPolicy
-from spec_cases import NETWORK_ID, make_members, make_raw
+from spec_cases import EMPTY_SECTIONS, NETWORK_ID, drop_nulls, make_members, make_raw
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 KEY = {"name": "proxy", "key": "url"}
@@ -152,6 +152,11 @@ def test_what_kubernetes_adds_is_ignored() -> None:
             "spec.postgres: allowed: exactly one of managed, external, cloudNativePG; managed and",
         ),
         ({"postgres": {"managed": None}}, "exactly one of"),
+        ({"pairs": None}, "spec.pairs: no value given, allowed: a list"),
+        ({"price": {"sources": None}}, "spec.price.sources: no value given"),
+        ({"price": {"interval": None}}, "spec.price.interval: no value given"),
+        ({"price": {"interval:1m": None}}, "spec.price.interval:1m: an unknown field"),
+        ({"consensus": 3}, "spec.consensus: 3 given, allowed: a mapping of `name: value` lines"),
         ({"postgres": {"external": {}}}, "spec.postgres.external.secretName: .*required"),
         ({"postgres": {"mysql": {}}}, "spec.postgres.mysql: .*unknown field"),
         ({"access": {"mode": "Public"}}, "spec.access.mode: 'Public' given, .*'Private' or 'Open'"),
@@ -181,6 +186,11 @@ def test_a_wrong_field_is_named_with_what_was_given_and_what_is_allowed(
 ) -> None:
     (problem,) = find_problems(**fields)
     assert re.search(said, problem)
+
+
+@pytest.mark.parametrize("spec", EMPTY_SECTIONS, ids=str)
+def test_a_section_without_entries_has_its_defaults(spec: dict[str, object]) -> None:
+    assert parse_network(make_raw(spec)).spec == parse_network(make_raw(drop_nulls(spec))).spec
 
 
 def make_limits(cpu: object) -> dict[str, object]:

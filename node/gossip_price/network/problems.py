@@ -86,7 +86,9 @@ def _explain(details: ErrorDetails, model: type[BaseModel]) -> Problem:
     context: dict[str, Any] = details.get("ctx", {})
     if kind == _WHOLE:
         return Problem(path, None, context["allowed"], context["is_sentence"])
-    given = show(details["input"])
+    given = "no value" if details["input"] is None else show(details["input"])
+    if kind in ("model_type", "dict_type"):
+        return Problem(path, given, "a mapping of `name: value` lines, or {}")
     if kind == "value_error":
         return Problem(path, given, str(context["error"]))
     return Problem(path, given, _clean(details["msg"]))

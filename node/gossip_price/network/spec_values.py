@@ -19,12 +19,14 @@ from pydantic import (
     Field,
     StrictStr,
     WithJsonSchema,
+    model_validator,
 )
 from pydantic.alias_generators import to_camel
 
 from gossip_price.network.conversions import Derived, order_derived
 from gossip_price.network.document import DAY_S, PAIR_PATTERN
 from gossip_price.network.durations import parse_duration
+from gossip_price.network.empty_sections import omit_empty_sections
 from gossip_price.network.keys import KeyFormatError, parse_peer_id
 from gossip_price.network.problems import make_hidden_error
 
@@ -175,3 +177,8 @@ class Part(BaseModel):
         populate_by_name=False,
         arbitrary_types_allowed=True,
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _omit_empty_sections(cls, value: object) -> object:
+        return omit_empty_sections(value, cls)

@@ -125,7 +125,8 @@ def count_open_sockets_to(port: int) -> int:
     """Count this process's client sockets to a port, those that the other side closed too."""
     count = 0
     for each in gc.get_objects():
-        if isinstance(each, socket.socket) and each.family == socket.AF_INET:
+        # Not isinstance: it raises ReferenceError for a dead weak proxy left by another test.
+        if issubclass(type(each), socket.socket) and each.family == socket.AF_INET:
             try:
                 peer = each.getpeername()
             except OSError:

@@ -11,6 +11,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ import psutil
 
 from gossip_price.adapters.postgres.embedded import EmbeddedPostgres
 from live_network import LiveNetwork, find_free_ports, run_command
+from process_state import is_gone
 
 ROUND_S = 5
 QUICK = ("--interval", f"{ROUND_S}s", "--settle", "4s")
@@ -207,5 +209,8 @@ def test_up_takes_the_example_file_and_leaves_nothing_behind(place: Path) -> Non
         assert len(children) >= 6
         os.kill(network.process.pid, signal.SIGKILL)
         network.process.wait()
-        _gone, alive = psutil.wait_procs(children, timeout=60)
+        alive, deadline = children, time.monotonic() + 60
+        while alive and time.monotonic() < deadline:
+            psutil.wait_procs(alive, timeout=0.1)
+            alive = [child for child in alive if not is_gone(child.pid)]
         assert not alive, f"outlived the supervisor: {alive}"

@@ -15,10 +15,10 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-import psutil
 import pytest
 
 from live_network import find_free_ports, make_environment
+from process_state import is_gone
 
 TESTS = Path(__file__).parents[1]
 DEADLINE_S = 40.0
@@ -69,13 +69,6 @@ class Up:
             pidfile = self.data / "postgres" / "data" / "postmaster.pid"
             pids["postgres"] = int(pidfile.read_text().splitlines()[0])
         return pids
-
-
-def is_gone(pid: int) -> bool:
-    try:
-        return bool(psutil.Process(pid).status() == psutil.STATUS_ZOMBIE)
-    except psutil.NoSuchProcess:
-        return True
 
 
 def wait_until(condition: Callable[[], bool]) -> None:

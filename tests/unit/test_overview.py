@@ -380,7 +380,9 @@ NO_ADDRESS = "--url takes a node's HTTP address, as http://127.0.0.1:8081"
     [
         ("http://127.0.0.1:1", NOT_RUNNING),
         ("127.0.0.1:1", NOT_RUNNING),
-        ("localhost:1/", NOT_RUNNING),
+        ("127.0.0.1:1/", NOT_RUNNING),
+        # The system's reason depends on whether the host has IPv6.
+        ("localhost:1/", NOT_RUNNING.removeprefix("Connection refused")),
         ("no url", NO_ADDRESS),
         ("ftp://x", NO_ADDRESS),
         ("http://[::bad", NO_ADDRESS),

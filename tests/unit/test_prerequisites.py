@@ -48,6 +48,7 @@ PACKAGES = {
     "uv-python": {DOWNLOADED_PYTHON: PYTHON},
     "gcc": {"bin/gcc": GCC},
     "git": {"bin/git": ""},
+    "curl": {"bin/curl": ""},
     "libgmp-dev": {"include/gmp.h": ""},
     "gmp": {"opt/homebrew/opt/gmp/include/gmp.h": ""},
     "postgresql": {"usr/lib/postgresql/18/bin/postgres": POSTGRES},
@@ -130,7 +131,7 @@ def test_root_installs_only_what_each_purpose_needs(system):
     assert [call.partition(" install ")[2] for call in system.calls] == [
         "libgmp-dev python3.12-venv",
         "postgresql",
-        "git chromium fonts-dejavu-core",
+        "git curl chromium fonts-dejavu-core",
     ]
 
 
@@ -171,7 +172,7 @@ def test_an_installed_browser_is_used(system, name):
 
 def test_homebrew_packages_are_found_outside_the_default_paths(system):
     (system.root / "bin/apt-get").unlink()
-    system.add("python3-dev", "python3-venv", "gcc", "git", brew=BREW)
+    system.add("python3-dev", "python3-venv", "gcc", "git", "curl", brew=BREW)
     assert system.set_up_for_run_and_test() == f"{system.root}/{DOWNLOADED_BROWSER}"
     assert system.calls == ["brew install gmp postgresql@18", "brew install prometheus"]
 
@@ -196,7 +197,7 @@ def test_a_failed_installation_is_an_error(system):
 
 
 def test_promtool_is_unpacked_from_its_own_package_without_privileges(system):
-    system.add("postgresql", "git", "chromium")
+    system.add("postgresql", "git", "curl", "chromium")
     system.write("debs/prometheus", "echo prometheus")
     assert "put them on PATH" in system.run("scripts/check-test-tools", code=1)
     system.write("debs/promtool", "echo promtool")

@@ -10,7 +10,6 @@ import sys
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
-import psutil
 import pytest
 
 from gossip_price.adapters.supervisor import (
@@ -24,6 +23,7 @@ from gossip_price.adapters.supervisor import (
     Supervisor,
     describe_exit,
 )
+from process_state import is_gone
 
 DEADLINE_S = 20.0
 NODE = Path(__file__).parents[2] / "node"
@@ -92,13 +92,6 @@ print('ready')
 while True:
     signal.pause()
 """
-
-
-def is_gone(pid: int) -> bool:
-    try:
-        return psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
-    except psutil.NoSuchProcess:
-        return True
 
 
 async def wait_until(condition: Callable[[], bool]) -> None:

@@ -382,7 +382,8 @@ async def test_another_key_takes_another_connection(monkeypatch: pytest.MonkeyPa
 @pytest.mark.parametrize("is_tls", [False, True])
 async def test_it_goes_by_the_proxy(tmp_path: Path, is_tls: bool) -> None:
     authority, certificate = make_company_certificates(tmp_path)
-    async with open_venue() as venue, CannedServer.start(certificate if is_tls else None) as proxy:
+    # The node closes first. Otherwise the proxy waits 30 s for its idle TLS connection to end.
+    async with CannedServer.start(certificate if is_tls else None) as proxy, open_venue() as venue:
         target = venue.stream.url.removeprefix("ws://")
         proxy.serve(venue.source.url, make_response(TABLE))
         proxy.serve(target, make_response("", status="403 Forbidden"))

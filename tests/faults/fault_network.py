@@ -26,7 +26,7 @@ from faults.journal_file import make_proven, read_journal
 from faults.postgres_proxy import PostgresProxy
 from faults.recorder import Fact, Facts
 from faults.table import read_quarantine, read_table
-from faults.watched import SIGN_MARKS, STORE_MARKS
+from faults.watched import ANSWER_MARK, SIGN_MARKS, STORE_MARKS
 from gossip_price.adapters.postgres.embedded import EmbeddedPostgres
 from gossip_price.network.document import Document
 from gossip_price.simulator.checkers.following import list_row_ids
@@ -188,7 +188,9 @@ class FaultNetwork:
                       deadline_s: float) -> Counter[str]:  # fmt: skip
         """Kill nodes at marks until each has had its share; return how many kills each had.
 
-        Who has not come to its mark after `doomed_s` is killed wherever it is, and takes another.
+        A node that has not reached its mark after `doomed_s` is killed and gets another. Nodes
+        that miss nothing send no requests, so when only ANSWER_MARK is left, one node at a time
+        stays down for a third of `doomed_s`.
         """
         kills: Counter[str] = Counter(dict.fromkeys(MARKS, 0))
         end = time.monotonic() + deadline_s
@@ -196,7 +198,12 @@ class FaultNetwork:
         for node in due:
             self._begin_doomed(node, kills, each, dice)
             due[node] = time.monotonic() + doomed_s
-        while min(kills[mark] for mark in MARKS) < each:
+        down_until = dict.fromkeys(self.journals, 0.0)
+        while lacking := [mark for mark in MARKS if kills[mark] < each]:
+            is_all_back = time.monotonic() > max(down_until.values()) + doomed_s / 3
+            if lacking == [ANSWER_MARK] and is_all_back:
+                absent = dice.choice(list(self.journals))
+                due[absent], down_until[absent] = 0.0, time.monotonic() + doomed_s / 3
             for fact in self.facts.read():
                 if fact.kind == "killed":
                     kills[fact.values[0]] += 1
@@ -204,7 +211,7 @@ class FaultNetwork:
                 if life.is_running() and time.monotonic() > due[node]:
                     self.kill(node)
                     kills[ANYWHERE] += 1
-                if not life.is_running():
+                if not life.is_running() and time.monotonic() > down_until[node]:
                     self._begin_doomed(node, kills, each, dice)
                     due[node] = time.monotonic() + doomed_s
             if time.monotonic() > end:

@@ -25,6 +25,8 @@ from gossip_price.engine import Outward, Turns
 from gossip_price.ports import Clock, Deliver, Respond
 from gossip_price.simulator.checkers.bounds import find_forgotten, measure
 
+#: Crossed only when a peer lacks a report and requests it.
+ANSWER_MARK: Final = "answer: before it leaves"
 #: In the order of a price's way; each is between two things that must not be torn apart.
 SIGN_MARKS: Final = (
     "vote: decided, not in the journal",
@@ -33,7 +35,7 @@ SIGN_MARKS: Final = (
     "vote: signed, nothing has left",
     "message: before it leaves",
     "message: after it left, before the next",
-    "answer: before it leaves",
+    ANSWER_MARK,
     "proof: in the transaction, before COMMIT",
     "proof: committed",
 )
@@ -224,7 +226,7 @@ class WatchedSending:
         async def answer(peer: str, data: bytes) -> bytes:
             assert respond is not None
             given = await respond(peer, data)
-            self.eye.cross("answer: before it leaves")
+            self.eye.cross(ANSWER_MARK)
             return given
 
         start: Any = super().start  # type: ignore[misc]  # the real transport's

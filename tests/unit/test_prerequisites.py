@@ -55,6 +55,7 @@ PACKAGES = {
     "postgresql@18": {"opt/homebrew/opt/postgresql@18/bin/postgres": POSTGRES},
     "prometheus": {"bin/prometheus": "", "bin/promtool": ""},
     "chromium": {"bin/chromium": ""},
+    "chromium-headless-shell": {"bin/chromium-headless-shell": ""},
     "playwright-chromium": {DOWNLOADED_BROWSER: ""},
 }
 
@@ -131,13 +132,13 @@ def test_root_installs_only_what_each_purpose_needs(system):
     assert [call.partition(" install ")[2] for call in system.calls] == [
         "libgmp-dev python3.12-venv",
         "postgresql",
-        "git curl chromium fonts-dejavu-core",
+        "git curl chromium-headless-shell fonts-dejavu-core",
     ]
 
 
 def test_one_sudo_step_covers_run_and_test(system):
     system.add(sudo=SUDO)
-    assert system.set_up_for_run_and_test() == f"{system.root}/bin/chromium"
+    assert system.set_up_for_run_and_test() == f"{system.root}/bin/chromium-headless-shell"
     assert system.calls.count("sudo") == 1
 
 

@@ -62,6 +62,7 @@ _DECODER: Final = make_status_decoder(
         "database",
         "degraded.member",
         "degraded.problem",
+        "protocol",
     ),
     limits={
         int: Meta(ge=0, le=2**53 - 1),
@@ -89,6 +90,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         raise HealthError(str(error)) from error
     return NodeHealth(
         ready=not status.problems,
+        protocol=status.protocol,
         problems=status.problems,
         peers=status.peers.connected,
         peer_ids=frozenset(status.peers.ids),

@@ -9,6 +9,7 @@ needs no special handling. It enforces these sequences:
   rounds have settled, stop admitting the peer and delete its node.
 - Rolling update: replace all unready nodes first, since they are already unavailable. Replace the
   others one at a time, each only when all nodes are ready.
+- Protocol upgrade: update all pods, and then create the epoch that needs the new protocol.
 """
 
 from __future__ import annotations
@@ -30,6 +31,11 @@ from gossip_price_operator.conditions import (
     format_nodes,
     format_time,
     shorten,
+)
+from gossip_price_operator.protocol_gate import (
+    find_epoch_wait,
+    find_settings_wait,
+    find_supplied_wait,
 )
 from gossip_price_operator.values import Inputs, JobState, Observed, Plan, Wait
 
@@ -172,6 +178,11 @@ def _plan_next(
         if newcomers:
             spec = spec.model_copy(update={"consensus": consensus})
     document = make_document(spec, wanted, network_id=_get_network_id(file), start=now)
+    if document.protocol > newest.protocol and (
+        held := find_epoch_wait(desired.inputs, observed, document.protocol)
+    ):
+        waits.append(held)
+        document = msgspec.structs.replace(document, protocol=newest.protocol, pairs=newest.pairs)
     plan = plan_next(
         newest,
         document,
@@ -297,6 +308,8 @@ def _take_supplied(desired: Desired, observed: Observed) -> Plan:
             is_stalled=True,
         )
         return Plan(file, waits=(wait,))
+    if held := find_supplied_wait(desired.inputs, observed, supplied):
+        return Plan(file, waits=(held,))
     return Plan(supplied)
 
 
@@ -415,6 +428,8 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
         if number in observed.nodes and _is_outdated(desired, observed, number)
     ]
     steady = [number for number in ours if number not in missing and number not in outdated]
+    if outdated and (held := find_settings_wait(desired.inputs, observed)):
+        return Plan(file, apply=(*missing, *steady), waits=(held,))
     down = [number for number in outdated if not _is_up(observed, number)]
     up = [number for number in outdated if number not in down]
     apply = [*missing, *down, *steady]

@@ -13,6 +13,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from gossip_price.network.document import Member, NetworkFile
+from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
 
 Manifest = dict[str, Any]
@@ -196,7 +197,7 @@ class NodeHealth:
     `settled_round` the newest settled round. `store_up` is whether the database is reachable, and
     `store_problem` explains a failure. `priced` counts the pairs that the last source poll priced,
     and `source_problem` explains the rest. `degraded` lists the (address, problem) of each member
-    that the node considers degraded.
+    that the node considers degraded. `protocol` is the highest protocol version that it supports.
     """
 
     ready: bool
@@ -212,6 +213,7 @@ class NodeHealth:
     priced: int | None = None
     source_problem: str | None = None
     degraded: tuple[tuple[str, str], ...] = ()
+    protocol: int = PROTOCOL_VERSION
 
 
 class JobState(Enum):

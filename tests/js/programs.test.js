@@ -5,12 +5,16 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Undecided, Unproven, verifyPrice } from "gossip-price-verify";
 
-const { price, late, trust, epochs, reserialised } = JSON.parse(readFileSync(new URL("sample.json", import.meta.url), "utf8"));
+const { price, short, late, trust, epochs, reserialised } = JSON.parse(readFileSync(new URL("sample.json", import.meta.url), "utf8"));
 
 test("verifies a price against a trusted epoch", () => {
   const { signers, isRelative } = verifyPrice(price, [trust]);
   assert.equal(signers.length, 3);
   assert.equal(isRelative, false);
+});
+
+test("verifies a protocol 2 price with one-character symbols", () => {
+  assert.equal(verifyPrice(short, [short.report.epoch]).signers.length, 3);
 });
 
 test("reports the reason for a failed verification", () => {

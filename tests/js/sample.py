@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 
 import msgspec
 
@@ -21,7 +22,11 @@ EPOCHS = {
     SECOND.document: hand_over(SECOND, THIRD, range(4)),
     THIRD.document: None,
 }
+SHORT = replace(
+    NETWORK, document=msgspec.structs.replace(NETWORK.document, protocol=2, pairs=("S-W",))
+)
 SAMPLE = {
+    "short": make_price(SHORT.rows(SHORT.signed())[0], SHORT.document),
     "price": make_price(ROW, NETWORK.document),
     #: Signed by the first epoch's members after two later epochs had started.
     "late": make_price(LATE_ROW, NETWORK.document),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+from dataclasses import replace
 from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
@@ -36,6 +37,12 @@ def test_verifies_price_given_as_mapping_text_or_bytes() -> None:
     began = datetime.fromtimestamp(NETWORK.round(0), UTC)
     for given in (make(), json.dumps(make()), json.dumps(make()).encode()):
         assert verify(given, trust=TRUST) == (PAIR, Decimal("2500.1"), began, signers)
+
+
+def test_verifies_price_with_one_character_symbols() -> None:
+    document = msgspec.structs.replace(NETWORK.document, protocol=2, pairs=("S-W",))
+    price = make(replace(NETWORK, document=document))
+    assert verify(price, trust="0x" + document.hash.hex())[:2] == ("S-W", Decimal("2500.1"))
 
 
 def test_verification_error_names_the_failed_rule() -> None:

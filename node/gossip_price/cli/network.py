@@ -21,6 +21,7 @@ from gossip_price.network.document import DocumentError
 from gossip_price.network.durations import format_duration
 from gossip_price.network.multiaddrs import check_dial
 from gossip_price.network.price_bounds import make_bounds_variables
+from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.network.spec import SpecError, make_resource
 from gossip_price.network.spec_parts import NetworkSpec
 
@@ -75,6 +76,11 @@ def run(options: argparse.Namespace) -> int:
     document = network.file.epochs[-1]
     print(f"network    {document.network_id}\nepoch      0x{document.hash.hex()}")
     print(f"signers    {document.minimum_signers} of {len(document.members)}")
+    if document.protocol > PROTOCOL_VERSION:
+        print(
+            f"protocol   {document.protocol}, for one-character symbols; nodes and verifiers of"
+            " release a0bdc29 do not support it"
+        )
     print(f"bootstrap  {network.bootstrap_peer_id}")
     print(f"file       {options.folder / NETWORK_FILE}")
     for name, value in make_bounds_variables(wanted.spec.price_bounds).items():

@@ -27,7 +27,7 @@ from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
 from gossip_price.api.server import AppServer
-from gossip_price.network.document import PAIR_PATTERN
+from gossip_price.network.document import PAIR_PATTERN, SYMBOL_PATTERN
 
 #: The name of the source through which `up` reads this feed.
 SOURCE_NAME: Final = "simulated"
@@ -54,7 +54,7 @@ _PERIODS_S: Final = tuple(4 * 4**layer for layer in range(8))
 _LAYER_SHARE: Final = 0.6
 #: Coinbase writes up to 16 decimals and drops trailing zeros.
 _RATE_STEP: Final = Decimal(1).scaleb(-16)
-_CURRENCY = re.compile(r"[A-Z0-9]{2,12}")
+_START: Final = re.compile(rf"({SYMBOL_PATTERN.pattern})-USD=([0-9]{{1,12}}(?:\.[0-9]{{1,12}})?)")
 
 
 def parse_currencies(pairs: Sequence[str]) -> tuple[str, ...]:
@@ -69,7 +69,7 @@ def parse_currencies(pairs: Sequence[str]) -> tuple[str, ...]:
 
 def parse_start(text: str) -> tuple[str, Decimal]:
     """Parse a --start value such as `ETH-USD=3000` into (ETH, 3000). Raises ValueError."""
-    match = re.fullmatch(r"([A-Z0-9]{2,12})-USD=([0-9]{1,12}(?:\.[0-9]{1,12})?)", text)
+    match = _START.fullmatch(text)
     if match is None or not Decimal(match.group(2)) or match.group(1) == _DOLLAR:
         raise ValueError(
             f"--start: got {text[:60]!r}, expected CURRENCY-USD=PRICE, e.g. ETH-USD=3000"
@@ -171,7 +171,7 @@ def make_feed_app(
 
     async def exchange_rates(request: Request) -> Response:
         base = request.query_params.get("currency", _DOLLAR).upper()
-        if _CURRENCY.fullmatch(base) is None:
+        if SYMBOL_PATTERN.fullmatch(base) is None:
             return _refuse(400, "invalid_request", "Invalid currency (?)")
         return Response(make_body(base, int(now_s())), media_type="application/json")
 

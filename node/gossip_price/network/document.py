@@ -16,12 +16,8 @@ import msgspec
 from gossip_price.crypto import compute_domain_separator, keccak256
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address, parse_peer_id
 from gossip_price.network.multiaddrs import check_full
+from gossip_price.network.protocols import PROTOCOL_MAX, PROTOCOL_SHORT_SYMBOLS, has_short_symbol
 
-#: The protocol version of new documents, and the versions that this release implements. A document
-#: with another version still parses, so that an epoch can activate a future protocol.
-PROTOCOL_VERSION: Final = 1
-PROTOCOLS_KNOWN: Final = frozenset({PROTOCOL_VERSION})
-PROTOCOL_MAX: Final = 65_535
 #: The largest integer that every JSON parser represents exactly (RFC 7493, section 2.2).
 INTEGER_MAX: Final = 2**53 - 1
 MEMBERS_MAX: Final = 256
@@ -31,7 +27,8 @@ MEMBER_PAIRS_MAX: Final = 50_000
 #: The shortest leader slot, in seconds. All sources are queried within half a slot.
 FALLBACK_DELAY_MIN: Final = 2
 DAY_S: Final = 86_400
-PAIR_PATTERN: Final = re.compile(r"[A-Z0-9]{2,12}-[A-Z0-9]{2,12}")
+SYMBOL_PATTERN: Final = re.compile(r"[A-Z0-9]{1,12}")
+PAIR_PATTERN: Final = re.compile(f"{SYMBOL_PATTERN.pattern}-{SYMBOL_PATTERN.pattern}")
 ZERO_HASH: Final = "0x" + "00" * 32
 
 _HASH_PATTERN = re.compile(r"0x[0-9a-f]{64}")
@@ -236,6 +233,14 @@ def _check_pairs(document: Document, require: Any) -> None:
     for position, pair in enumerate(pairs):
         spelled = PAIR_PATTERN.fullmatch(pair) is not None
         require(spelled, f"pairs[{position}]", pair, "expected BASE-QUOTE in upper case")
+        require(
+            not spelled
+            or document.protocol >= PROTOCOL_SHORT_SYMBOLS
+            or not has_short_symbol(pair),
+            f"pairs[{position}]",
+            pair,
+            f"expected symbols of at least two characters, or protocol {PROTOCOL_SHORT_SYMBOLS}",
+        )
 
 
 def _check_members(document: Document, require: Any) -> None:

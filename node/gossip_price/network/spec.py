@@ -17,7 +17,6 @@ from pydantic import ValidationError
 from gossip_price.network.conversions import find_coverage_problem
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
-    PROTOCOL_VERSION,
     ZERO_HASH,
     Document,
     Member,
@@ -32,6 +31,7 @@ from gossip_price.network.go_settings import find_go_file
 from gossip_price.network.keys import parse_address
 from gossip_price.network.price_bounds import BOUNDED_PAIRS_MAX
 from gossip_price.network.problems import Problem, ProblemsError, collect_problems, show
+from gossip_price.network.protocols import compute_protocol
 from gossip_price.network.source_mapping import format_sources
 from gossip_price.network.spec_parts import (
     ConsensusPart,
@@ -266,7 +266,7 @@ def make_document(
     faulty = compute_faulty_default(len(roster))
     interval, consensus = spec.price.interval, spec.consensus
     return Document(
-        protocol=PROTOCOL_VERSION,
+        protocol=compute_protocol(spec.pairs),
         network_id="0x" + network_id.hex(),
         epoch=1,
         previous=ZERO_HASH,

@@ -13,6 +13,9 @@ from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin, 
 
 from msgspec import Meta, Struct, defstruct, json, structs
 
+from gossip_price.network.document import PAIR_PATTERN
+from gossip_price.network.protocols import PROTOCOL_VERSION
+
 #: Maximum length of `peers.ids`: all members of the largest network, plus some listeners.
 PEER_IDS_MAX: Final = 512
 #: The node truncates problem descriptions to this length, and the operator rejects longer ones.
@@ -29,7 +32,7 @@ Decimal = Annotated[
 ]
 Count = Annotated[int, Meta(ge=0)]
 Round = Annotated[int, Meta(ge=0, description="A round, identified by its start in Unix seconds.")]
-Pair = Annotated[str, Meta(pattern="^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$")]
+Pair = Annotated[str, Meta(pattern=f"^{PAIR_PATTERN.pattern}$")]
 Role = Literal["member", "listener", "bootstrap"]
 
 
@@ -114,6 +117,9 @@ class Status(ResponseBody):
     sources: StatusSources
     database: StatusDatabase
     degraded: list[StatusDegraded]
+    protocol: Annotated[
+        int, Meta(ge=1, description="The highest protocol version that the node supports.")
+    ] = PROTOCOL_VERSION
 
 
 def make_status_decoder(
@@ -122,9 +128,10 @@ def make_status_decoder(
     """Return a decoder for the part of `Status` that a client needs.
 
     `fields` are JSON paths such as `epoch` (a whole object) or `prices.pair` (one field of each
-    element). They must be present and have the right JSON type. All other fields are ignored, and
-    the decoded objects have no attributes for them. The schema's patterns, ranges and enums are not
-    enforced, because a later release may extend them.
+    element). They must have the right JSON type, and be present unless they have a default, which
+    marks a field that older releases lack. All other fields are ignored, and the decoded objects
+    have no attributes for them. The schema's patterns, ranges and enums are not enforced, because a
+    later release may extend them.
 
     `limits` adds the client's own constraints. A key is a path, a path followed by `.*` for the
     values of a map, or `int` or `str` for all other values of that type.
@@ -154,11 +161,11 @@ def make_status_decoder(
         elif issubclass(hint, Struct):
             hints = get_type_hints(hint)  # Strips `Annotated`, and with it the constraints.
             kept = [
-                (field.name, derive(hints[field.name], child))
+                (field.name, derive(hints[field.name], child), field.default)
                 for field in structs.fields(hint)
                 if is_needed(child := f"{path}.{field.encode_name}".removeprefix("."))
             ]
-            hint = defstruct(hint.__name__, kept, bases=(ResponseBody,))
+            hint = defstruct(hint.__name__, kept, bases=(ResponseBody,), kw_only=True)
         # A limit on the path of a list or map applies to the container, not to its elements.
         limit = limits.get(path if path in limits and not is_element else hint)
         return hint if limit is None else Annotated[hint, limit]

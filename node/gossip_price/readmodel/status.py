@@ -18,6 +18,7 @@ from gossip_price.core.types import SourcePrice, compute_price_id
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.protocols import PROTOCOLS_KNOWN
 from gossip_price.network.status_response import (
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
@@ -141,6 +142,7 @@ class StatusBoard:
             address=self._me.address,
             peer_id=self._me.peer_id,
             version=self._me.version,
+            protocol=max(PROTOCOLS_KNOWN),
             epoch=_name_epoch(newest),
             proven_epoch=None if proven is None else _name_epoch(proven),
             peers=StatusPeers(

@@ -51,6 +51,7 @@ from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.problems import Problem
+from gossip_price.network.protocols import advertise_protocol
 from gossip_price.ports import JournalError, Observer, StoreUnavailableError
 from gossip_price.price_source import make_price_source
 from gossip_price.readmodel.archive import Archive, RecentPrices
@@ -120,7 +121,7 @@ async def run_member(settings: Settings) -> None:
         chain=chain,
         me=signer.address,
         boot_ms=now.wall_ms,
-        version=__version__,
+        version=advertise_protocol(__version__),
         restored=restored,
         now=now,
     )

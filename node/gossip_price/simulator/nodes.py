@@ -7,8 +7,8 @@ from collections.abc import Callable
 from gossip_price import crypto
 from gossip_price.core import events as ev
 from gossip_price.engine import Stepper
-from gossip_price.network.document import PROTOCOLS_KNOWN
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.protocols import PROTOCOLS_KNOWN
 from gossip_price.simulator.clock import SimulatedClock
 from gossip_price.simulator.disk import PowerCutError, SimulatedJournal
 from gossip_price.simulator.facts import Moment

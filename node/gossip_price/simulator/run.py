@@ -9,7 +9,6 @@ from typing import Final, NamedTuple, TypeVar
 
 from gossip_price import crypto
 from gossip_price.network.document import (
-    PROTOCOL_VERSION,
     ZERO_HASH,
     Document,
     Member,
@@ -19,6 +18,7 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
+from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.simulator.byzantine import ByzantineMember
 from gossip_price.simulator.changes import Announcer
 from gossip_price.simulator.checkers import Checker, Evidence, Setting, Violation, make_checkers

@@ -22,7 +22,6 @@ from gossip_price.core.types import (
     pack_prices,
 )
 from gossip_price.network.document import (
-    PROTOCOL_VERSION,
     ZERO_HASH,
     Document,
     Member,
@@ -31,6 +30,7 @@ from gossip_price.network.document import (
     compute_minimum_signers,
 )
 from gossip_price.network.keys import compute_peer_id, format_address
+from gossip_price.network.protocols import PROTOCOL_VERSION
 
 #: A midnight (UTC) in 2027, and therefore a multiple of every interval that divides a day.
 START: Final = 20_834 * 86_400

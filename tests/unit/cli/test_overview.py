@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import copy
 import json
-import threading
 from collections.abc import Callable, Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
 import pytest
@@ -18,13 +16,13 @@ from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.network_view import NetworkFacts, describe_network, find_degraded
+from support.api.canned_node import Node, Responses, run_node
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World
 
 NETWORK = make_network(4)
 NAMES = [format_address(address) for address in NETWORK.document.addresses]
 SHORT = [f"{name[:6]}…{name[-4:]}" for name in NAMES]
-Responses = dict[str, dict[str, Any]]
 Change = Callable[[dict[str, Any], dict[str, Any]], object]
 
 
@@ -80,40 +78,10 @@ HEALTHY_RESPONSES = make_responses()
 STOPPED_RESPONSES = make_responses(is_one_stopped=True)
 
 
-class Node:
-    """A fake node that serves a configured (status, body) for each path."""
-
-    def __init__(self) -> None:
-        self.responses: dict[str, tuple[int, bytes]] = {}
-        node = self
-
-        class Handler(BaseHTTPRequestHandler):
-            def do_GET(self) -> None:
-                code, body = node.responses.get(self.path, (404, b"{}"))
-                self.send_response(code)
-                self.end_headers()
-                self.wfile.write(body)
-
-            def log_message(self, *_: Any) -> None: ...
-
-        self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
-
-    def serve(self, responses: Responses) -> None:
-        self.responses = {
-            path: (200, json.dumps(body).encode()) for path, body in responses.items()
-        }
-
-
 @pytest.fixture
 def node() -> Iterator[Node]:
-    served = Node()
-    thread = threading.Thread(target=served.server.serve_forever, args=(0.01,))
-    thread.start()
-    yield served
-    served.server.shutdown()
-    thread.join()
-    served.server.server_close()
+    with run_node() as served:
+        yield served
 
 
 def run_status(node: Node, capsys: pytest.CaptureFixture[str], *more: str) -> tuple[int, str]:

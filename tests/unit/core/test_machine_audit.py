@@ -557,7 +557,7 @@ def test_row_without_an_epoch_is_invalid(epoch: str | None) -> None:
 
 
 def test_row_with_an_unknown_protocol_is_always_left_alone() -> None:
-    document = replace(DOCUMENT, protocol=2)
+    document = replace(DOCUMENT, protocol=3)
     network = SampleNetwork(document, NETWORK.signing_secrets, NETWORK.identity_secrets)
     (row,) = network.many_rows(1)
     chain = EpochChain([document])

@@ -268,17 +268,17 @@ def test_raised_threshold_applies_from_the_start_of_its_epoch() -> None:
 
 def test_epoch_with_an_unknown_protocol_is_reported_and_never_signed() -> None:
     first = make_epoch(range(4))
-    chain = EpochChain([first, follow(first, range(4), START + 60, protocol=2)])
+    chain = EpochChain([first, follow(first, range(4), START + 60, protocol=3)])
     world = World(ALL, chain=chain, alive=range(4))
     node = world.nodes[0]
     world.run_until(START + 30)
     (reported,) = node.get_diagnostics(DiagnosticKind.PROTOCOL_UNKNOWN)
-    assert (reported.count, reported.reason) == (2, "protocol 2")
+    assert (reported.count, reported.reason) == (2, "protocol 3")
     assert node.stepper.machine.find_protocol_problem(world.now(node)) is None
     world.run_until(START + 200)
     problem = node.stepper.machine.find_protocol_problem(world.now(node))
     assert problem is not None
-    assert "epoch 2 uses protocol 2, but this version supports only 1" in problem
+    assert "epoch 2 uses protocol 3, but this version supports only 1, 2" in problem
     assert set(get_votes(node).values()) == {first.hash}
     assert set(rounds_by_epoch(world)) == {first.hash}
     # Its proposals are ignored too, because the node cannot validate them.
@@ -402,3 +402,14 @@ def test_epoch_is_retired_only_when_the_second_successor_starts() -> None:
     assert not third.is_retired(FOUR, START + 105)
     assert third.is_retired(FOUR, START + 120)
     assert not third.is_retired(FIVE, START + 120)
+
+
+def test_protocol_2_epoch_prices_one_character_symbols_without_losing_a_round() -> None:
+    second = follow(FOUR, range(4), START + 30, protocol=2, pairs=("ETH-USD", "S-USD", "S-W"))
+    world = World(ALL, chain=EpochChain([FOUR]), alive=range(4))
+    world.run_until(START + 5)
+    announce(world, EpochChain([FOUR, second]), range(4))
+    world.run_until(START + 70)
+    rows = world.get_rows()
+    stored = {(row.report.round - START, row.pair) for row in rows}
+    assert stored == {(0, "ETH-USD"), (15, "ETH-USD"), (30, "ETH-USD"), (30, "S-USD"), (30, "S-W")}

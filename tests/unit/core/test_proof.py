@@ -429,6 +429,6 @@ def test_retired_epoch_proves_no_later_round() -> None:
 
 
 def test_epoch_with_an_unknown_protocol_is_undecidable() -> None:
-    document = msgspec.structs.replace(DOCUMENT, protocol=2)
-    with pytest.raises(UndecidedError, match="unknown_protocol: epoch 1 uses protocol 2"):
+    document = msgspec.structs.replace(DOCUMENT, protocol=3)
+    with pytest.raises(UndecidedError, match="unknown_protocol: epoch 1 uses protocol 3"):
         EpochBook(with_handovers([document])).find(document.hash)

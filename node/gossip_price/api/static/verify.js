@@ -27,6 +27,8 @@ const SIGNATURE = /^0x[0-9a-f]{130}$/;
 /** A decimal price. The signed value is at most 2^96 - 1, in units of 10^-18. */
 const PRICE = /^(\d{1,11})(?:\.(\d{1,18}))?$/;
 const PRICE_MAX = 2n ** 96n - 1n;
+/** The supported protocol versions. They differ only in the pair names that they allow. */
+const PROTOCOLS = [1, 2];
 /** Maximum length of a Merkle proof, which is enough for 50,000 pairs. */
 const PROOF_HASHES_MAX = 16;
 const HALF_ORDER = secp256k1.Point.Fn.ORDER / 2n;
@@ -379,7 +381,7 @@ function checkDocument(document) {
   const fail = (detail) => {
     throw new Unproven("document_invalid", `epoch ${epoch}: ${detail}`);
   };
-  if (protocol !== 1)
+  if (!PROTOCOLS.includes(protocol))
     throw new Unproven(
       "unknown_protocol",
       `epoch ${epoch} uses protocol ${protocol}, which this verifier does not support; upgrade it`,

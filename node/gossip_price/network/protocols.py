@@ -1,0 +1,46 @@
+"""Protocol versions: which one a list of pairs needs, and how nodes advertise their support.
+
+Protocol 2 is protocol 1 with one-character symbols, as in S-USD. Release a0bdc29 rejects a whole
+network file that contains such a pair, so an epoch uses protocol 2 only if its pairs need it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+#: The version that every release implements.
+PROTOCOL_VERSION: Final = 1
+#: The first version that allows one-character symbols.
+PROTOCOL_SHORT_SYMBOLS: Final = 2
+#: The versions that this release implements. A document with another version still parses, so that
+#: an epoch can activate a future protocol.
+PROTOCOLS_KNOWN: Final = frozenset({PROTOCOL_VERSION, PROTOCOL_SHORT_SYMBOLS})
+PROTOCOL_MAX: Final = 65_535
+
+_ADVERTISED: Final = re.compile(r"\+p([1-9][0-9]{0,4})\Z")
+
+
+def has_short_symbol(pair: str) -> bool:
+    """Return whether the pair's base or quote is a single character."""
+    return any(len(symbol) == 1 for symbol in pair.split("-"))
+
+
+def compute_protocol(pairs: Iterable[str]) -> int:
+    """Return the lowest protocol version that allows all of these pairs."""
+    return PROTOCOL_SHORT_SYMBOLS if any(map(has_short_symbol, pairs)) else PROTOCOL_VERSION
+
+
+def advertise_protocol(version: str) -> str:
+    """Return the heartbeat `version` of this release, such as `0.1.0+p2`.
+
+    The highest supported protocol is a suffix because released nodes reject extra heartbeat fields.
+    """
+    return f"{version}+p{max(PROTOCOLS_KNOWN)}"
+
+
+def parse_advertised_protocol(version: str) -> int:
+    """Return the highest protocol that the sender of a heartbeat with this `version` supports."""
+    match = _ADVERTISED.search(version)
+    return PROTOCOL_VERSION if match is None else int(match.group(1))

@@ -58,11 +58,13 @@ _DECODER: Final = make_status_decoder(
         "prices.time",
         "prices.id",
         "settledRound",
-        "sources",
+        "sources.priced",
+        "sources.problem",
         "database",
         "degraded.member",
         "degraded.problem",
         "protocol",
+        "disagreement",
     ),
     limits={
         int: Meta(ge=0, le=2**53 - 1),
@@ -74,6 +76,7 @@ _DECODER: Final = make_status_decoder(
         "sources.problem": _PROBLEM,
         "database.problem": _PROBLEM,
         "degraded": Meta(max_length=_DEGRADED_MAX),
+        "disagreement.pairs": Meta(min_length=1, max_length=MEMBER_PAIRS_MAX),
     },
 )
 
@@ -91,6 +94,7 @@ def parse_health(raw: bytes) -> NodeHealth:
     return NodeHealth(
         ready=not status.problems,
         protocol=status.protocol,
+        disagreement=status.disagreement,
         problems=status.problems,
         peers=status.peers.connected,
         peer_ids=frozenset(status.peers.ids),

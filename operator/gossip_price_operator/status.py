@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any, Final
 
+from gossip_price.network.disagreement import format_disagreement, may_affect
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import shorten as shorten_address
@@ -57,6 +58,11 @@ _DOMAIN: Final = (
     "Degraded",
 )
 _CHECK_URL: Final = "remedy: check the URL in the Secret, the database and its NetworkPolicies"
+_COMPARE_SOURCES: Final = (
+    "remedy: run gossip-price sources in each node's pod and correct the sources that differ, or"
+    " raise spec.price.maxDeviation"
+)
+_DISAGREE: Final = "ObservationsDisagree"
 _FIRST_PRICE_DUE: Final = "FirstPriceDue"
 _OVERDUE: Final = "ProgressDeadlineExceeded"
 _QUORUM_LOST: Final = "QuorumLost"
@@ -495,6 +501,10 @@ def _check_prices(
     }
     # Externally managed members are not polled, so their sources are assumed to work.
     lacks_source_quorum = len(document.members) - len(source_problems) < document.minimum_signers
+    failing = source_problems if lacks_source_quorum else {}
+    # A pair that has never had a price counts as late only once the first price is due.
+    if (is_due or not late) and (disagreeing := _check_agreement(responses, late, failing)):
+        return disagreeing
     if responses and not late and lacks_source_quorum:
         return condition(
             Truth.TRUE,
@@ -536,6 +546,24 @@ def _check_prices(
         f" {len(document.members)} members must agree; remedy: check the nodes' logs for price"
         " source, peer or clock problems",
     )
+
+
+def _check_agreement(
+    responses: Mapping[int, NodeHealth], late: Sequence[str], source_problems: Mapping[int, str]
+) -> Condition | None:
+    """Return PricesFlowing for the newest disagreement, unless it cannot explain the late pairs."""
+    reported = (one.disagreement for one in responses.values() if one.disagreement is not None)
+    disagreement = max(reported, key=lambda one: one.round, default=None)
+    if disagreement is None or (late and not may_affect(disagreement, set(late))):
+        return None
+    detail = f"{format_disagreement(disagreement)}; {_COMPARE_SOURCES}"
+    if source_problems:
+        detail += f"; sources also fail: {format_node_problems(source_problems, 1)}"
+    condition = _make_condition_factory("PricesFlowing")
+    if not late:
+        return condition(Truth.TRUE, _DISAGREE, f"prices are still current, but {detail}")
+    unpriced = f"no price for {LATE_INTERVALS} rounds: {format_pairs(late)}"
+    return condition(Truth.FALSE, _DISAGREE, f"{unpriced}; {detail}")
 
 
 def _find_lost_quorum(view: View, document: Document) -> str | None:

@@ -15,6 +15,7 @@ from typing import Any, Final
 from gossip_price.network.document import Member, NetworkFile
 from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
+from gossip_price.network.status_response import Disagreement
 
 Manifest = dict[str, Any]
 
@@ -198,6 +199,7 @@ class NodeHealth:
     `store_problem` explains a failure. `priced` counts the pairs that the last source poll priced,
     and `source_problem` explains the rest. `degraded` lists the (address, problem) of each member
     that the node considers degraded. `protocol` is the highest protocol version that it supports.
+    `disagreement` lists the pairs whose observations were too far apart in its latest round.
     """
 
     ready: bool
@@ -214,6 +216,7 @@ class NodeHealth:
     source_problem: str | None = None
     degraded: tuple[tuple[str, str], ...] = ()
     protocol: int = PROTOCOL_VERSION
+    disagreement: Disagreement | None = None
 
 
 class JobState(Enum):

@@ -17,10 +17,11 @@ from gossip_price.core.types import SourcePrice
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next
-from gossip_price.network.status_response import make_status_decoder
+from gossip_price.network.status_response import Disagreement, make_status_decoder
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price_operator.health import HealthError, parse_health
 from gossip_price_operator.values import LastPrice
+from support.api.disagreement import DISAGREEMENT
 from support.protocol.networks import make_network
 
 DOCUMENT = make_network(4, pairs=("BTC-USD", "ETH-USD")).document
@@ -92,6 +93,13 @@ async def test_operator_reads_source_results_and_member_problems() -> None:
     )
     assert (health.priced, health.source_problem) == (0, "ETH-USD: kraken: timeout")
     assert health.degraded == ((ME.address, "is silent"),)
+
+
+async def test_operator_reads_disagreement() -> None:
+    board = make_board(get_disagreement=lambda: msgspec.convert(DISAGREEMENT, Disagreement))
+    assert msgspec.to_builtins(parse_health(await read(board)).disagreement) == DISAGREEMENT
+    with pytest.raises(HealthError, match=r"disagreement\.pairs"):
+        parse_health(encode_with("disagreement", DISAGREEMENT | {"pairs": []}))
 
 
 async def test_proven_epoch_follows_report_epoch_not_round() -> None:
@@ -187,7 +195,7 @@ def encode_with(path: str, value: Any) -> bytes:
 def test_operator_reads_status_of_release_a0bdc29() -> None:
     health = parse_health(json.dumps(RELEASED).encode())
     assert health.prices == (LastPrice("BTC-USD", "2000.5", ROUND, 4, ROUND + 40),)
-    assert health.protocol == 1
+    assert (health.protocol, health.disagreement) == (1, None)
 
 
 def test_operator_rejects_status_of_release_c496f34() -> None:

@@ -12,6 +12,7 @@ import pytest
 from playwright.async_api import Page, Route, expect
 
 from page.chromium import TIMEOUT_MS, OpenPage
+from support.api.disagreement import DISAGREEMENT
 from support.api.fake_bootstrap import FakeBootstrap
 from support.api.fake_node import FakeNode
 
@@ -124,7 +125,7 @@ async def test_shows_source_errors_and_highlights_outlier_sources(
     node.add_source_result("kraken", "2935.1", ratio=0.0)
     node.add_source_result("binance", "2935.2", market="ETH-USDT", ratio=0.0001)
     page = await open_page(node.url)
-    await expect_text(page, "#sources-aside", "2 of 2 healthy, 2 required")
+    await expect_text(page, "#sources-aside", "ETH-USD from 2 sources: 2 of 2 healthy, 2 required")
     await expect(page.locator("#sources li").nth(1)).to_have_text(
         "binanceETH-USDT2,935.2+0.01\u00a0%"
     )
@@ -173,6 +174,24 @@ async def test_shows_reason_for_lost_round(node: FakeNode, open_page: OpenPage) 
     await expect_text(page, "#link", "Live")
     node.lose(node.begin_round(node.round_index), "split")
     await expect_text(page, "#now-stage", "No price: votes were split")
+
+
+async def test_explains_disagreement_until_it_ends(node: FakeNode, open_page: OpenPage) -> None:
+    node.disagreement = DISAGREEMENT | {"count": 3}
+    page = await open_page(node.url)
+    await expect_text(page, "#link", "Live")
+    await expect_text(page, "#notices", "Members disagree on ETH-USD and 2 more pairs.")
+    await expect_text(
+        page,
+        "#notices",
+        "4 observations range from 3,024 to 3,096 (spread 2.35\u00a0%), with 2 of the required 3"
+        " within maxDeviation (1\u00a0%) of the median. Run “gossip-price sources”",
+    )
+    node.lose(node.begin_round(node.round_index), "no_price")
+    await expect_text(page, "#now-stage", "No price: 0 of 3 required observations")
+    node.disagreement = None
+    node.emit("network", {})
+    await expect(page.locator("#notices > *")).to_have_count(0)
 
 
 async def test_reconnects_after_node_restart(

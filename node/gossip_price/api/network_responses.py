@@ -13,6 +13,7 @@ from gossip_price.network.status_response import (
     Decimal,
     EpochName,
     Hash,
+    LatestDisagreement,
     Pair,
     ResponseBody,
     Role,
@@ -172,3 +173,4 @@ class Network(ResponseBody):
     connections: Connections
     quorum: Quorum
     problems: Annotated[dict[str, str], Meta(description="The reasons why `/readyz` returns 503.")]
+    disagreement: LatestDisagreement = None

@@ -18,6 +18,7 @@ from gossip_price.network.status_response import (
     Pair,
     ResponseBody,
     Round,
+    SourceCounts,
     deprecated,
 )
 
@@ -282,6 +283,7 @@ class SourceAnswers(ResponseBody):
     ]
     needed: Annotated[int, Meta(ge=1, description="Valid results required for a price.")]
     answers: list[SourceAnswer]
+    counted: SourceCounts = None
 
 
 class Event(ResponseBody, omit_defaults=True):

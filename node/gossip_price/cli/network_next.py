@@ -12,6 +12,7 @@ import msgspec
 
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.extras import report_missing
+from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.document import (
     PAIR_PATTERN,
     Document,
@@ -164,7 +165,7 @@ def _describe(document: Document) -> str:
     signers = f"{document.minimum_signers} of {len(document.members)} must sign"
     return (
         f"{signers}, one round every {format_duration(document.interval)}, protocol"
-        f" {document.protocol}, maxDeviation {document.max_deviation / 100:g}%:"
+        f" {document.protocol}, maxDeviation {format_basis_points(document.max_deviation)}:"
         f" {format_pairs(document.pairs)}"
     )
 

@@ -29,19 +29,28 @@ def is_within_deviation(price: int, median: int, max_deviation_bp: int) -> bool:
     return distance <= 1 or distance * _BASIS_POINTS <= max_deviation_bp * median
 
 
+def compute_median(ordered: Sequence[int]) -> int:
+    """Return the median of one or more sorted prices, rounded down."""
+    count = len(ordered)
+    return (ordered[(count - 1) // 2] + ordered[count // 2]) // 2
+
+
+def count_agreeing(prices: Iterable[int], median: int, max_deviation_bp: int) -> int:
+    """Return how many of the prices are within the maximum deviation of `median`."""
+    return sum(is_within_deviation(price, median, max_deviation_bp) for price in prices)
+
+
 def compute_price(observed: Sequence[int], minimum_signers: int, max_deviation_bp: int) -> int:
     """Return the median of a pair's observed prices, or 0 if too few members agree.
 
     At least `minimum_signers` prices must be within the maximum deviation of the median. `observed`
     holds the members' non-zero prices in any order.
     """
-    count = len(observed)
-    if count < minimum_signers:
+    if len(observed) < minimum_signers:
         return 0
     ordered = sorted(observed)
-    median = (ordered[(count - 1) // 2] + ordered[count // 2]) // 2
-    near = sum(is_within_deviation(price, median, max_deviation_bp) for price in ordered)
-    return median if near >= minimum_signers else 0
+    median = compute_median(ordered)
+    return median if count_agreeing(ordered, median, max_deviation_bp) >= minimum_signers else 0
 
 
 def compute_prices(document: Document, observations: Iterable[Observation]) -> Prices:

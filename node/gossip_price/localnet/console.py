@@ -117,20 +117,21 @@ class LiveLog:
         event = str(fields.get("event", ""))
         if event in _SHOWN_IN_BANNER:
             return
+        printers = {
+            "price_jumped": self._print_price_jump,
+            "round_lost": self._print_lost_round,
+            "unpriced": self._print_unpriced_pair,
+            "disagreement": self._print_disagreement,
+            "equivocation": self._print_equivocation,
+        }
         if event in _STEPS:
             self._print_progress(name, event, fields)
         elif event in ("store_down", "store_up"):
             self._print_store_event(name, event, fields)
         elif event in ("source_failing", "source_recovered"):
             self._print_source_event(event, fields)
-        elif event == "price_jumped":
-            self._print_price_jump(fields)
-        elif event == "round_lost":
-            self._print_lost_round(fields)
-        elif event == "unpriced":
-            self._print_unpriced_pair(fields)
-        elif event == "equivocation":
-            self._print_equivocation(fields)
+        elif event in printers:
+            printers[event](fields)
         elif event in _EVENT_MESSAGES:
             self._print_known_event(name, event, fields)
         elif str(fields.get("level", "")).lower() in ("warning", "error", "critical"):
@@ -222,6 +223,13 @@ class LiveLog:
             self._print(
                 Text(f"{pair} has no price: {_REASON_TEXTS.get(reason, reason)}", style=_WARN)
             )
+
+    def _print_disagreement(self, fields: Mapping[str, Any]) -> None:
+        names = ("pair", "spread", "max_deviation", "remedy")
+        pair, spread, allowed, remedy = (clean(str(fields.get(name, ""))) for name in names)
+        if self._is_new("disagreement", pair, fields.get("round")):
+            text = f"members disagree on {pair}: spread {spread}, maxDeviation {allowed}; {remedy}"
+            self._print(Text(text, style=_WARN))
 
     def _print_equivocation(self, fields: Mapping[str, Any]) -> None:
         member = self._name(fields.get("member", ""))

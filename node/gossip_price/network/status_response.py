@@ -20,6 +20,8 @@ from gossip_price.network.protocols import PROTOCOL_VERSION
 PEER_IDS_MAX: Final = 512
 #: The node truncates problem descriptions to this length, and the operator rejects longer ones.
 PROBLEM_CHARS_MAX: Final = 500
+#: Maximum length of `disagreement.pairs`.
+DISAGREEING_PAIRS_MAX: Final = 10
 
 Hash = Annotated[
     str, Meta(pattern="^0x[0-9a-f]{64}$", description="32 bytes, as 0x and 64 hex digits.")
@@ -33,6 +35,13 @@ Decimal = Annotated[
 Count = Annotated[int, Meta(ge=0)]
 Round = Annotated[int, Meta(ge=0, description="A round, identified by its start in Unix seconds.")]
 Pair = Annotated[str, Meta(pattern=f"^{PAIR_PATTERN.pattern}$")]
+SourceCounts = Annotated[
+    dict[str, Count] | None,
+    Meta(
+        description="For each pair, the number of sources in this node's latest price, or 0 if it"
+        " has none. Earlier releases omit it."
+    ),
+]
 Role = Literal["member", "listener", "bootstrap"]
 
 
@@ -89,6 +98,42 @@ class StatusSources(ResponseBody):
         Count | None, Meta(description="Number of pairs with a price. Null before the first query.")
     ]
     problem: Annotated[str | None, Meta(description="Why the first pair without a price has none.")]
+    counted: SourceCounts = None
+
+
+class DisagreeingPair(ResponseBody):
+    """The members' observations of a pair on which too few of them agree."""
+
+    pair: Pair
+    observations: Annotated[Count, Meta(description="Members that observed a price.")]
+    agreeing: Annotated[Count, Meta(description="Observations within `maxDeviation` of `median`.")]
+    low: Decimal
+    median: Decimal
+    high: Decimal
+    spread: Annotated[float, Meta(description="(`high` − `low`) / `median`: 0.05 is 5%.")]
+
+
+class Disagreement(ResponseBody):
+    """The pairs that had enough observations in a round, but too far apart to give a price."""
+
+    round: Round
+    max_deviation: Annotated[
+        Count,
+        Meta(description="Permitted deviation from the median in that round, in basis points."),
+    ]
+    needed: Annotated[Count, Meta(description="Observations that must agree.")]
+    count: Annotated[Count, Meta(description="Number of affected pairs.")]
+    pairs: Annotated[
+        list[DisagreeingPair], Meta(description="Up to 10 affected pairs, widest spread first.")
+    ]
+
+
+LatestDisagreement = Annotated[
+    Disagreement | None,
+    Meta(
+        description="Null unless members disagreed in the latest round. Earlier releases omit it."
+    ),
+]
 
 
 class StatusDegraded(ResponseBody):
@@ -120,6 +165,7 @@ class Status(ResponseBody):
     protocol: Annotated[
         int, Meta(ge=1, description="The highest protocol version that the node supports.")
     ] = PROTOCOL_VERSION
+    disagreement: LatestDisagreement = None
 
 
 def make_status_decoder(

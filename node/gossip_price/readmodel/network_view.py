@@ -11,6 +11,8 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+import msgspec
+
 from gossip_price.core.limits import HEARTBEAT_MISSED
 from gossip_price.core.reachability import (
     MemberPresence,
@@ -25,6 +27,7 @@ from gossip_price.core.types import Now
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
+from gossip_price.network.status_response import Disagreement
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.live.jumps import JUMP_SHARE
@@ -57,6 +60,7 @@ class NetworkFacts:
     connections: Collection[Connection] = ()
     problems: Mapping[str, str] = field(default_factory=dict)
     describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: []
+    disagreement: Disagreement | None = None
 
 
 def describe_network(facts: NetworkFacts) -> dict[str, Any]:
@@ -88,6 +92,7 @@ def describe_network(facts: NetworkFacts) -> dict[str, Any]:
         "connections": _describe_connections(facts),
         "quorum": _describe_quorum(facts),
         "problems": {name: text[:PROBLEM_CHARS_MAX] for name, text in facts.problems.items()},
+        "disagreement": msgspec.to_builtins(facts.disagreement),
     }
 
 

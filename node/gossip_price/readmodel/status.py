@@ -22,6 +22,7 @@ from gossip_price.network.protocols import PROTOCOLS_KNOWN
 from gossip_price.network.status_response import (
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
+    Disagreement,
     EpochName,
     Role,
     Status,
@@ -56,7 +57,8 @@ class StatusBoard:
     prices from before a restart.
 
     The callbacks run on every request. `get_seen` returns the latest results of the price sources,
-    `find_degraded` returns the members' problems, and `wall_s` is the clock.
+    `find_degraded` returns the members' problems, `get_disagreement` returns the pairs on which
+    they disagree, and `wall_s` is the clock.
     """
 
     def __init__(
@@ -70,6 +72,7 @@ class StatusBoard:
         settled: Iterable[FoundPrice] = (),
         get_seen: Callable[[], Collection[SourcePrice]] = tuple,
         find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
+        get_disagreement: Callable[[], Disagreement | None] = lambda: None,
     ) -> None:
         self._me = me
         self._get_chain = get_chain
@@ -78,6 +81,7 @@ class StatusBoard:
         self._wall_s = wall_s
         self._get_seen = get_seen
         self._find_degraded = find_degraded
+        self._get_disagreement = get_disagreement
         self._duplicate_seen_s: int | None = None
         self._prices: dict[str, StatusPrice] = {}
         self._settled_round: int | None = None
@@ -160,6 +164,7 @@ class StatusBoard:
             degraded=[
                 StatusDegraded(**one) for one in (*self._find_degraded(), *self._find_duplicate())
             ],
+            disagreement=self._get_disagreement(),
         )
         values: dict[str, Any] = msgspec.to_builtins(status)
         return values
@@ -187,14 +192,18 @@ class StatusBoard:
 
 
 def _describe_sources(seen: Collection[SourcePrice]) -> StatusSources:
-    """Count the pairs that have a price, and explain the first pair that has none."""
+    """Count the priced pairs and each pair's sources, and explain the first unpriced pair."""
     lacking = [one for one in seen if not one.price]
     problem = None
     if lacking:
         more = f" (and {len(lacking) - 1} more pairs)" if len(lacking) > 1 else ""
         message = f"{lacking[0].pair}: {lacking[0].detail or lacking[0].reason}"
         problem = message[: PROBLEM_CHARS_MAX - len(more)] + more
-    return StatusSources(priced=len(seen) - len(lacking) if seen else None, problem=problem)
+    return StatusSources(
+        priced=len(seen) - len(lacking) if seen else None,
+        problem=problem,
+        counted={one.pair: len(one.sources) for one in seen},
+    )
 
 
 def _name_epoch(document: Document) -> EpochName:

@@ -281,11 +281,16 @@ class NodeSite:
                 live.get_deviations(),
                 is_simulated=source.simulated,
                 describe_observations=live.describe_observations,
+                disagreement=live.get_disagreement(),
             )
 
         network = NetworkPage(gather_all)
         status = make_status(
-            context, newest, get_seen=lambda: source.seen, find_degraded=network.find_degraded
+            context,
+            newest,
+            get_seen=lambda: source.seen,
+            find_degraded=network.find_degraded,
+            get_disagreement=live.get_disagreement,
         )
 
         self.observers: tuple[Observer, ...] = (

@@ -27,6 +27,7 @@ from gossip_price.core.machine import Machine
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
+from gossip_price.network.status_response import Disagreement
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.status import Self, StatusBoard
@@ -61,6 +62,7 @@ def make_status(
     *,
     get_seen: Callable[[], Collection[SourcePrice]] = tuple,
     find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
+    get_disagreement: Callable[[], Disagreement | None] = lambda: None,
 ) -> StatusBoard:
     """Create the status read model. `settled` holds the newest prices from before the restart."""
     return StatusBoard(
@@ -72,6 +74,7 @@ def make_status(
         settled=settled,
         get_seen=get_seen,
         find_degraded=find_degraded,
+        get_disagreement=get_disagreement,
     )
 
 
@@ -82,6 +85,7 @@ def gather(
     *,
     is_simulated: bool | None,
     describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: [],
+    disagreement: Disagreement | None = None,
 ) -> NetworkFacts:
     """Collect this node's current view of the network. `machine` is None on a bootstrap node."""
     now, address = _CLOCK.now(), context.me.address
@@ -96,6 +100,7 @@ def gather(
         describe_observations=describe_observations,
         connections=context.transport.get_connections(),
         problems=context.find_problems(),
+        disagreement=disagreement,
     )
 
 

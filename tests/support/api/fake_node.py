@@ -81,6 +81,7 @@ class FakeNode:
         self.database = True
         self.older_problem: str | None = None
         self.unproven = 0
+        self.disagreement: Json | None = None
         #: This node's source results for the pair. See `add_source_result`.
         self.sources: list[Json] = []
         self.events: list[Json] = []
@@ -317,7 +318,14 @@ class FakeNode:
 
     def describe_sources(self) -> Json:
         """Return the response body for /api/v1/sources."""
-        return {"askedAt": format_ms(self.now_ms()), "needed": 2, "answers": self.sources}
+        healthy = sum(one["reason"] is None for one in self.sources)
+        counted = {self.pairs[0]: healthy if healthy >= 2 else 0}
+        return {
+            "askedAt": format_ms(self.now_ms()),
+            "needed": 2,
+            "answers": self.sources,
+            "counted": counted,
+        }
 
     def describe_network(self) -> Json:
         """Return the response body for /api/v1/network."""
@@ -342,6 +350,7 @@ class FakeNode:
             "skew": self.document.skew,
             "maxDeviation": self.document.max_deviation,
             "jumpRatio": 0.1,
+            "disagreement": self.disagreement,
             "pairs": self.pairs,
             "members": [self._describe_member(index, now) for index in range(count)],
             "matrix": {

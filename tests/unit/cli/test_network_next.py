@@ -159,7 +159,13 @@ def describe_upgraded_network() -> Responses:
     now = world.now(node)
     presences = node.stepper.machine.describe_presence(now)
     facts = NetworkFacts(now=now, document=FOUR, me=node.signer.address, presences=presences)
-    status = {"prices": [], "settledRound": None, "database": {"reachable": True}, "degraded": []}
+    status = {
+        "prices": [],
+        "settledRound": None,
+        "database": {"reachable": True},
+        "sources": {},
+        "degraded": [],
+    }
     return {"/api/v1/network": describe_network(facts), "/api/v1/status": status}
 
 

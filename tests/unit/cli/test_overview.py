@@ -17,6 +17,7 @@ from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.network_view import NetworkFacts, describe_network, find_degraded
 from support.api.canned_node import Node, Responses, run_node
+from support.api.disagreement import DISAGREEMENT, OBSERVATIONS
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World
 
@@ -51,6 +52,7 @@ def describe(world: World) -> Responses:
         "prices": [price],
         "settledRound": START,
         "database": {"reachable": True},
+        "sources": {},
         "degraded": find_degraded(network),
     }
     return {"/api/v1/network": network, "/api/v1/status": status}
@@ -278,6 +280,7 @@ def serve_as_bootstrap(node: Node, connections: list[Connection]) -> None:
         "prices": [],
         "settledRound": None,
         "database": {"reachable": None},
+        "sources": {},
         "degraded": [],
     }
     node.serve({"/api/v1/network": describe_network(facts), "/api/v1/status": status})
@@ -410,3 +413,33 @@ def test_status_in_a_pod_queries_that_node(node, monkeypatch):
 )
 def test_default_url_follows_the_node_settings(environ, url):
     assert find_default_url(environ) == url
+
+
+@pytest.mark.parametrize(("age_s", "code"), [(0, HEALTHY), (60, DEGRADED)])
+def test_disagreement_is_shown_and_explains_a_stale_price(
+    node: Node, capsys: pytest.CaptureFixture[str], age_s: int, code: int
+) -> None:
+    def change(_network: dict[str, Any], status: dict[str, Any]) -> None:
+        status["disagreement"] = DISAGREEMENT | {"count": 3}
+        status["prices"][0]["round"] -= age_s
+
+    node.serve(change_responses(change))
+    exit_code, out = run_status(node, capsys)
+    assert exit_code == code
+    assert f"members disagree\n  {OBSERVATIONS}\n  and 2 more with" in out
+    assert "remedy: run `gossip-price sources` on each member" in out
+    result = json.loads(run_status(node, capsys, "--json")[1])
+    assert result["status"]["disagreement"]["pairs"][0]["spread"] == 0.023529
+    reason = f"members disagree on ETH-USD and 2 more pairs in round {START}: {OBSERVATIONS}; run"
+    assert any(one.startswith(reason) for one in result["reasons"]) == (code == DEGRADED)
+
+
+def test_pairs_are_grouped_by_their_number_of_sources(
+    node: Node, capsys: pytest.CaptureFixture[str]
+) -> None:
+    counted = {f"C{n:04}-USD": 3 for n in range(2000)} | {PAIR: 1, "JUP-USD": 0}
+    node.serve(change_responses(lambda _, status: status["sources"].update(counted=counted)))
+    assert (
+        "  0 sources  JUP-USD\n  1 source   ETH-USD\n"
+        "  3 sources  2000 pairs (C0000-USD … C1999-USD)\n"
+    ) in run_status(node, capsys)[1]

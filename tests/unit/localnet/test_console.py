@@ -156,6 +156,15 @@ def test_prints_price_jump_once(terminal: Terminal) -> None:
     assert terminal.messages == ["ETH-USD jumped from 3000.5 to 6448.22 (+114.9%)"]
 
 
+def test_prints_disagreement_once(terminal: Terminal) -> None:
+    fields = {"pair": "ETH-USD", "spread": "2.35%", "max_deviation": "1%", "remedy": "fix it"}
+    for name in NAMES.values():
+        terminal.read(name, "disagreement", level="warning", round=ROUND, **fields)
+    assert terminal.messages == [
+        "members disagree on ETH-USD: spread 2.35%, maxDeviation 1%; fix it"
+    ]
+
+
 def test_prints_lost_round_once(terminal: Terminal) -> None:
     for name in NAMES.values():
         terminal.read(name, "round_lost", round=ROUND, reason="split")

@@ -4,12 +4,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+import msgspec
 import pytest
 
+from gossip_price.network.status_response import Disagreement
 from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX
 from gossip_price_operator.plan import make_plan
 from gossip_price_operator.status import View, compute_status
 from gossip_price_operator.values import Blocker, JobState, Observed, Plan, Wait, Workload
+from support.api.disagreement import DISAGREEMENT, ETH, OBSERVATIONS
 from support.kube.operator_cases import (
     START,
     make_desired,
@@ -408,3 +411,22 @@ def test_condition_messages_are_truncated() -> None:
     long = Blocker("Long", "x" * 50_000)
     status = make_status(observe_running(DESIRED, blockers=(long,)))
     assert all(len(item["message"]) <= MESSAGE_LENGTH_MAX for item in status["conditions"])
+
+
+@pytest.mark.parametrize(
+    ("now", "pair", "expected"),
+    [
+        (NOW, "ETH-USD", ("True", "ObservationsDisagree")),
+        (START + 1_291, "ETH-USD", ("False", "ObservationsDisagree")),
+        (START + 1_291, "BTC-USD", ("False", "NoPrices")),  # not the pair that is late
+    ],
+)
+def test_disagreement_gives_the_spread_and_the_allowed_deviation(
+    now: int, pair: str, expected: tuple[str, str]
+) -> None:
+    disagreement = msgspec.convert(DISAGREEMENT | {"pairs": [ETH | {"pair": pair}]}, Disagreement)
+    health = {n: make_health(NOW, disagreement=disagreement) for n in range(4)}
+    status = make_status(observe_running(DESIRED, health=health), now=now)
+    assert get_state(status, "PricesFlowing") == expected
+    message = find(status, "PricesFlowing")["message"]
+    assert (f"{OBSERVATIONS}; remedy: run gossip-price sources" in message) == (pair == "ETH-USD")

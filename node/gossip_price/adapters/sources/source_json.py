@@ -16,6 +16,7 @@ def describe_sources(source: HttpPriceSource, pair: str | None = None) -> Mappin
         "askedAt": _format_time(source.observed_ms),
         "needed": source.min_sources,
         "answers": [_describe(answer) for answer in source.describe(pair)],
+        "counted": {one.pair: len(one.sources) for one in source.seen if pair in (None, one.pair)},
     }
 
 

@@ -42,6 +42,12 @@ export function formatRatio(ratio) {
   return `${sign}${percent.toFixed(percent < 1 ? 2 : 1)}\u00a0%`;
 }
 
+/** Format the relative width of a price range, such as 2.35 %. */
+export const formatSpread = (ratio) => `${(100 * ratio).toFixed(2)}\u00a0%`;
+
+/** Format basis points as a percentage without trailing zeros, such as 1 % or 0.25 %. */
+export const formatBasisPoints = (points) => `${points / 100}\u00a0%`;
+
 const pad = (number) => String(number).padStart(2, "0");
 
 /** Format a UTC time as 17:05:00, preceded by the date if that differs from the date of `nowMs`. */

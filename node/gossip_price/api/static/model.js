@@ -1,6 +1,6 @@
 // The dashboard's state. API responses are authoritative, and events update it between responses.
 
-import { formatUnits, parseUnits } from "./format.js";
+import { formatBasisPoints, formatPrice, formatSpread, formatUnits, parseUnits } from "./format.js";
 
 const ROUNDS_KEPT = 100;
 const PRICES_KEPT = 3000;
@@ -291,6 +291,18 @@ export function findNotices(
       `off-${address}`,
       `Member ${name(address)} reports outlier prices.`,
       `${deviation.pair} deviates by ${formatRatio(deviation.ratio)}. The member has exceeded the deviation limit for ${deviation.roundsOff} consecutive rounds.`,
+      true,
+    );
+  }
+  if (network.disagreement) {
+    const { round, maxDeviation, needed, count, pairs } = network.disagreement;
+    const one = pairs.find(({ pair }) => pair === state.pair) ?? pairs[0];
+    const others = count > 1 ? ` and ${count - 1} more ${count === 2 ? "pair" : "pairs"}` : "";
+    add(
+      "bad",
+      "disagreement",
+      `Members disagree on ${one.pair}${others}.`,
+      `The ${formatTime(1000 * round, nowMs)} UTC round has no ${one.pair} price: ${one.observations} observations range from ${formatPrice(one.low)} to ${formatPrice(one.high)} (spread ${formatSpread(one.spread)}), with ${one.agreeing} of the required ${needed} within maxDeviation (${formatBasisPoints(maxDeviation)}) of the median. Run “gossip-price sources” on each member and correct the sources that differ, or raise maxDeviation.`,
       true,
     );
   }

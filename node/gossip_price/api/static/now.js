@@ -10,7 +10,6 @@ const REASONS = {
   split: "votes were split",
   too_few_signers: "too few signatures",
   too_few_observations: "too few observations",
-  no_price: "observations are missing or disagree",
   no_proposal: "no report was proposed",
 };
 /** Above this many members, each member is drawn as a small square. */
@@ -125,6 +124,7 @@ function describe({ network, pair }, round, leading) {
     case "stored":
       return `Stored, signed by ${count}`;
     case "lost":
+      if (round.reason === "no_price") return `No price: ${explainUnpriced(round)}`;
       return round.reason
         ? `No price: ${REASONS[round.reason] ?? round.reason}`
         : "No price in this round";

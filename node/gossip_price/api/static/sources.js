@@ -15,9 +15,11 @@ export function drawSources(state) {
   find("sources").hidden = shown.length === 0;
   if (shown.length === 0) return;
   const healthy = shown.filter(({ reason }) => reason === null).length;
+  const counted = sources.counted?.[pair];
+  const basis = counted ? `${pair} from ${counted} ${counted === 1 ? "source" : "sources"}: ` : "";
   setText(
     find("sources-aside"),
-    `${healthy} of ${shown.length} healthy${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
+    `${basis}${healthy} of ${shown.length} healthy${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
   );
   const hasTooFewSources = direct.length > 0 && healthy < sources.needed;
   setText(find("sources-verdict"), hasTooFewSources ? `This node has too few healthy sources to observe ${pair}.` : "");

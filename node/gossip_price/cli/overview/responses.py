@@ -31,7 +31,10 @@ _STATUS_DECODER: Final = make_status_decoder(
         "settledRound",
         "database.reachable",
         "degraded",
-    )
+        "sources.counted",
+        "disagreement",
+    ),
+    limits={"disagreement.pairs": msgspec.Meta(min_length=1)},
 )
 
 

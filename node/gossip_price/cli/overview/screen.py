@@ -16,7 +16,9 @@ from rich.text import Text
 from gossip_price.cli.overview.responses import Member, Network, Overview, Row
 from gossip_price.cli.overview.verdict import compute_price_age_max_s
 from gossip_price.localnet.console import clean
+from gossip_price.network.disagreement import REMEDY, format_observations
 from gossip_price.network.keys import shorten
+from gossip_price.network.pairs import format_pairs
 from gossip_price.network.status_response import StatusPrice
 
 #: The largest connectivity matrix that fits the width of a terminal.
@@ -52,6 +54,8 @@ def show(overview: Overview, reasons: Sequence[str], console: Console) -> None:
     if network.matrix.rows:
         _show_matrix(network, console)
     _show_prices(overview, console)
+    _show_disagreement(overview, console)
+    _show_sources(overview, console)
     console.print()
     if not reasons:
         console.print(Text("healthy", style=_GOOD))
@@ -221,6 +225,34 @@ def _show_prices(overview: Overview, console: Console) -> None:
         prices = unpriced[:PAIRS_LISTED_MAX]
     for price in prices:
         console.print(_format_price(price, overview), soft_wrap=True)
+
+
+def _show_disagreement(overview: Overview, console: Console) -> None:
+    disagreement = overview.status.disagreement
+    if disagreement is None:
+        return
+    moment = _format_time(_from_unix(disagreement.round))
+    console.print()
+    console.print(Text(f"no price in the round of {moment}: members disagree", style="bold"))
+    lines = [format_observations(pair, disagreement) for pair in disagreement.pairs]
+    if others := disagreement.count - len(lines):
+        lines.append(f"and {others} more with a smaller or equal spread")
+    for line in (*lines, f"remedy: {REMEDY}"):
+        console.print(Text(f"  {clean(line)}", style=_WARN), soft_wrap=True)
+
+
+def _show_sources(overview: Overview, console: Console) -> None:
+    """Print the pairs grouped by their number of sources, so that long lists stay short."""
+    by_count: dict[int, list[str]] = {}
+    for pair, count in (overview.status.sources.counted or {}).items():
+        by_count.setdefault(count, []).append(pair)
+    if not by_count:
+        return
+    console.print()
+    console.print(Text("sources behind this node's latest observation", style="bold"))
+    for count, pairs in sorted(by_count.items()):
+        line = f"  {count} {'source ' if count == 1 else 'sources'}  {clean(format_pairs(pairs))}"
+        console.print(Text(line, style="" if count else _WARN), soft_wrap=True)
 
 
 def _format_price(price: StatusPrice, overview: Overview) -> Text:

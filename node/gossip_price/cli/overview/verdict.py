@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from gossip_price.cli.overview.responses import Member, Overview
+from gossip_price.network.disagreement import REMEDY, format_disagreement, may_affect
 from gossip_price.network.keys import shorten
 from gossip_price.network.pairs import format_pairs
 
@@ -79,3 +80,6 @@ def _find_in_prices(overview: Overview) -> Iterator[str]:
         age_s = allowed_s + late_from - max(rounds[pair] for pair in late)
         since = f"the latest settled price is {age_s} s old (limit: {allowed_s} s)"
         yield f"{format_pairs(late)}: {since}"
+    disagreement = overview.status.disagreement
+    if disagreement is not None and may_affect(disagreement, {*unknown, *late}):
+        yield f"{format_disagreement(disagreement)}; {REMEDY}"

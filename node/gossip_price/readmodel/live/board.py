@@ -16,7 +16,9 @@ from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
+from gossip_price.network.status_response import Disagreement
 from gossip_price.readmodel.live.deviations import Deviation, Deviations
+from gossip_price.readmodel.live.disagreements import Disagreements
 from gossip_price.readmodel.live.events import EventRing
 from gossip_price.readmodel.live.rounds import (
     REPORTS_MAX,
@@ -71,6 +73,7 @@ class LiveBoard:
         self._wall_ms = wall_ms
         self._book = RoundBook()
         self._deviations = Deviations()
+        self._disagreements = Disagreements(wall_ms, self.publish_network_change)
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Update the affected round and publish any resulting events."""
@@ -90,6 +93,8 @@ class LiveBoard:
                 self._update_report(diagnostic)
             case _ if diagnostic.kind in _NETWORK_KINDS:
                 self.publish_network_change()
+        # Heartbeats cause a diagnostic event regularly, so no timer is needed.
+        self._disagreements.evaluate_due()
 
     def publish_network_change(self) -> None:
         """Publish a `network` event, which signals a change in member state or connectivity."""
@@ -102,6 +107,10 @@ class LiveBoard:
     def get_deviations(self) -> Mapping[bytes, Deviation]:
         """Return each member's deviation from the agreed prices in the latest settled round."""
         return self._deviations.by_member
+
+    def get_disagreement(self) -> Disagreement | None:
+        """Return the pairs whose observations were too far apart in the latest round, if any."""
+        return self._disagreements.get_latest()
 
     def describe_observations(self, member: bytes) -> list[dict[str, Any]]:
         """Return the prices in a member's newest recent observation."""
@@ -143,6 +152,7 @@ class LiveBoard:
         if diagnostic.member not in seen.observations:
             packed = pack_prices(diagnostic.prices)
             seen.observations[diagnostic.member] = packed
+            self._disagreements.add_observed(seen)
             self._publish("observation", seen, diagnostic.member, {}, packed)
 
     def _update_report(self, diagnostic: Diagnostic) -> None:
@@ -171,6 +181,7 @@ class LiveBoard:
                 self._publish_report("signature", seen, report, diagnostic.member)
             case DiagnosticKind.PROVEN if report.proven_ms is None:
                 report.proven_ms = now_ms
+                self._disagreements.add_proven(seen, report.prices)
                 self._publish_report("proven", seen, report)
             case DiagnosticKind.SETTLED if report.settled_ms is None:
                 report.settled_ms = now_ms

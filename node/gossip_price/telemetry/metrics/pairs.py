@@ -12,7 +12,7 @@ from gossip_price.core.types import PRICE_DECIMALS
 from gossip_price.network.document import Document
 from gossip_price.telemetry.metrics.families import Family
 
-#: Only this many pairs, the first by name, get series. The four gauges then have 2,000 per node.
+#: Only this many pairs, the first by name, get series. This bounds each gauge's cardinality.
 PAIRS_SHOWN_MAX: Final = 500
 
 

@@ -9,8 +9,8 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from gossip_price.core.types import SourcePrice
-from gossip_price.telemetry.metrics.deprecated import DEPRECATED_PAIRS_MAX
 from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.metrics.pairs import PAIRS_SHOWN_MAX
 
 _REQUESTS = Family(
     "counter",
@@ -33,9 +33,8 @@ _FAILING_SINCE = Family(
 _OBSERVED_SOURCES = Family(
     "gauge",
     "gossip_price_observed_sources",
-    "Number of sources that contributed to this node's last observation.",
+    "Number of sources in this node's latest price of the pair, or 0 if it has none.",
     ("pair",),
-    replacement=_ANSWERS.name,
 )
 SOURCE_FAMILIES: Final = (_REQUESTS, _ANSWERS, _FAILING_SINCE, _OBSERVED_SOURCES)
 
@@ -64,5 +63,5 @@ class SourceCollector(Collector):
             )
         failing = self._get_failing_since()
         yield _FAILING_SINCE.show_all({(name,): since_s for name, since_s in failing.items()})
-        seen = self._get_seen()[:DEPRECATED_PAIRS_MAX]
+        seen = self._get_seen()[:PAIRS_SHOWN_MAX]
         yield _OBSERVED_SOURCES.show_all({(one.pair,): len(one.sources) for one in seen})

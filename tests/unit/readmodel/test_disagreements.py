@@ -43,19 +43,24 @@ def test_lost_round_is_explained_long_before_it_expires(caplog: pytest.LogCaptur
 
 def test_log_is_rate_limited_and_recovery_clears_it(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
-    world = ObservedWorld(
-        make_network(4), price=lambda member, s: spread_out(member) if s < START + 105 else PRICE
-    )
+
+    def price(member: int, unix_s: int) -> int:
+        # One good round in between must not be logged as the end.
+        is_agreed = unix_s >= START + 105 or unix_s == START + 15
+        return PRICE if is_agreed else spread_out(member)
+
+    world = ObservedWorld(make_network(4), price=price)
     world.run_until(START + 104)
     assert describe(world)["round"] == START + 90
-    world.run_until(START + 125)
+    world.run_until(START + 106)
     assert describe(world) is None
+    world.run_until(START + 155)
     assert [
         (one["msg"], one["round"] - START, one.get("repeated")) for one in list_logged(caplog)
     ] == [
         ("disagreement", 0, None),
-        ("disagreement", 60, 3),
-        ("disagreement_ended", 105, None),
+        ("disagreement", 60, 2),
+        ("disagreement_ended", 135, 2),
     ]
 
 

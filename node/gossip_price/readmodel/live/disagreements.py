@@ -43,9 +43,9 @@ class Disagreements:
         self._round = 0
         self._latest: Disagreement | None = None
         self._expires_ms = 0
+        #: Wall time of the last warning, or None if its end has been logged.
         self._warned_ms: int | None = None
         self._suppressed = 0
-        self._is_end_unlogged = False
 
     def get_latest(self) -> Disagreement | None:
         """Return the disagreement in the newest evaluated round, or None if it had none."""
@@ -79,19 +79,22 @@ class Disagreements:
         before, self._latest = self._latest, _find_disagreement(seen, prices)
         self._round = seen.start
         self._expires_ms = _compute_due_ms(seen) + _KEPT_ROUNDS * seen.document.interval * 1000
-        if self._latest == before:
-            return
-        if self._latest is not None:
-            self._warn(self._latest)
-        elif self._is_end_unlogged:
-            self._is_end_unlogged = False
-            log.info("disagreement_ended", extra={"round": seen.start})
-        self._on_change()
+        # The end waits for the rate limit, so that a relapse after it is never suppressed.
+        if self._latest is None and self._warned_ms is not None and not self._is_rate_limited():
+            repeated = {"repeated": self._suppressed} if self._suppressed else {}
+            log.info("disagreement_ended", extra={"round": seen.start, **repeated})
+            self._warned_ms, self._suppressed = None, 0
+        if self._latest != before:
+            if self._latest is not None:
+                self._warn(self._latest)
+            self._on_change()
+
+    def _is_rate_limited(self) -> bool:
+        # The lower bound keeps a clock that steps back from silencing the log.
+        return self._warned_ms is not None and 0 <= self._wall_ms() - self._warned_ms < REPEAT_MS
 
     def _warn(self, disagreement: Disagreement) -> None:
-        now_ms = self._wall_ms()
-        # The lower bound keeps a clock that steps back from silencing the log.
-        if self._warned_ms is not None and 0 <= now_ms - self._warned_ms < REPEAT_MS:
+        if self._is_rate_limited():
             self._suppressed += 1
             return
         widest = disagreement.pairs[0]
@@ -112,7 +115,7 @@ class Disagreements:
         if self._suppressed:
             fields["repeated"] = self._suppressed
         log.warning("disagreement", extra=fields | {"remedy": REMEDY})
-        self._warned_ms, self._suppressed, self._is_end_unlogged = now_ms, 0, True
+        self._warned_ms, self._suppressed = self._wall_ms(), 0
 
 
 def _compute_due_ms(seen: RoundSeen) -> int:

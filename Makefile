@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-install test-compat test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-page bench-operator bench-cluster docs screenshots test-js contracts manifests images clean
+.PHONY: help run kind kind-down test test-install test-compat test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -109,6 +109,16 @@ docs: .venv/.ready ## regenerate the reference pages from the code
 
 test-js: .venv/.ready ## test the verifier's npm package and the viem example (needs Node.js)
 	@exec scripts/test-js
+
+test-chain: .venv/.ready ## test on-chain sources on anvil with Uniswap's contracts (needs Node.js)
+	@scripts/check-prerequisites js >/dev/null
+	@cd tests/chain && npm ci --silent --ignore-scripts
+	@exec .venv/bin/python -m pytest tests/chain $(ARGS)
+
+# The newest ccxt is used on purpose: the check exists to find entries that it has gained.
+check-symbols: .venv/.ready ## compare the presets' symbols with those of the newest ccxt
+	@.venv/bin/python -m pip install --quiet --disable-pip-version-check --upgrade --no-deps --no-compile --target build/ccxt ccxt
+	@exec .venv/bin/python scripts/check_symbols.py build/ccxt/ccxt
 
 contracts: ## compile the contracts (needs Node.js)
 	@scripts/check-prerequisites js >/dev/null

@@ -38,6 +38,7 @@ jobs:
       - uses: actions/setup-python@v5
         with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
       - run: make test-js
+      - run: make test-chain
       - run: make contracts
       - run: git diff --exit-code
 

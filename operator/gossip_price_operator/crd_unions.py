@@ -34,11 +34,13 @@ def make_pair_entry(mapping: Schema) -> Schema:
 def make_source_entry(mapping: Schema) -> Schema:
     """Return the schema of a source, given the schema of its mapping form."""
     custom = {"required": ["url", "path"]}
+    on_chain = {"required": ["url", "chain"]}
+    partial = {"anyOf": [{"required": ["url"]}, {"required": ["path"]}]}
     preset = {"properties": {"name": {"enum": sorted(PRESETS)}}}
     # Separate checks, because the API server explains only one alternative of each.
     checks = [
         {"anyOf": [preset, {"required": ["url"]}]},
-        {"anyOf": [custom, {"not": {"anyOf": [{"required": ["url"]}, {"required": ["path"]}]}}]},
+        {"anyOf": [custom, on_chain, {"not": partial}]},
     ]
     return _allow_name(mapping, f"^({'|'.join(sorted(PRESETS))})$") | {"allOf": checks}
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.network.presets import PRESETS
+from gossip_price.network.presets import PRESETS, customise_preset
 from gossip_price.network.source_mapping import (
     format_source,
     format_sources,
@@ -45,6 +45,18 @@ STREAMS = st.builds(
     volume_path=st.none() | PATHS,
     aliases=st.none() | ALIASES,
     ping=st.none() | PLAIN,
+    bid_path=st.none(),
+    ask_path=st.none(),
+    heartbeat=st.none(),
+)
+EXCLUSIONS = st.lists(st.sampled_from(["A", "A-*", "*-B", "A-B"]), max_size=2).map(tuple)
+CUSTOMISED_PRESETS = st.builds(
+    customise_preset,
+    st.sampled_from(list(PRESETS)),
+    aliases=st.dictionaries(CURRENCIES | st.sampled_from(["BTC", "UST"]), WORDS, max_size=2),
+    exclude=EXCLUSIONS,
+    headers=st.lists(st.tuples(HEADERS | st.just("x-cg-pro-api-key"), CREDENTIALS), max_size=1),
+    query=st.just(()),
 )
 SOURCES = st.builds(
     Source,
@@ -63,6 +75,9 @@ SOURCES = st.builds(
 ) | st.builds(
     Source,
     name=st.just("converted"),
+    bid_path=PATHS,
+    ask_path=PATHS,
+    exclude=EXCLUSIONS,
     url=st.just("https://a/{base}"),
     path=PATHS,
     quotes=st.dictionaries(CURRENCIES, CURRENCIES, max_size=2).map(lambda one: tuple(one.items())),
@@ -71,7 +86,7 @@ SOURCES = st.builds(
 PAIRS = st.from_regex(r"[A-C]{2}-[A-C]{2}", fullmatch=True)
 
 
-@given(SOURCES | st.sampled_from(list(PRESETS.values())))
+@given(SOURCES | CUSTOMISED_PRESETS | st.sampled_from(list(PRESETS.values())))
 def test_source_round_trips(source: Source) -> None:
     assert parse_source(format_source(source)) == source
 

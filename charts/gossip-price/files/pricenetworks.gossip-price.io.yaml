@@ -112,7 +112,7 @@ spec:
                     name:
                       type: string
                       description: The pair, as BASE-QUOTE in upper case.
-                      pattern: ^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$
+                      pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
                       maxLength: 25
                     decimals:
                       type: integer
@@ -122,7 +122,7 @@ spec:
                   required:
                   - name
                   x-kubernetes-preserve-unknown-fields: true
-                  pattern: ^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$
+                  pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
                   not:
                     maxLength: 0
                     maxProperties: 0
@@ -208,17 +208,18 @@ spec:
                     type: array
                     description: Price sources that each node queries. An entry is a preset name (coinbase,
                       kraken, binance, bitstamp, okx, bybit, bitget, gate, mexc, htx, kucoin, cryptocom,
-                      upbit, bitfinex, gemini) or a custom source with `name`, `url` and `path`.
+                      upbit, bitfinex, gemini, coinbase-exchange, coingecko, coinmarketcap) or a custom
+                      source with `name`, `url` and `path`.
                     minItems: 1
                     maxItems: 32
                     items:
-                      description: 'A price source: the name of a preset, or a custom HTTP endpoint that
-                        returns JSON.'
+                      description: 'A price source: a preset, a custom HTTP endpoint that returns JSON,
+                        or a chain.'
                       properties:
                         name:
                           type: string
-                          description: Name of the source, used as a metric label. A preset name needs
-                            no other fields.
+                          description: Name of the source, used as a metric label. A preset needs no other
+                            fields, but accepts `aliases`, `exclude`, `headers` and `query`.
                           pattern: ^[a-z0-9][a-z0-9-]{0,31}$
                           minLength: 1
                           maxLength: 32
@@ -265,12 +266,22 @@ spec:
                         aliases:
                           type: object
                           description: 'Maps currency symbols to those that the source uses, such as `BTC:
-                            XBT`.'
+                            XBT`. For a preset, they are added to its own.'
                           maxProperties: 64
                           additionalProperties:
                             type: string
                             minLength: 1
                             maxLength: 1024
+                        exclude:
+                          type: array
+                          description: Symbols (`JUP`), bases (`JUP-*`), quotes (`*-EUR`) and pairs (`JUP-USD`)
+                            that must not be taken from this source.
+                          maxItems: 256
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 1024
+                            description: An entry of `exclude`.
                         quotes:
                           type: object
                           description: 'Maps a quote currency to the one that the source offers instead,
@@ -289,6 +300,143 @@ spec:
                             minLength: 1
                             maxLength: 1024
                             description: An entry of `volumePath`.
+                        bidPath:
+                          type: array
+                          description: Path to the best bid. With `askPath`, the price is limited to the
+                            book, and an empty, wide or frozen book is rejected.
+                          maxItems: 16
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 1024
+                            description: An entry of `bidPath`.
+                        askPath:
+                          type: array
+                          description: Path to the best ask.
+                          maxItems: 16
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 1024
+                            description: An entry of `askPath`.
+                        chain:
+                          type: object
+                          description: Reads prices from contracts instead of `path`. `url` is then a
+                            JSON-RPC endpoint.
+                          properties:
+                            id:
+                              type: integer
+                              description: Chain id that the endpoint must report, such as 1 for Ethereum.
+                              minimum: 1
+                              maximum: 9007199254740991
+                            maxBlockAge:
+                              x-kubernetes-int-or-string: true
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              description: Maximum age of the latest block. Beyond it, the endpoint or
+                                the chain has stalled and the source gives no prices.
+                              pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                              minimum: 1
+                              maximum: 86400
+                              minLength: 1
+                              maxLength: 21
+                              default: 1m
+                            markets:
+                              type: array
+                              description: The pairs that this source provides.
+                              minItems: 1
+                              maxItems: 32
+                              items:
+                                type: object
+                                description: A pair and the contract that prices it.
+                                properties:
+                                  pair:
+                                    type: string
+                                    description: The pair that the contract prices.
+                                    pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
+                                    maxLength: 25
+                                  uniswapV3:
+                                    type: object
+                                    description: Prices the pair with a Uniswap v3 TWAP.
+                                    properties:
+                                      pool:
+                                        type: string
+                                        description: Address of the pool.
+                                        pattern: ^0x[0-9a-fA-F]{40}$
+                                        maxLength: 128
+                                      base:
+                                        type: string
+                                        description: Address of the pair's base token.
+                                        pattern: ^0x[0-9a-fA-F]{40}$
+                                        maxLength: 128
+                                      quote:
+                                        type: string
+                                        description: Address of the pair's quote token.
+                                        pattern: ^0x[0-9a-fA-F]{40}$
+                                        maxLength: 128
+                                      window:
+                                        x-kubernetes-int-or-string: true
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        description: Averaging period. A shorter one is cheaper to manipulate.
+                                        pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                                        minimum: 1
+                                        maximum: 86400
+                                        minLength: 1
+                                        maxLength: 21
+                                        default: 30m
+                                      minLiquidity:
+                                        type: string
+                                        description: Minimum in-range liquidity, both now and as the harmonic
+                                          mean over the window, in the units of the pool's `liquidity()`.
+                                        pattern: ^([0-9]{1,77}|0x[0-9a-fA-F]{1,64})$
+                                        maxLength: 128
+                                        default: '1'
+                                    required:
+                                    - pool
+                                    - base
+                                    - quote
+                                  call:
+                                    type: object
+                                    description: Prices the pair with the result of a view function.
+                                    properties:
+                                      address:
+                                        type: string
+                                        description: Address of the contract.
+                                        pattern: ^0x[0-9a-fA-F]{40}$
+                                        maxLength: 128
+                                      function:
+                                        type: string
+                                        description: Signature of a view function whose first result is
+                                          the rate, such as `stEthPerToken()`.
+                                        pattern: ^[A-Za-z_][A-Za-z0-9_]{0,63}\(((uint[0-9]{1,3}|address|bytes32),?){0,4}\)$
+                                        maxLength: 128
+                                      arguments:
+                                        type: array
+                                        description: The function's arguments, as quoted decimal or hex
+                                          numbers.
+                                        maxItems: 4
+                                        items:
+                                          type: string
+                                          pattern: ^([0-9]{1,77}|0x[0-9a-fA-F]{1,64})$
+                                          maxLength: 128
+                                          description: An entry of `arguments`.
+                                      decimals:
+                                        type: integer
+                                        description: Number of decimal places in the result.
+                                        minimum: 0
+                                        maximum: 36
+                                    required:
+                                    - address
+                                    - function
+                                    - decimals
+                                required:
+                                - pair
+                          required:
+                          - id
+                          - markets
                         headers:
                           type: object
                           description: HTTP headers to send with each request. Maps a header name to the
@@ -473,6 +621,24 @@ spec:
                                 minLength: 1
                                 maxLength: 1024
                                 description: An entry of `volumePath`.
+                            bidPath:
+                              type: array
+                              description: Path to the best bid in a message.
+                              maxItems: 16
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                                description: An entry of `bidPath`.
+                            askPath:
+                              type: array
+                              description: Path to the best ask in a message.
+                              maxItems: 16
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                                description: An entry of `askPath`.
                             aliases:
                               type: object
                               description: Currency symbols that the stream uses. Defaults to the source's
@@ -500,7 +666,7 @@ spec:
                       required:
                       - name
                       x-kubernetes-preserve-unknown-fields: true
-                      pattern: ^(binance|bitfinex|bitget|bitstamp|bybit|coinbase|cryptocom|gate|gemini|htx|kraken|kucoin|mexc|okx|upbit)$
+                      pattern: ^(binance|bitfinex|bitget|bitstamp|bybit|coinbase|coinbase-exchange|coingecko|coinmarketcap|cryptocom|gate|gemini|htx|kraken|kucoin|mexc|okx|upbit)$
                       not:
                         maxLength: 0
                         maxProperties: 0
@@ -515,6 +681,9 @@ spec:
                               - bitstamp
                               - bybit
                               - coinbase
+                              - coinbase-exchange
+                              - coingecko
+                              - coinmarketcap
                               - cryptocom
                               - gate
                               - gemini
@@ -530,6 +699,9 @@ spec:
                         - required:
                           - url
                           - path
+                        - required:
+                          - url
+                          - chain
                         - not:
                             anyOf:
                             - required:
@@ -561,7 +733,7 @@ spec:
                         type: string
                         description: A pair name such as ETH-USD, spelled the same for all members and
                           sources.
-                        pattern: ^[A-Z0-9]{2,12}-[A-Z0-9]{2,12}$
+                        pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
                         maxLength: 25
                     x-kubernetes-validations:
                     - rule: 'self.all(pair, (size(self[pair]) == 1 ? pair == self[pair][0].split(''-'')[1]

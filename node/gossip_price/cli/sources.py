@@ -19,11 +19,13 @@ from typing import Any, Final
 
 from gossip_price.adapters.network_file import read_network
 from gossip_price.adapters.sources import SourceAnswer
+from gossip_price.adapters.sources.cross_check import TOLERANCE, Comparison, add_references, compare
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import SourcePrice
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.localnet.overrides import Overrides, read_resource
+from gossip_price.network.coverage import list_requested_pairs
 from gossip_price.network.document import PAIR_PATTERN, DocumentError, NetworkFile
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import PriceBounds, make_bounds_variables
@@ -48,7 +50,7 @@ DEVIATION_MAX_BP: Final = 100
 #: Time added to the request timeout to allow for work outside the request.
 TIMEOUT_MARGIN_S: Final = 1
 _DIGITS: Final = Context(prec=10)
-_HEADINGS: Final = ("source", "market", "price", "off", "age", "took", "")
+_HEADINGS: Final = ("source", "market", "price", "deviation", "age", "latency", "")
 #: Whether each column is numeric, and therefore right-aligned.
 _IS_NUMBER: Final = (False, False, True, True, True, True, False)
 
@@ -77,11 +79,19 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="YAML file of settings; GP_* environment variables override it (default: none)",
     )
     parser.add_argument(
+        "--cross-check",
+        action="store_true",
+        help="also query all other presets, and exit with 1 if a price is more than"
+        f" {TOLERANCE:.0%}% from the rest, a configured source fails, or there is nothing to"
+        " compare with",
+    )
+    parser.add_argument(
         "--json", action="store_true", help="print one JSON object instead of tables"
     )
     parser.epilog = (
         "Queries the sources in the manifest or in GP_SOURCES as a node with the same settings"
-        " would. If no source is configured, queries all built-in sources. Exit codes: 0 all"
+        " would. If no source is configured, queries all presets; --cross-check"
+        " then checks the default source. Exit codes: 0 all"
         " sources agree; 1 a source failed or deviates by more than 1%, or a pair has no price;"
         " 2 the configuration is invalid and no source was queried."
     )
@@ -100,7 +110,11 @@ def run(options: argparse.Namespace) -> int:
             given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
             pairs = pairs or spec.pairs
         settings = load_source_settings(given)
-        if "sources" not in settings.model_fields_set:
+        configured = [source.name for source in settings.sources]
+        if options.cross_check:
+            sources = add_references(settings.sources)
+            settings = settings.model_copy(update={"sources": sources, "min_sources": 1})
+        elif "sources" not in settings.model_fields_set:
             settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
         network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not pairs)
         pairs = pairs or (network.epochs[-1].pairs if network else (PAIR_DEFAULT,))
@@ -109,12 +123,16 @@ def run(options: argparse.Namespace) -> int:
     except (ProblemsError, DocumentError, OSError) as error:
         print(f"gossip-price sources: {error}", file=sys.stderr)
         return EXIT_CONFIGURATION
-    if options.json:
-        print(json.dumps(described))
-    else:
-        for line in _format(prices, responses, int(time.time() * 1000)):
-            print(line)
-    if not any(map(_has_problem, responses)) and all(one.price for one in prices):
+    lines = _format(prices, responses, int(time.time() * 1000))
+    is_ok = not any(map(_has_problem, responses)) and all(one.price for one in prices)
+    if options.cross_check:
+        requested = list_requested_pairs(pairs, (), settings.derived)
+        comparisons = [compare(pair, responses, configured) for pair in requested]
+        described = {**described, "crossCheck": [one._asdict() for one in comparisons]}
+        lines += ["", *map(_format_comparison, comparisons)]
+        is_ok = not any(one.problem for one in comparisons)
+    print(json.dumps(described) if options.json else "\n".join(lines))
+    if is_ok:
         return EXIT_OK
     if settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
         print(f"gossip-price sources: {unused}", file=sys.stderr)
@@ -150,7 +168,10 @@ def _format(
         if aggregate is None:
             lines.append(f"{pair}  (used to calculate other pairs)")
         elif aggregate.price:
-            lines.append(f"{pair}  {_shorten(aggregate.price)}")
+            count = len(aggregate.sources)
+            lines.append(
+                f"{pair}  {_shorten(aggregate.price)}  from {count} source{'s' * (count > 1)}"
+            )
         elif any(one.pair == pair for one in responses):
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
         else:  # a derived pair has no rows that explain it
@@ -161,9 +182,14 @@ def _format(
     return lines[:-1]
 
 
+def _format_comparison(one: Comparison) -> str:
+    verdict = f"FAILED: {one.problem}" if one.problem else f"{one.compared} sources agree"
+    return f"cross-check {one.pair}: {verdict}"
+
+
 def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
     # Flag with text instead of colour, which pipes drop and some users cannot distinguish.
-    mark = "OFF" if abs(response.deviation_bp or 0) > DEVIATION_MAX_BP else ""
+    mark = "DEVIATES" if abs(response.deviation_bp or 0) > DEVIATION_MAX_BP else ""
     problem = f"{response.reason}: {response.detail}" if response.reason else ""
     return (
         response.source,

@@ -22,7 +22,8 @@ from pydantic import (
     WithJsonSchema,
 )
 
-from gossip_price.network.presets import PRESETS
+from gossip_price.network.chain_markets import Chain
+from gossip_price.network.presets import PRESETS, customise_preset
 from gossip_price.network.problems import collect_problems, make_hidden_error, show, suggest
 from gossip_price.network.sources import (
     ECHOES_MAX,
@@ -38,6 +39,11 @@ from gossip_price.network.spec_values import Listed, Name, Part, Text
 SOURCES_MAX: Final = 32
 ALIASES_MAX: Final = 64
 CREDENTIALS_MAX: Final = 8
+EXCLUSIONS_MAX: Final = 256
+_COMMON_FIELDS: Final = ("name", "exclude", "headers", "query")
+#: The fields that a preset and an on-chain source accept.
+_PRESET_FIELDS: Final = (*_COMMON_FIELDS, "aliases")
+_CHAIN_FIELDS: Final = (*_COMMON_FIELDS, "url", "chain", "quotes", "simulated")
 #: `[coinbase, kraken]`, as copied from a manifest into GP_SOURCES.
 _NAME_LIST: Final = re.compile(r"\[([a-z0-9, -]+)\]")
 
@@ -124,6 +130,8 @@ class StreamSpec(Part):
     volume_path: Keys | None = Field(
         default=None, description="Path to the daily trading volume in a message."
     )
+    bid_path: Keys | None = Field(default=None, description="Path to the best bid in a message.")
+    ask_path: Keys | None = Field(default=None, description="Path to the best ask in a message.")
     aliases: Annotated[dict[Text, Text], Field(max_length=ALIASES_MAX)] | None = Field(
         default=None,
         description="Currency symbols that the stream uses. Defaults to the source's `aliases`.",
@@ -140,11 +148,11 @@ class StreamSpec(Part):
 
 
 class SourceSpec(Part):
-    """A price source: the name of a preset, or a custom HTTP endpoint that returns JSON."""
+    """A price source: a preset, a custom HTTP endpoint that returns JSON, or a chain."""
 
     name: Annotated[Text, Field(json_schema_extra=_NAME_SCHEMA)] = Field(
-        description="Name of the source, used as a metric label. A preset name needs no other"
-        " fields."
+        description="Name of the source, used as a metric label. A preset needs no other"
+        " fields, but accepts `aliases`, `exclude`, `headers` and `query`."
     )
     url: Annotated[StrictStr, Field(json_schema_extra=_URL_SCHEMA)] | None = Field(
         default=None,
@@ -168,7 +176,13 @@ class SourceSpec(Part):
     )
     aliases: Annotated[dict[Text, Text], Field(max_length=ALIASES_MAX)] = Field(
         default_factory=dict,
-        description="Maps currency symbols to those that the source uses, such as `BTC: XBT`.",
+        description="Maps currency symbols to those that the source uses, such as `BTC: XBT`. For a"
+        " preset, they are added to its own.",
+    )
+    exclude: Annotated[tuple[Text, ...], Listed, Field(max_length=EXCLUSIONS_MAX)] = Field(
+        default=(),
+        description="Symbols (`JUP`), bases (`JUP-*`), quotes (`*-EUR`) and pairs (`JUP-USD`) that"
+        " must not be taken from this source.",
     )
     quotes: Annotated[dict[Text, Text], Field(max_length=ALIASES_MAX)] = Field(
         default_factory=dict,
@@ -178,6 +192,17 @@ class SourceSpec(Part):
     volume_path: Keys | None = Field(
         default=None,
         description="Path to the daily trading volume, in the base currency.",
+    )
+    bid_path: Keys | None = Field(
+        default=None,
+        description="Path to the best bid. With `askPath`, the price is limited to the book, and"
+        " an empty, wide or frozen book is rejected.",
+    )
+    ask_path: Keys | None = Field(default=None, description="Path to the best ask.")
+    chain: Chain | None = Field(
+        default=None,
+        description="Reads prices from contracts instead of `path`. `url` is then a JSON-RPC"
+        " endpoint.",
     )
     headers: Annotated[dict[Text, CredentialSpec], Field(max_length=CREDENTIALS_MAX)] = Field(
         default_factory=dict,
@@ -215,11 +240,19 @@ class SourceSpec(Part):
 
     def make_source(self) -> Source:
         """Convert to a `Source`. Raises ValueError naming every invalid field."""
-        # The API server adds default values to an entry that has only a preset name.
-        if self.name in PRESETS and self.model_dump() == SourceSpec(name=self.name).model_dump():
-            return PRESETS[self.name]
-        if self.url is None or self.path is None:
-            missing = " and ".join(name for name in ("url", "path") if getattr(self, name) is None)
+        headers = tuple((name, one.make_credential()) for name, one in self.headers.items())
+        query = tuple((name, one.make_credential()) for name, one in self.query.items())
+        if self.name in PRESETS and self.url is None:
+            self._reject_others(_PRESET_FIELDS, "a preset")
+            return customise_preset(
+                self.name, aliases=self.aliases, exclude=self.exclude, headers=headers, query=query
+            )
+        if self.chain is not None:
+            self._reject_others(_CHAIN_FIELDS, "an on-chain source")
+        required = ("url", "path") if self.chain is None else ("url",)
+        if missing := " and ".join(name for name in required if getattr(self, name) is None):
+            if self.name in PRESETS or self.chain is not None:
+                raise ValueError(f"{missing} is required for a custom source")
             shown = show(self.name) if _is_plain(self.name) else "the name"
             raise ValueError(
                 f"{shown} is not a preset; set {missing} for a custom source, or use"
@@ -227,8 +260,8 @@ class SourceSpec(Part):
             )
         return Source(
             name=self.name,
-            url=self.url,
-            path=self.path,
+            url=self.url or "",
+            path=self.path or (),
             time_path=self.time_path,
             simulated=self.simulated,
             time_unit=self.time_unit,
@@ -238,10 +271,28 @@ class SourceSpec(Part):
             invertible=self.invertible,
             quotes=tuple(self.quotes.items()),
             volume_path=self.volume_path,
-            headers=tuple((name, one.make_credential()) for name, one in self.headers.items()),
-            query=tuple((name, one.make_credential()) for name, one in self.query.items()),
+            headers=headers,
+            query=query,
             stream=self.stream.make_stream() if self.stream else None,
+            bid_path=self.bid_path,
+            ask_path=self.ask_path,
+            exclude=self.exclude,
+            chain=self.chain,
         )
+
+    def _reject_others(self, allowed: Sequence[str], kind: str) -> None:
+        # The API server adds default values, so compare with them instead of testing for presence.
+        default = SourceSpec(name=self.name)
+        others = [
+            str(field.alias)
+            for name, field in SourceSpec.model_fields.items()
+            if name not in allowed and getattr(self, name) != getattr(default, name)
+        ]
+        if others:
+            raise ValueError(
+                f"{', '.join(others)} cannot be set for {kind}, which accepts only"
+                f" {', '.join(allowed)}"
+            )
 
 
 def parse_source(value: object) -> Source:
@@ -269,13 +320,52 @@ def _is_plain(text: str) -> bool:
 
 
 def format_source(source: Source) -> dict[str, Any]:
-    """Return `source` as JSON values that `parse_source` accepts. A preset is only its name."""
-    return {"name": source.name} if PRESETS.get(source.name) == source else _format_custom(source)
+    """Return `source` as JSON values that `parse_source` accepts.
+
+    A preset is formatted as its name and the user's additions.
+    """
+    mapping: dict[str, Any] = {"name": source.name}
+    aliases = _find_added_aliases(source)
+    if aliases is None:
+        return _format_custom(source)
+    if aliases:
+        mapping["aliases"] = aliases
+    return mapping | _format_common(source)
+
+
+def _find_added_aliases(source: Source) -> dict[str, str] | None:
+    """Return the aliases that `source` adds to its preset, or None if it is a custom source."""
+    preset = PRESETS.get(source.name)
+    if preset is None:
+        return None
+    added = dict(one for one in source.aliases if one not in preset.aliases)
+    rebuilt = customise_preset(
+        source.name,
+        aliases=added,
+        exclude=source.exclude,
+        headers=source.headers,
+        query=source.query,
+    )
+    return added if rebuilt == source else None
+
+
+def _format_common(source: Source) -> dict[str, Any]:
+    mapping: dict[str, Any] = {"exclude": list(source.exclude)} if source.exclude else {}
+    for field, given in (("headers", source.headers), ("query", source.query)):
+        if given:
+            mapping[field] = {name: _format_credential(one) for name, one in given}
+    return mapping
 
 
 def _format_custom(source: Source) -> dict[str, Any]:
-    mapping: dict[str, Any] = {"name": source.name, "url": source.url, "path": list(source.path)}
-    if source.time_path is not None:
+    mapping: dict[str, Any] = {"name": source.name, "url": source.url}
+    if source.chain is None:
+        mapping["path"] = list(source.path)
+    else:
+        mapping["chain"] = source.chain.model_dump(
+            mode="json", by_alias=True, exclude_defaults=True
+        )
+    if source.time_path:
         mapping["timePath"] = list(source.time_path)
     if source.time_unit != "s":
         mapping["timeUnit"] = source.time_unit
@@ -289,11 +379,13 @@ def _format_custom(source: Source) -> dict[str, Any]:
         mapping["invertible"] = True
     if source.quotes:
         mapping["quotes"] = dict(source.quotes)
-    if source.volume_path is not None:
-        mapping["volumePath"] = list(source.volume_path)
-    for field, given in (("headers", source.headers), ("query", source.query)):
-        if given:
-            mapping[field] = {name: _format_credential(one) for name, one in given}
+    paths = {
+        "volumePath": source.volume_path,
+        "bidPath": source.bid_path,
+        "askPath": source.ask_path,
+    }
+    mapping |= {field: list(path) for field, path in paths.items() if path}
+    mapping |= _format_common(source)
     if source.stream is not None:
         mapping["stream"] = _format_stream(source.stream)
     if source.simulated:
@@ -303,7 +395,8 @@ def _format_custom(source: Source) -> dict[str, Any]:
 
 def _format_stream(stream: Stream) -> dict[str, Any]:
     aliases = None if stream.aliases is None else dict(stream.aliases)
-    spec = StreamSpec.model_construct(**stream._asdict() | {"aliases": aliases})
+    fields = {name: getattr(stream, name) for name in StreamSpec.model_fields}
+    spec = StreamSpec.model_construct(**fields | {"aliases": aliases})
     return spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
 
 

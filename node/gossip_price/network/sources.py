@@ -9,11 +9,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
 from urllib.parse import quote, urlsplit
+
+from gossip_price.network.chain_markets import Chain
+from gossip_price.network.symbols import EXCLUSION, Market, list_patterns
 
 #: A source name is used as a metric label and is stored in each row's list of sources.
 NAME_PATTERN: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")
@@ -52,11 +55,11 @@ _LIST_PARAMETER = re.compile(r"([?&])[^?&=]*=[^&]*\{pairs\}[^&]*&?")
 class Reading(NamedTuple):
     """Instructions for extracting the price of `pair` from a response, with templates expanded.
 
-    `time_path` and `volume_path` are empty if the source provides no timestamp or volume. If
-    `is_inverted`, the response holds the inverse pair and the price is its reciprocal. `rate` is
-    the pair that converts the price to the requested quote currency, or empty if no conversion is
-    needed. `pair_elements` holds the path elements that identify the pair: if one is missing among
-    other entries, the source does not list the pair.
+    A path is empty if the source does not provide that value. If `is_inverted`, the response holds
+    the inverse pair and the price is its reciprocal. `rate` is the pair that converts the price to
+    the requested quote currency, or empty if no conversion is needed. `pair_elements` holds the
+    path elements that identify the pair: if one is missing among other entries, the source does not
+    list the pair.
     """
 
     pair: str
@@ -67,6 +70,9 @@ class Reading(NamedTuple):
     volume_path: tuple[str, ...] = ()
     rate: str = ""
     pair_elements: frozenset[str] = frozenset()
+    bid_path: tuple[str, ...] = ()
+    ask_path: tuple[str, ...] = ()
+    change_path: tuple[str, ...] = ()
 
 
 class Credential(NamedTuple):
@@ -95,6 +101,39 @@ class Single(NamedTuple):
     time_path: tuple[str, ...] = ()
     volume_path: tuple[str, ...] = ()
     echoes: tuple[tuple[tuple[str, ...], str], ...] = ()
+    bid_path: tuple[str, ...] = ()
+    ask_path: tuple[str, ...] = ()
+
+
+class RateLimit(NamedTuple):
+    """The number of requests that an exchange allows one IP address in `window_s` seconds.
+
+    `block_s` is how long the exchange blocks an address that exceeds the limit. `signal` is a
+    regular expression for errors, other than status 418 and 429, that report throttling.
+    """
+
+    requests: int
+    window_s: int
+    block_s: int = 0
+    signal: str = ""
+
+
+class Listing(NamedTuple):
+    """A preset's knowledge of the markets that its exchange offers.
+
+    `conflicts` maps an exclusion pattern to the asset that it denotes at this exchange. `keys` maps
+    a market's name to another key under which a response may list it. `currency_quotes` are symbols
+    whose aliases apply only to the base. If `quotes` is set, the API accepts no other quote
+    currency. If `needs_id`, only a base with an alias can be requested. `unknown` is a regular
+    expression for the error that rejects an unlisted market.
+    """
+
+    conflicts: tuple[tuple[str, str], ...] = ()
+    keys: tuple[tuple[str, str], ...] = ()
+    currency_quotes: tuple[str, ...] = ()
+    quotes: tuple[str, ...] = ()
+    needs_id: bool = False
+    unknown: str = ""
 
 
 class Subscription(NamedTuple):
@@ -111,7 +150,8 @@ class Stream(NamedTuple):
     The `subscribe` template is sent once per pair. A message belongs to a pair if its value at
     `market_path` equals the expanded `market` template. The other paths work as in `Source`, and
     timestamps use the source's `time_unit`. `aliases` defaults to the source's aliases. `ping` is
-    an optional keepalive message.
+    an optional keepalive message. `heartbeat` is the (path, text) value that identifies a message
+    which the server sends only while it has no updates.
     """
 
     url: str
@@ -123,6 +163,9 @@ class Stream(NamedTuple):
     volume_path: tuple[str, ...] | None = None
     aliases: tuple[tuple[str, str], ...] | None = None
     ping: str | None = None
+    bid_path: tuple[str, ...] | None = None
+    ask_path: tuple[str, ...] | None = None
+    heartbeat: tuple[tuple[str, ...], str] | None = None
 
     def expand(self, source: Source, pair: str) -> Subscription:
         """Return the subscription for `pair` on this stream of `source`."""
@@ -131,17 +174,22 @@ class Stream(NamedTuple):
             path=self.path,
             time_path=self.time_path,
             volume_path=self.volume_path,
+            bid_path=self.bid_path,
+            ask_path=self.ask_path,
             aliases=source.aliases if self.aliases is None else self.aliases,
             echoes=(),
         )
-        fill = _make_filler(streaming, pair)
+        fill = streaming.find_market(pair).fill
         message = _NAMED.sub(lambda match: json.dumps(fill(match.group()))[1:-1], self.subscribe)
         return Subscription(message, fill(self.market), _make_reading(streaming, pair))
 
 
+_NO_LISTING: Final = Listing()
+
+
 @dataclass(frozen=True)
 class Source:
-    """An HTTP endpoint that returns prices as JSON.
+    """An HTTP endpoint that returns prices as JSON, or a JSON-RPC endpoint if `chain` is set.
 
     `url` and the path elements are templates that may contain PLACEHOLDERS in braces. A path
     element is one of:
@@ -158,6 +206,11 @@ class Source:
     a response must contain, because a server that ignores a parameter returns the price of another
     pair. `headers` and `query` list credentials to send with every request. `simulated` marks
     prices that are not market data.
+
+    `bid_path` and `ask_path` locate the best orders, which bound the price. `change_path` locates
+    the 24-hour change, which reveals a frozen row where there is no book. `delay_s` is the source's
+    publication delay, which extends the maximum age. `exclude` has patterns of pairs that must not
+    be taken from this source.
 
     Pairs with the same URL share one request. `{pairs}` in the URL expands to a comma-separated
     list with each pair formatted by `each`. `invertible` means that the server prices USD-ETH as
@@ -184,6 +237,14 @@ class Source:
     query: tuple[tuple[str, Credential], ...] = ()
     single: Single | None = None
     stream: Stream | None = None
+    bid_path: tuple[str, ...] | None = None
+    ask_path: tuple[str, ...] | None = None
+    change_path: tuple[str, ...] | None = None
+    delay_s: int = 0
+    exclude: tuple[str, ...] = ()
+    listing: Listing = _NO_LISTING
+    limit: RateLimit | None = None
+    chain: Chain | None = None
 
     def __post_init__(self) -> None:
         problems = find_problems(self)
@@ -192,7 +253,54 @@ class Source:
 
     def is_narrowed(self, pairs: Sequence[str]) -> bool:
         """Return whether the request names specific markets, so an unlisted one may fail it."""
-        return PAIRS in self.url or (self.single is not None and len(pairs) == 1)
+        return PAIRS in self.url or _is_single(self, pairs)
+
+    @cached_property
+    def _aliases(self) -> dict[str, str]:
+        return dict(self.aliases)
+
+    @cached_property
+    def _keys(self) -> dict[str, str]:
+        return dict(self.listing.keys)
+
+    @cached_property
+    def _exclusions(self) -> dict[str, str]:
+        """The reason for each exclusion pattern."""
+        conflicts = {
+            pattern: f"{pattern.strip('*-')} denotes {other} at this source"
+            for pattern, other in self.listing.conflicts
+        }
+        return conflicts | dict.fromkeys(self.exclude, "excluded by the source's configuration")
+
+    def _convert_quote(self, pair: str) -> tuple[str, str]:
+        """Return the base of `pair` and the quote currency that is requested for it."""
+        base, _, quote = pair.partition("-")
+        return base, dict(self.quotes).get(quote, quote)
+
+    def find_market(self, pair: str, *, is_inverted: bool = False) -> Market:
+        """Return the source's symbols for `pair`, swapped if `is_inverted`."""
+        base, quote = self._convert_quote(pair)
+        base = self._aliases.get(base, base)
+        if quote not in self.listing.currency_quotes:
+            quote = self._aliases.get(quote, quote)
+        return Market(quote, base) if is_inverted else Market(base, quote)
+
+    def find_exclusion(self, pair: str) -> str | None:
+        """Return why `pair` must not be requested from this source, or None if it may be."""
+        base, quote = self._convert_quote(pair)
+        if quote == base:
+            return f"the source quotes prices in {base} itself"
+        if self._exclusions:
+            for pattern in (*list_patterns(base, quote), pair, f"*-{pair.partition('-')[2]}"):
+                if pattern in self._exclusions:
+                    return self._exclusions[pattern]
+        if self.listing.quotes and quote not in self.listing.quotes:
+            return f"the source quotes prices only in {', '.join(self.listing.quotes)}"
+        if self.listing.needs_id and base not in self._aliases:
+            return f"no asset id is known for {base}; add one to the source's aliases"
+        if self.chain is not None and self.chain.find_market(f"{base}-{quote}") is None:
+            return f"the source has no market for {base}-{quote}"
+        return None
 
     @property
     def names_base(self) -> bool:
@@ -211,7 +319,9 @@ class Source:
 
     def _names(self, placeholder: re.Pattern[str]) -> bool:
         echoed = (text for _, text in self.echoes)
-        return any(placeholder.search(text) for text in (self.url, *self.path, *echoed))
+        return self.chain is not None or any(
+            placeholder.search(text) for text in (self.url, *self.path, *echoed)
+        )
 
     def find_rate(self, pair: str) -> str | None:
         """Return the pair whose rate converts this source's price to the quote currency of `pair`.
@@ -219,10 +329,10 @@ class Source:
         Returns an empty string if no conversion is needed. Returns None if the source cannot
         provide `pair`, because the request would price a currency in itself.
         """
-        base, _, quote = pair.partition("-")
-        theirs = dict(self.quotes).get(quote, quote)
+        base, theirs = self._convert_quote(pair)
         if theirs == base:
             return None
+        quote = pair.partition("-")[2]
         return f"{theirs}-{quote}" if theirs != quote else ""
 
     def expand(self, pair: str) -> Request:
@@ -243,10 +353,13 @@ class Source:
 
 @lru_cache(maxsize=64)
 def _plan(source: Source, pairs: tuple[str, ...]) -> tuple[Request, ...]:
-    if source.single is not None and len(pairs) == 1:
+    if source.single is not None and _is_single(source, pairs):
         changed = {field: value for field, value in source.single._asdict().items() if value}
         source = replace(source, **changed)
     if PAIRS in source.url:
+        if source.limit is not None and len(pairs) > LISTED_MAX:
+            # One request for all markets uses less of the rate limit than several long lists.
+            return (source.make_all_markets_request(pairs),)
         chunks = (pairs[at : at + LISTED_MAX] for at in range(0, len(pairs), LISTED_MAX))
         return tuple(_make_listing(source, chunk) for chunk in chunks)
     # Collect the pairs that each URL covers. Direct readings come first, so that a single pair is
@@ -254,7 +367,7 @@ def _plan(source: Source, pairs: tuple[str, ...]) -> tuple[Request, ...]:
     readings_by_url: dict[str, dict[str, Reading]] = {}
     for is_inverted in (False, True) if source.invertible else (False,):
         for pair in pairs:
-            url = _make_url_filler(source, _invert(pair) if is_inverted else pair)(source.url)
+            url = _fill_url(source.find_market(pair, is_inverted=is_inverted), source.url)
             reading = _make_reading(source, pair, is_inverted=is_inverted)
             readings_by_url.setdefault(url, {})[pair] = reading
     if not source.invertible:
@@ -269,47 +382,53 @@ def _plan(source: Source, pairs: tuple[str, ...]) -> tuple[Request, ...]:
 
 
 def _make_listing(source: Source, pairs: Sequence[str]) -> Request:
-    listed = ",".join(_make_url_filler(source, pair)(source.each) for pair in pairs)
+    # ETH-USD and ETH-USDT can be the same market, which must be named only once.
+    listed = ",".join(
+        dict.fromkeys(_fill_url(source.find_market(pair), source.each) for pair in pairs)
+    )
     readings = tuple(_make_reading(source, pair) for pair in pairs)
     return Request(source.url.replace(PAIRS, listed), readings)
 
 
-def _make_reading(source: Source, pair: str, *, is_inverted: bool = False) -> Reading:
-    fill = _make_filler(source, _invert(pair) if is_inverted else pair)
-    return Reading(
-        pair,
-        path=tuple(fill(element) for element in source.path),
-        time_path=tuple(fill(element) for element in source.time_path or ()),
-        echoes=tuple(
-            (tuple(fill(element) for element in path), fill(text)) for path, text in source.echoes
-        ),
-        is_inverted=is_inverted,
-        # An inverted pair's volume is in the wrong currency, so it is omitted.
-        volume_path=tuple(fill(element) for element in source.volume_path or () if not is_inverted),
-        rate=source.find_rate(pair) or "",
-        pair_elements=frozenset(fill(element) for element in source.path if "{" in element),
+def _is_single(source: Source, pairs: Sequence[str]) -> bool:
+    """Return whether the single-pair endpoint applies, which needs the market's one name."""
+    return (
+        source.single is not None
+        and len(pairs) == 1
+        and not source.find_market(pairs[0]).has_alternatives
     )
 
 
-def _make_filler(source: Source, pair: str) -> Callable[[str], str]:
-    """Return a function that expands a template with the source's symbols for `pair`."""
-    aliases, quotes = dict(source.aliases), dict(source.quotes)
-    ours, _, quoted = pair.partition("-")
-    base, priced = (aliases.get(name, name) for name in (ours, quotes.get(quoted, quoted)))
-    upper = {"base": base, "quote": priced, "pair": f"{base}-{priced}"}
-    values = upper | {f"{name}_lower": value.lower() for name, value in upper.items()}
-    return lambda template: _BRACES.sub(lambda match: values[match.group(1)], template)
+def _make_reading(source: Source, pair: str, *, is_inverted: bool = False) -> Reading:
+    market = source.find_market(pair, is_inverted=is_inverted)
+    keys = source._keys
+
+    def fill_element(template: str) -> str:
+        element = market.fill_element(template)
+        return f"{element}|{keys[element]}" if element in keys else element
+
+    def fill(path: tuple[str, ...] | None) -> tuple[str, ...]:
+        return tuple(map(fill_element, path or ()))
+
+    return Reading(
+        pair,
+        path=fill(source.path),
+        time_path=fill(source.time_path),
+        echoes=tuple((fill(path), market.fill(text)) for path, text in source.echoes),
+        is_inverted=is_inverted,
+        # An inverted pair's volume is in the wrong currency, so it is omitted.
+        volume_path=() if is_inverted else fill(source.volume_path),
+        rate=source.find_rate(pair) or "",
+        pair_elements=frozenset(fill_element(one) for one in source.path if "{" in one),
+        bid_path=fill(source.bid_path),
+        ask_path=fill(source.ask_path),
+        change_path=fill(source.change_path),
+    )
 
 
-def _make_url_filler(source: Source, pair: str) -> Callable[[str], str]:
-    """Return a function that expands a URL template for `pair`, percent-encoding the symbols."""
-    fill = _make_filler(source, pair)
-    return lambda template: _BRACES.sub(lambda match: quote(fill(match.group()), "~"), template)
-
-
-def _invert(pair: str) -> str:
-    base, _, quote = pair.partition("-")
-    return f"{quote}-{base}"
+def _fill_url(market: Market, template: str) -> str:
+    """Expand a URL template, percent-encoding the symbols."""
+    return _BRACES.sub(lambda match: quote(market.fill(match.group()), "~"), template)
 
 
 def find_problems(source: Source) -> list[str]:
@@ -320,7 +439,16 @@ def find_problems(source: Source) -> list[str]:
             f"name: got {source.name!r}, expected 1 to 32 lower-case letters, digits and dashes"
         )
     problems += _find_url_problems(source.url)
-    problems += _find_path_problems(source, *(("echoes", path) for path, _ in source.echoes))
+    if source.chain is None:
+        problems += _find_path_problems(source, *(("echoes", path) for path, _ in source.echoes))
+    elif "{" in source.url:
+        problems.append("url: must not contain a placeholder if chain is set")
+    problems += (
+        f"exclude: got {pattern!r:.40}, expected a symbol (JUP), a base (JUP-*), a quote (*-EUR)"
+        " or a pair (JUP-USD)"
+        for pattern in source.exclude
+        if not EXCLUSION.fullmatch(pattern)
+    )
     if len(source.echoes) > ECHOES_MAX:
         problems.append(f"echoes: got {len(source.echoes)}, expected at most {ECHOES_MAX}")
     for field, text in [("each", source.each), *(("echoes", text) for _, text in source.echoes)]:
@@ -364,6 +492,9 @@ def _find_path_problems(
 ) -> Iterator[str]:
     given = [("path", source.path), ("time_path", source.time_path)]
     given += [("volume_path", source.volume_path), *others]
+    given += [("bid_path", source.bid_path), ("ask_path", source.ask_path)]
+    if (source.bid_path is None) != (source.ask_path is None):
+        yield "bid_path and ask_path: set both or neither"
     for field, path in given:
         if path is None:
             continue

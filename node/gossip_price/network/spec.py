@@ -14,7 +14,7 @@ from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
-from gossip_price.network.conversions import find_coverage_problem
+from gossip_price.network.coverage import find_coverage_problem
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     ZERO_HASH,

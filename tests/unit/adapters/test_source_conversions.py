@@ -8,7 +8,8 @@ from collections.abc import AsyncIterator, Mapping
 
 import pytest
 
-from gossip_price.network.conversions import find_coverage_problem, order_derived
+from gossip_price.network.conversions import order_derived
+from gossip_price.network.coverage import find_coverage_problem
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.sources import Source
 from support.sources.canned_server import CannedServer, make_response

@@ -413,3 +413,28 @@ async def test_stream_trusts_a_private_ca_and_ignores_proxy_variables(
         await venue.connect()
         await venue.tick(*PAIRS)
         assert await venue.observe() == [STREAMED, STREAMED]
+
+
+async def test_heartbeats_keep_a_quiet_stream_current_until_its_price_expires() -> None:
+    async with open_venue() as venue:
+        venue.stream = venue.stream._replace(time_path=None, heartbeat=(("channel",), "heartbeat"))
+        venue.start()
+        await venue.connect(["ETH-USD"])
+        await venue.tick("ETH-USD")
+        seen = []
+        for _ in range(4):
+            venue.advance(20)
+            await venue.send('{"channel": "heartbeat"}')
+            seen += await venue.observe(["ETH-USD"])
+        assert seen == [STREAMED, STREAMED, STREAMED, REQUESTED]
+
+
+async def test_stream_without_its_sources_book_counts_only_after_a_new_trade() -> None:
+    async with open_venue() as venue:
+        venue.source = replace(venue.source, bid_path=("bid",), ask_path=("ask",))
+        venue.start()
+        await venue.connect(["ETH-USD"])
+        await venue.tick("ETH-USD", "ETH-USD", price=1)
+        assert await venue.observe(["ETH-USD"]) == [REQUESTED]
+        await venue.tick("ETH-USD")
+        assert await venue.observe(["ETH-USD"]) == [STREAMED]

@@ -422,13 +422,13 @@ def test_price_is_parsed_without_losing_digits(units: int, decimals: int) -> Non
 async def test_transient_failure_is_retried_with_exponential_backoff(
     server: CannedServer,
 ) -> None:
-    busy = make_response("{}", status="429 Too Many Requests")
+    busy = make_response("{}", status="503 Service Unavailable")
     pauses = Pauses()
     source = at(server, "busy", busy, busy, priced("3000"))
     price, requests, answers = await observe(source, sleep=pauses)
     assert price.price == 3_000 * ONE
     assert pauses.taken == [0.25, 0.5]
-    assert requests == {("busy", "http_429"): 2, ("busy", "ok"): 1}
+    assert requests == {("busy", "http_5xx"): 2, ("busy", "ok"): 1}
     assert answers == {("busy", "ok"): 1}
 
 

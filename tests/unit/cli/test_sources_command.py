@@ -57,11 +57,11 @@ def test_table_flags_deviating_and_failing_sources(
     servers.name(a=PRICED, b=PRICED, c=make_response('{"ETH-USD": 6448.22}'), d=BLOCKED)
     assert run(["sources"]) == 1
     first, headings, *rows = capsys.readouterr().out.splitlines()
-    assert first == "ETH-USD  3000.5"
-    assert headings.split() == ["source", "market", "price", "off", "age", "took"]
+    assert first == "ETH-USD  3000.5  from 2 sources"
+    assert headings.split() == ["source", "market", "price", "deviation", "age", "latency"]
     assert rows[0].split()[:4] == ["a", "ETH-USD", "3000.5", "+0.00%"]
     assert rows[2].split()[:4] == ["c", "ETH-USD", "6448.22", "+114.90%"]
-    assert "OFF outlier: 6448.22 is too far" in rows[2]
+    assert "DEVIATES outlier: 6448.22 is too far" in rows[2]
     assert rows[3].endswith("http_4xx: status 451: 'not in your country'")
 
 
@@ -78,7 +78,7 @@ def test_queries_the_manifests_sources_and_pairs(
     file.write_text(json.dumps(make_resource({"pairs": ["BTC-USD"], "price": price})))
     assert run(["sources", "-f", str(file)]) == 0
     first, _, row = capsys.readouterr().out.splitlines()
-    assert (first, row.split()[0]) == ("BTC-USD  60000", "ours")
+    assert (first, row.split()[0]) == ("BTC-USD  60000  from 1 source", "ours")
     monkeypatch.setenv("GP_MINSOURCES", "3")
     servers.name(ours=PRICED)
     assert run(["sources"]) == 2

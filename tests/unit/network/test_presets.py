@@ -16,7 +16,7 @@ import yaml
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError
 from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Single, Source
+from gossip_price.network.sources import Reading, Single, Source
 from gossip_price.network.spec import make_resource, parse_network
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import make_observer
@@ -37,7 +37,8 @@ class Venue(NamedTuple):
 
 KNOWN = {
     "coinbase": Venue("ETH-USD", "2935.02825", None, None, 600),
-    "kraken": Venue("ETH-USD", "2430.58", None, "8896.96086304", 1_200),
+    # The last trade, 2430.58, is below the bid.
+    "kraken": Venue("ETH-USD", "2431.37", None, "8896.96086304", 1_200),
     "binance": Venue("ETH-USD", "3803.42", 1753787874013, "543817.6692", 3_600),
     "bitstamp": Venue("ETH-USD", "1843.7", 1686068944000, "4410.172", 300),
     "okx": Venue("ETH-USD", "2755.12", 1621440583784, "1204817.332181", 1_300),
@@ -48,9 +49,12 @@ KNOWN = {
     "htx": Venue("ETH-USD", "3225.58", 1629789355531, "34820.118", 800),
     "kucoin": Venue("ETH-USD", "2618.9", 1729173207043, "33175.3120018", 1_400),
     "cryptocom": Venue("ETH-USD", "1893.55", 1687403045415, "11427.5083", 1_000),
-    "upbit": Venue("ETH-KRW", "151250.0", 1542883543813, "88112.7140021", 750),
+    "upbit": Venue("ETH-KRW", "151250.0", 1542883543096, "88112.7140021", 750),
     "bitfinex": Venue("ETH-USD", "223.43", None, "90122.18850301", 400),
     "gemini": Venue("ETH-USD", "257.54", None, None, 450),
+    "coinbase-exchange": Venue("ETH-USD", "2650.32", 1790680413000, "88412.50317702", 1),
+    "coingecko": Venue("ETH-USD", "2650.3184467", 1790680380000, None, 140),
+    "coinmarketcap": Venue("ETH-USD", "2650.3184467", 1790680380000, None, 140),
 }
 
 
@@ -60,9 +64,14 @@ def read(name: str, pair: str) -> Quote:
         reading = source.plan([pair, "BTC-USD", "SOL-USD"])[0].readings[0]
     else:
         (reading,) = source.make_all_markets_request([pair]).readings
-    return ParsedResponse((VENUES / f"{name}.json").read_bytes()).read_quote(
-        reading, source.time_unit
-    )
+    return parse((VENUES / f"{name}.json").read_bytes(), reading, source)
+
+
+def parse(body: bytes, reading: Reading, source: Source) -> Quote:
+    """Return the quote without its book, after checking that a declared book was found."""
+    quote = ParsedResponse(body).read_quote(reading, source.time_unit)
+    assert (quote.book is not None) == bool(reading.bid_path)
+    return quote._replace(book=None)
 
 
 @pytest.mark.parametrize("name", PRESETS)
@@ -79,8 +88,8 @@ def test_single_pair_endpoint_matches_the_all_markets_response(name: str) -> Non
     assert "eth" in url.lower()
     assert urlsplit(url).netloc == urlsplit(source.url).netloc
     own = VENUES / f"{name}.single.json"
-    answer = ParsedResponse((own if own.exists() else VENUES / f"{name}.json").read_bytes())
-    assert answer.read_quote(reading, source.time_unit) == read(name, pair)
+    body = (own if own.exists() else VENUES / f"{name}.json").read_bytes()
+    assert parse(body, reading, source) == read(name, pair)
 
 
 @pytest.mark.parametrize("name", [name for name, source in PRESETS.items() if source.stream])
@@ -91,7 +100,7 @@ def test_stream_message_matches_the_http_response(name: str) -> None:
     message, market, reading = source.stream.expand(source, "ETH-USD")
     assert json.loads(message) == json.loads(sent)
     assert ParsedResponse(received).find_text(source.stream.market_path) == market
-    assert ParsedResponse(received).read_quote(reading, source.time_unit) == read(name, "ETH-USD")
+    assert parse(received, reading, source) == read(name, "ETH-USD")
 
 
 @pytest.mark.parametrize(("pair", "market"), [("BTC-USD", "BTC/USD"), ("LUNA-USD", "LUNA2/USD")])
@@ -136,7 +145,11 @@ async def test_failing_source_gets_one_all_markets_request_per_minute() -> None:
     assert (server.count("/one"), server.count("/all")) == (24, 2)
 
 
-@pytest.mark.parametrize("name", PRESETS)
+#: Coinbase Exchange needs one request per pair, and the others can return many pairs.
+BATCHING = [name for name in PRESETS if name != "coinbase-exchange"]
+
+
+@pytest.mark.parametrize("name", BATCHING)
 def test_pair_missing_from_the_response_is_unlisted(name: str) -> None:
     with pytest.raises(SourceError) as caught:
         read(name, "NOPE-USD")
@@ -152,7 +165,7 @@ def test_all_markets_response_is_below_half_the_size_limit(name: str) -> None:
 
 COINBASE = "https://api.coinbase.com/v2/exchange-rates?currency="
 KRAKEN = "https://api.kraken.com/0/public/Ticker"
-BINANCE = "https://data-api.binance.vision/api/v3/ticker/24hr?type=MINI"
+BINANCE = "https://data-api.binance.vision/api/v3/ticker/24hr"
 BITSTAMP = "https://www.bitstamp.net/api/v2/ticker/"
 UPBIT = "https://api.upbit.com/v1/ticker/all?quote_currencies="
 
@@ -166,8 +179,9 @@ UPBIT = "https://api.upbit.com/v1/ticker/all?quote_currencies="
         ("coinbase", "BTC-EUR BTC-USD ETH-USD SOL-USD", [COINBASE + "USD", COINBASE + "BTC"]),
         ("kraken", "BTC-EUR", [KRAKEN + "?pair=XBTEUR"]),
         ("kraken", "BTC-EUR DOGE-USD", [KRAKEN + "?pair=XBTEUR,XDGUSD"]),
-        ("binance", "BTC-EUR", [BINANCE + "&symbols=%5B%22BTCEUR%22%5D"]),
-        ("binance", "BTC-EUR ETH-USD", [BINANCE + "&symbols=%5B%22BTCEUR%22,%22ETHUSDT%22%5D"]),
+        ("binance", "BTC-EUR", [BINANCE + "?symbols=%5B%22BTCEUR%22%5D"]),
+        ("binance", "BTC-EUR ETH-USD", [BINANCE + "?symbols=%5B%22BTCEUR%22,%22ETHUSDT%22%5D"]),
+        ("binance", "ETH-USD ETH-USDT", [BINANCE + "?symbols=%5B%22ETHUSDT%22%5D"]),
         ("bitstamp", "BTC-EUR", [BITSTAMP + "btceur/"]),
         ("bitstamp", "BTC-EUR ETH-USD", [BITSTAMP]),
         ("upbit", "BTC-KRW ETH-KRW ETH-USD", [UPBIT + "KRW", UPBIT + "USDT"]),
@@ -186,7 +200,13 @@ def test_preset_uses_as_few_requests_as_its_exchange_allows(
 PER_QUOTE = {"coinbase", "upbit"}
 
 
-@pytest.mark.parametrize("name", PRESETS)
+@pytest.mark.parametrize("name", ["kraken", "binance"])
+def test_more_pairs_than_fit_in_a_url_use_the_all_markets_request(name: str) -> None:
+    (request,) = PRESETS[name].plan([f"C{number:03}-USD" for number in range(600)])
+    assert (urlsplit(request.url).query, len(request.readings)) == ("", 600)
+
+
+@pytest.mark.parametrize("name", BATCHING)
 def test_two_hundred_pairs_need_one_request(name: str) -> None:
     pairs = [f"C{number:03}-USD" for number in range(200)]
     (request,) = PRESETS[name].plan(pairs)
@@ -218,20 +238,17 @@ def test_currency_is_looked_up_by_the_exchange_symbol(name: str, pair: str, mark
     )
 
 
-def make_row(source: Source) -> str:
-    """Return the expected row for a preset in docs/sources.md."""
-    dollars = "USDT" if source.find_rate("ETH-USD") else "USD"
-    marks = ("yes" if path else "no" for path in (source.time_path, source.volume_path))
-    stream = urlsplit(source.stream.url).hostname if source.stream else "no"
-    requests = "1 a quote currency" if source.name in PER_QUOTE else "1"
-    host = urlsplit(source.url).hostname
-    return " | ".join([f"| `{source.name}`", f"{host}", dollars, *marks, requests, f"{stream} |"])
-
-
-def test_sources_page_lists_every_preset_correctly() -> None:
-    rows = [make_row(source) for source in PRESETS.values()]
-    listed = [line for line in PAGE.read_text().splitlines() if line.startswith("| `")]
-    assert listed[: len(rows)] == rows, "\n".join(rows)
+@pytest.mark.parametrize("name", PRESETS)
+def test_sources_page_has_the_host_and_rate_limit_of_each_preset(name: str) -> None:
+    source = PRESETS[name]
+    row = next(line for line in PAGE.read_text().splitlines() if line.startswith(f"| `{name}` |"))
+    _, _, host, dollars, checks, limit, *_ = (cell.strip() for cell in row.split("|"))
+    assert source.limit is not None
+    assert host.startswith(urlsplit(source.url).hostname)
+    assert ("stream" in host) == (source.stream is not None)
+    assert dollars == ("USDT" if source.find_rate("ETH-USD") else "USD")
+    assert checks.startswith("book") == (source.bid_path is not None)
+    assert limit.startswith(f"{source.limit.requests:,} in {source.limit.window_s:,} s")
 
 
 @pytest.mark.parametrize("block", re.findall(r"```yaml\n(.*?)```", PAGE.read_text(), re.DOTALL))

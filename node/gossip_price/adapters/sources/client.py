@@ -1,25 +1,33 @@
 """Query one price source, with batched requests and retries of transient failures.
 
-The client remembers which pairs the source does not list and honours its Retry-After header.
+The client remembers which pairs the source does not list and stays within its rate limit.
 Comparing prices across sources is left to `pricing`.
 """
 
 from __future__ import annotations
 
 import asyncio
+import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from typing import Final
 
 import httpx
 
 from gossip_price.adapters.sources.credentials import Secrets, find_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
-from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, to_units
+from gossip_price.adapters.sources.frozen import FrozenTickers
+from gossip_price.adapters.sources.response import (
+    ParsedResponse,
+    Quote,
+    SourceError,
+    show,
+    to_units,
+)
 from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
+from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.network.sources import Reading, Request, Source
 from gossip_price.ports import Clock
 
@@ -30,7 +38,7 @@ ATTEMPTS_MAX: Final = 3
 RETRY_S: Final = 0.25
 #: Maximum concurrent requests to one source, which matters when each pair has its own URL.
 REQUESTS_MAX: Final = 16
-#: If Retry-After is longer than this, the request is not retried in the same observation.
+#: If the source asks for a longer pause, the request is not retried in the same observation.
 RETRY_AFTER_S_MAX: Final = 3
 #: How long to remember that a source does not list a pair before checking again.
 UNLISTED_MS: Final = 3_600_000
@@ -41,6 +49,8 @@ ALL_MARKETS_PAUSE_MS: Final = 60_000
 _TRANSIENT: Final = frozenset({"timeout", "connection", "protocol", "http_429", "http_5xx", "busy"})
 #: Failure reasons that may mean that the source does not list one of the requested pairs.
 _POSSIBLY_UNLISTED: Final = frozenset({"http_4xx", "missing_path", "not_a_number"})
+#: Number of bytes at the start of a body that are searched for a known error.
+_ERROR_BYTES: Final = 512
 
 GOOD: Final = "ok"
 
@@ -76,7 +86,7 @@ class SourceClient:
         self.streamed: set[str] = set()
         self._client = client
         self._stream = stream
-        self._max_age_ms = int(max_age_s * 1_000)
+        self._max_age_ms = int((max_age_s + source.delay_s) * 1_000)
         self._timeout_s = timeout_s
         self._clock = clock
         self._jitter = jitter
@@ -88,9 +98,10 @@ class SourceClient:
         #: URLs that returned an error body with status 200 on the last attempt. They are not
         #: retried until they return something else.
         self._busy_urls: set[str] = set()
-        #: The error that carried the Retry-After header, and when that delay ends (monotonic).
-        self._retry_after_error = SourceError("", "")
-        self._retry_after_until_ms = 0
+        self._throttle = Throttle(source.limit, clock)
+        self._frozen = FrozenTickers()
+        #: Each pair's result from the last response, and that response's origin time (monotonic).
+        self._recent: dict[str, tuple[QuoteResult, int]] = {}
 
     async def query(
         self,
@@ -108,6 +119,8 @@ class SourceClient:
             for pair, (result, until_ms) in self._unlisted.items()
             if now_ms < until_ms
         }
+        self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
+        self._frozen.keep(pairs)
         results.update({pair: self._unlisted[pair][0] for pair in pairs if pair in self._unlisted})
         try:
             headers = read_credentials(self.source.headers)
@@ -120,13 +133,21 @@ class SourceClient:
         self._record_streamed(pairs, context)
         self.streamed = context.streamed
         if not self.source.is_narrowed(pairs):
-            await self._send_all(self.source.plan(pairs), context)
+            planned = self.source.plan(pairs)
+            # A request for unlisted pairs alone is repeated only if there is nothing else to send.
+            useful = [
+                request
+                for request in planned
+                if any(one.pair not in self._unlisted for one in request.readings)
+            ]
+            await self._send_all(useful or planned[:1], context)
             return
         # One unlisted pair can fail a whole batch, so omit those unless it is the only pair.
         listed = [pair for pair in pairs if pair not in self._unlisted or len(pairs) == 1]
         requests = self.source.plan(listed)
         await self._send_all(requests, context)
-        if any(_is_refused(request, context) for request in requests):
+        has_all_markets = not self.source.listing.needs_id
+        if has_all_markets and any(_is_refused(request, context) for request in requests):
             await self._request_all_markets(pairs, context)
 
     async def _request_all_markets(self, pairs: Sequence[str], context: _QueryContext) -> None:
@@ -150,12 +171,12 @@ class SourceClient:
         if self._stream is None:
             return
         quotes = self._stream.get_quotes()
-        # Do not open a stream during a Retry-After delay, or if the source lists none of the pairs.
-        if quotes or not (self._get_retry_after_s() or self._unlisted.keys() >= set(pairs)):
+        # Do not open a stream during a pause, or if the source lists none of the pairs.
+        if quotes or not (self._throttle.get_pause_s() or self._unlisted.keys() >= set(pairs)):
             self._stream.want(StreamRequest(tuple(pairs), context.headers, context.query))
         for pair in quotes.keys() & pairs:
             with suppress(SourceError):
-                self._check(quotes[pair], 0)
+                self._check(pair, quotes[pair], 0)
                 self._record(context, {pair: quotes[pair]})
                 context.streamed.add(pair)
 
@@ -191,13 +212,16 @@ class SourceClient:
         pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
         if context.streamed and all(pair in self._unlisted for pair in pairs):
             return
+        if not self._throttle.get_pause_s() and self._reuse(pairs, context):
+            return
         for attempt in range(1, ATTEMPTS_MAX + 1):
-            if self._get_retry_after_s() > 0:
-                self._record(context, dict.fromkeys(pairs, self._retry_after_error))
+            if refusal := await self._await_budget():
+                if attempt == 1:  # otherwise the previous attempt's error is the cause
+                    self._record(context, dict.fromkeys(pairs, refusal))
                 return
             results, outcome = await self._send_once(request, context)
             self._record(context, results)
-            retry_after_s = self._get_retry_after_s()
+            retry_after_s = self._throttle.get_pause_s()
             if outcome != "busy":
                 self._busy_urls.discard(request.url)
             elif attempt == ATTEMPTS_MAX:
@@ -209,6 +233,37 @@ class SourceClient:
                 return
             pause_s = RETRY_S * 2 ** (attempt - 1) * (0.5 + self._jitter())
             await self._sleep(max(retry_after_s, pause_s))
+
+    def _reuse(self, pairs: Sequence[str], context: _QueryContext) -> bool:
+        """Record the previous response's results if they are recent and the budget is scarce."""
+        if not pairs or any(pair not in self._recent for pair in pairs):
+            return False
+        age_ms = self._clock.now().mono_ms - min(self._recent[pair][1] for pair in pairs)
+        if age_ms > self._max_age_ms or not self._throttle.is_scarce(age_ms):
+            return False
+        for pair in pairs:
+            result = self._recent[pair][0]
+            if isinstance(result, Quote):
+                try:
+                    self._check(pair, result, age_ms)
+                except SourceError as error:
+                    result = error
+            self._record(context, {pair: result})
+        return True
+
+    async def _await_budget(self) -> SourceError | None:
+        """Wait until a request may be sent, or return why none may be sent in time."""
+        if not self._throttle.get_pause_s():
+            delay_s = self._throttle.get_delay_s()
+            if delay_s > self._timeout_s:
+                detail = (
+                    f"this node's share of the source's rate limit allows no request for"
+                    f" {delay_s:.0f} s; use longer rounds or take fewer pairs from this source"
+                )
+                return SourceError("rate_limit", detail)
+            if self._throttle.reserve():
+                await self._sleep(delay_s)
+        return self._throttle.pause_error if self._throttle.get_pause_s() else None
 
     async def _send_once(
         self, request: Request, context: _QueryContext
@@ -224,15 +279,20 @@ class SourceClient:
                 headers=context.headers,
                 query=context.query,
             )
+            excerpt = body[:_ERROR_BYTES].decode(errors="replace")
+            if self._throttle.is_signal(excerpt):
+                raise SourceError("throttled", show(body))
             parsed = ParsedResponse(body)
             outcome = GOOD
         except SourceError as error:
-            outcome = error.reason
-            shown = self._apply_retry_after(context.hide_secrets(error))
+            outcome = self._classify(error, request)
+            failure = SourceError(outcome, error.detail, retry_after_s=error.retry_after_s)
+            shown = self._throttle.record_failure(context.hide_secrets(failure))
             refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
             return refused, "busy" if outcome == "invalid_json" else outcome
         finally:
             self.requests[outcome] += 1
+        self._throttle.record_success()
         self.latency_ms = self._clock.now().mono_ms - start_ms
         by_pair = {
             reading.pair: self._read(parsed, reading, age_s, context)
@@ -246,41 +306,38 @@ class SourceClient:
             isinstance(one, SourceError) and one.reason == "missing_path"
             for one in by_pair.values()
         )
-        # An overloaded server may return an error body with status 200.
-        return by_pair, "busy" if is_all_missing else outcome
+        if is_all_missing:
+            # An overloaded server may return an error body with status 200.
+            return by_pair, outcome if self._is_unknown_market(excerpt) else "busy"
+        if self.source.limit is not None:
+            origin_ms = start_ms - age_s * 1_000
+            self._recent |= {pair: (result, origin_ms) for pair, result in by_pair.items()}
+        return by_pair, outcome
 
-    def _get_retry_after_s(self) -> float:
-        """Return the seconds that remain of the source's Retry-After delay."""
-        return max(0, self._retry_after_until_ms - self._clock.now().mono_ms) / 1_000
+    def _classify(self, error: SourceError, request: Request) -> str:
+        """Return a failed request's reason, refined by the source's known errors."""
+        if error.reason != "http_429" and self._throttle.is_signal(error.detail):
+            return "throttled"
+        is_one_market = len({reading.path for reading in request.readings}) == 1
+        if error.reason == "http_4xx" and is_one_market and self._is_unknown_market(error.detail):
+            return "unlisted"
+        return error.reason
 
-    def _apply_retry_after(self, error: SourceError) -> SourceError:
-        """Start the error's Retry-After delay, if it has one, and return the error to report.
-
-        Exchanges extend their bans for clients that ignore the header.
-        """
-        now = self._clock.now()
-        until_ms = now.mono_ms + error.retry_after_s * 1_000
-        if not error.retry_after_s or until_ms < self._retry_after_until_ms:
-            return error
-        until = datetime.fromtimestamp(now.wall_ms // 1_000 + error.retry_after_s, UTC)
-        detail = f"{error.detail}; requests are paused until {until:%Y-%m-%d %H:%M:%S} UTC"
-        self._retry_after_error, self._retry_after_until_ms = (
-            SourceError(error.reason, detail),
-            until_ms,
-        )
-        return self._retry_after_error
+    def _is_unknown_market(self, text: str) -> bool:
+        pattern = self.source.listing.unknown
+        return bool(pattern and re.search(pattern, text))
 
     def _read(
         self, parsed: ParsedResponse, reading: Reading, age_s: int, context: _QueryContext
     ) -> QuoteResult:
         try:
             quote = parsed.read_quote(reading, self.source.time_unit)
-            self._check(quote, age_s * 1_000)
+            self._check(reading.pair, quote, age_s * 1_000)
         except SourceError as error:
             return context.hide_secrets(error)
         return quote
 
-    def _check(self, quote: Quote, cached_ms: int) -> None:
+    def _check(self, pair: str, quote: Quote, cached_ms: int) -> None:
         """Raise `SourceError` if a quote is out of range, stale or dated in the future."""
         to_units(quote.price)
         if cached_ms > self._max_age_ms:
@@ -295,6 +352,7 @@ class SourceClient:
             # The quote is not attached, because its timestamp may be too large to format.
             detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
             raise SourceError("ahead", detail)
+        self._frozen.check(pair, quote, self._clock.now().mono_ms)
 
 
 @dataclass(frozen=True)

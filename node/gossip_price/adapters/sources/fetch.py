@@ -1,4 +1,4 @@
-"""Make one HTTP GET request with limits on time and body size.
+"""Make one HTTP request with limits on time and body size.
 
 Failures are raised with a reason code. The caller decides whether to retry.
 """
@@ -97,8 +97,9 @@ async def fetch(
     *,
     headers: Mapping[str, str] | None = None,
     query: Mapping[str, str] | None = None,
+    payload: object = None,
 ) -> Fetched:
-    """GET `url` and return its body and age.
+    """GET `url`, or POST `payload` to it as JSON, and return the response's body and age.
 
     The whole response must arrive within `timeout_s` and be at most BODY_BYTES_MAX bytes. On
     failure, raises `SourceError` with the reason and any Retry-After delay.
@@ -106,7 +107,8 @@ async def fetch(
     try:
         async with asyncio.timeout(timeout_s):
             address = httpx.URL(url).copy_merge_params(query) if query else url
-            async with client.stream("GET", address, headers=headers) as response:
+            method = "GET" if payload is None else "POST"
+            async with client.stream(method, address, headers=headers, json=payload) as response:
                 if response.status_code != 200:
                     body = b""
                     with suppress(SourceError):

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import httpx
 
+from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import GOOD, QuoteResult, SourceClient
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client, make_tls
@@ -34,12 +35,11 @@ from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import (
     ARITHMETIC,
     Derived,
-    find_coverage_problem,
     find_factors,
-    list_requested_pairs,
     multiply,
     order_derived,
 )
+from gossip_price.network.coverage import find_coverage_problem, list_requested_pairs
 from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.ports import Clock
@@ -156,7 +156,7 @@ class HttpPriceSource:
             for source in sources
             if may_stream and source.stream is not None
         }
-        self._clients = {
+        self._clients: dict[str, SourceClient | ChainClient] = {
             source.name: SourceClient(
                 source,
                 self._http,
@@ -167,6 +167,8 @@ class HttpPriceSource:
                 jitter=jitter,
                 sleep=sleep,
             )
+            if source.chain is None
+            else ChainClient(source, source.chain, self._http, timeout_s=timeout_s, clock=clock)
             for source in sources
         }
         self._answers: Counter[tuple[str, str]] = Counter()
@@ -218,7 +220,11 @@ class HttpPriceSource:
             for source in self._sources
         }
         # Pairs that serve only as conversion rates are not listed here and need just one quote.
-        needed = dict.fromkeys(required, self.min_sources)
+        published = set(pairs)
+        needed = {
+            pair: self.min_sources if pair in published else self._count_needed_for_leg(pair)
+            for pair in required
+        }
 
         def is_enough(pairs: Collection[str]) -> bool:
             return all(self._count_good(pair, by_source) >= needed.get(pair, 1) for pair in pairs)
@@ -242,10 +248,20 @@ class HttpPriceSource:
             for pair in requested[name]:
                 results.setdefault(pair, too_late)
         self.observed_ms = self._clock.now().wall_ms
-        self._newest = self._aggregate_all(all_pairs, by_source)
+        self._newest = self._aggregate_all(all_pairs, by_source, needed)
         self._failures.record({pair: one.results for pair, one in self._newest.items()})
         self.seen = tuple(self._newest[pair].seen for pair in pairs)
         return self.seen
+
+    def _count_needed_for_leg(self, pair: str) -> int:
+        """Return the number of quotes required for a pair that is only a component of others.
+
+        A contract's rate has no other source, so its on-chain sources are enough.
+        """
+        on_chain = sum(
+            source.chain is not None and not source.find_exclusion(pair) for source in self._sources
+        )
+        return min(self.min_sources, on_chain or self.min_sources)
 
     def _get_bounds(self, pair: str) -> PriceBounds:
         return self._bounds.get(pair, UNBOUNDED)
@@ -264,7 +280,7 @@ class HttpPriceSource:
         return aggregate(pair, results, min_sources, is_weighted=self._is_weighted, bounds=bounds)
 
     def _aggregate_all(
-        self, all_pairs: Sequence[str], by_source: _ResultsBySource
+        self, all_pairs: Sequence[str], by_source: _ResultsBySource, minimums: Mapping[str, int]
     ) -> dict[str, Aggregate]:
         """Aggregate the conversion rates first, then the requested pairs, then derived pairs."""
         rates = {
@@ -290,7 +306,7 @@ class HttpPriceSource:
         for pair in all_pairs:
             results = {name: given[pair] for name, given in by_source.items() if pair in given}
             converted = convert(results, {name: rates[name][pair] for name in results}, prices)
-            one = self._aggregate(pair, converted, self.min_sources)
+            one = self._aggregate(pair, converted, minimums.get(pair, self.min_sources))
             aggregated[pair] = one
             for name, result in one.results.items():
                 outcome = result.reason if isinstance(result, SourceError) else GOOD
@@ -372,22 +388,21 @@ def _list_requestable(
 ) -> tuple[str, ...]:
     """Return the pairs that can be requested from a source.
 
-    This excludes `lacking` and any pair whose base is the currency that the source quotes it in.
+    This omits those that are `unavailable` or that the source excludes.
     """
     return tuple(
-        pair for pair in pairs if pair not in unavailable and source.find_rate(pair) is not None
+        pair for pair in pairs if pair not in unavailable and not source.find_exclusion(pair)
     )
 
 
 def _find_unavailable(source: Source, required: Sequence[str]) -> dict[str, QuoteResult]:
     """Return an error for each pair that the source's configuration cannot provide."""
     unavailable: dict[str, QuoteResult] = {}
-    is_vague = source.is_ambiguous(required)
+    is_ambiguous = source.is_ambiguous(required)
     for pair in required:
-        if source.find_rate(pair) is None:
-            detail = f"the source quotes prices in {pair.partition('-')[0]} itself"
-            unavailable[pair] = SourceError("unlisted", detail)
-        elif is_vague:
+        if exclusion := source.find_exclusion(pair):
+            unavailable[pair] = SourceError("unlisted", exclusion)
+        elif is_ambiguous:
             detail = "the source's url and path do not distinguish between the configured pairs"
             unavailable[pair] = SourceError("wrong_pair", detail)
     return unavailable

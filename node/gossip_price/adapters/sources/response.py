@@ -34,6 +34,10 @@ CUT: Final = "…"
 #: With 13 digits, an inverted rate has a relative error below 10^-12. More digits would only expose
 #: the rate's rounding: 0.0003407122231277 inverts to exactly 2935.02825.
 _INVERSION: Final = Context(prec=13)
+#: Maximum distance between bid and ask, as a fraction of their midpoint.
+SPREAD_MAX: Final = Decimal("0.05")
+#: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
+_PEG_TOLERANCE: Final = Decimal("0.005")
 #: Limit on a price's decimal exponent. It is far beyond real prices but keeps arithmetic safe.
 _EXPONENT_MAX: Final = 40
 
@@ -59,12 +63,13 @@ class Quote(NamedTuple):
     """A price from one source, in whole units of the quote currency.
 
     `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
-    currency. Each is None if the source does not report it.
+    currency. `book` is the best bid and ask. Each is None if the source does not report it.
     """
 
     price: Decimal
     time_ms: int | None = None
     volume: Decimal | None = None
+    book: tuple[Decimal, Decimal] | None = None
 
 
 class _Number(str):
@@ -100,8 +105,8 @@ class ParsedResponse:
     def read_quote(self, reading: Reading, time_unit: str) -> Quote:
         """Return the price, timestamp and volume at the JSON paths in `reading`.
 
-        The returned price is finite, positive and of bounded magnitude. Raises `SourceError`
-        otherwise, or if the response is for another pair or reports zero volume.
+        The returned price is finite, positive, of bounded magnitude and within the book. Raises
+        `SourceError` otherwise, or if the response is for another pair or shows a dead market.
         """
         for path, expected in reading.echoes:
             found = self._follow(path)
@@ -109,6 +114,10 @@ class ParsedResponse:
                 detail = f"{_name(path)} is {show(found)}, not {expected}"
                 raise SourceError("wrong_pair", detail)
         price = _read_price(self._follow(reading.path, reading.pair_elements))
+        book = self._read_book(reading)
+        if book is not None and all(book):
+            # A last trade outside the book is older than the orders, so the nearer order counts.
+            price = min(max(price, book[0]), book[1])
         if reading.is_inverted:
             price = invert_rate(price)
         time_ms = None
@@ -123,7 +132,31 @@ class ParsedResponse:
                 if error.reason == "zero":
                     detail = "the 24-hour volume is zero, so the price is at least a day old"
                     raise SourceError("stale", detail, quote=Quote(price, time_ms)) from None
-        return Quote(price, time_ms, volume)
+        quote = Quote(price, time_ms, volume, book)
+        _check_book(quote)
+        is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
+        if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:
+            raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
+        return quote
+
+    def _read_book(self, reading: Reading) -> tuple[Decimal, Decimal] | None:
+        """Return the best orders in ascending order, or None if the response has neither field.
+
+        An empty side is 0. Exchanges show it as 0, an empty string or null.
+        """
+        if not reading.bid_path:
+            return None
+        sides, missing = [], 0
+        for path in (reading.bid_path, reading.ask_path):
+            try:
+                sides.append(_read_price(self._follow(path)))
+            except SourceError:
+                sides.append(Decimal(0))
+                # In `bid.0`, the field exists even if it is null or an empty list.
+                is_nested = len(path) > 1 and path[-1] == "0" and path[:-1] != reading.path[:-1]
+                missing += (path[:-1] if is_nested else path) not in self._found
+        # A ticker is not an atomic snapshot, so its bid can be slightly above its ask.
+        return None if missing == len(sides) else (min(sides), max(sides))
 
     def find_text(self, path: tuple[str, ...]) -> str:
         """Return the string or number at `path` as text, or "" if there is none."""
@@ -179,6 +212,25 @@ class ParsedResponse:
                 index = {str(position): entry for position, entry in enumerate(listed)}
             self._indexes[id(listed), key] = index
         return index
+
+
+def _check_book(quote: Quote) -> None:
+    """Raise `SourceError` if the quote has a book that does not determine a price."""
+    if quote.book is None:
+        return
+    low, high = quote.book
+    if not low:
+        raise SourceError("illiquid", "the order book has an empty side", quote=quote)
+    spread = (high - low) / ((high + low) / 2)
+    if spread > SPREAD_MAX:
+        detail = (
+            f"bid and ask ({low:f}, {high:f}) are {spread:.1%} apart; the limit is {SPREAD_MAX:.0%}"
+        )
+        raise SourceError("illiquid", detail, quote=quote)
+
+
+def _is_zero(text: str) -> bool:
+    return len(text) <= _NUMBER_LENGTH_MAX and bool(_NUMBER.fullmatch(text)) and not Decimal(text)
 
 
 def invert_rate(rate: Decimal) -> Decimal:

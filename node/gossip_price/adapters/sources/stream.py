@@ -12,6 +12,7 @@ import logging
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from decimal import Decimal
 from functools import partial
 from typing import Any, Final
 
@@ -160,6 +161,8 @@ class StreamClient:
         self._newest_ms = 0
         #: The latest source timestamp (wall time) received on this connection, by pair.
         self._dated_ms: dict[str, int] = {}
+        #: The latest price and volume by pair, for a stream that lacks its source's book.
+        self._traded: dict[str, tuple[Decimal, Decimal | None]] = {}
         #: The last JSON message without a usable price. It may explain why no prices arrive.
         self._last_message = b""
         self._pause_ms = 0
@@ -252,6 +255,7 @@ class StreamClient:
         finally:
             self._quotes.clear()
             self._dated_ms.clear()
+            self._traded.clear()
             socket.transport.abort()  # a closing handshake would delay the round or shutdown
 
     async def _send(self, socket: ClientConnection, subscriptions: list[str]) -> None:
@@ -287,15 +291,22 @@ class StreamClient:
         except SourceError:
             return  # not JSON, for example `pong`
         found = readings.get(parsed.find_text(self._stream.market_path), ())
-        if not found:
-            self._last_message = message
         now = self._clock.now()
+        heartbeat = self._stream.heartbeat
+        if heartbeat is not None and parsed.find_text(heartbeat[0]) == heartbeat[1]:
+            # The server has nothing newer to send, so the cached quotes are still its latest.
+            if self._quotes:
+                self._newest_ms = now.mono_ms
+        elif not found:
+            self._last_message = message
         for reading in found:
             try:
                 quote = parsed.read_quote(reading, self._source.time_unit)
             except SourceError:
                 self._last_message = message
                 self._quotes.pop(reading.pair, None)
+                continue
+            if not self._is_current(reading, quote):
                 continue
             lag_ms = 0 if quote.time_ms is None else now.wall_ms - quote.time_ms
             self._quotes.pop(reading.pair, None)
@@ -306,6 +317,18 @@ class StreamClient:
                 self._dated_ms[reading.pair] = dated_ms
                 self._quotes[reading.pair] = quote, now.mono_ms
                 self._newest_ms = max(self._newest_ms, now.mono_ms - max(0, lag_ms))
+
+    def _is_current(self, reading: Reading, quote: Quote) -> bool:
+        """Return whether a streamed quote is as reliable as a response with a book.
+
+        Without a book, only a change of price or volume shows that the last trade is recent.
+        """
+        if reading.bid_path or not self._source.bid_path:
+            return True
+        traded = quote.price, quote.volume
+        is_changed = self._traded.get(reading.pair, traded) != traded
+        self._traded[reading.pair] = traded
+        return is_changed
 
     def _explain_silence(self) -> SourceError:
         excerpt = f"; last message: {show(self._last_message)}" if self._last_message else ""

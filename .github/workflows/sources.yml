@@ -1,0 +1,45 @@
+name: sources
+on:
+  schedule:
+    - cron: "17 5 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+# These jobs detect drift at the real exchanges. No test suite contacts them.
+jobs:
+  cross-check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    env:
+      # A failure of one of these fails the job. The other presets are only compared when they
+      # respond: Bybit blocks US addresses, Upbit's USDT markets are often stale, and the
+      # aggregators' keyless limits are shared with other users of the runner's address.
+      GP_SOURCES: coinbase,coinbase-exchange,kraken,binance,bitstamp,okx,bitget,gate,mexc,htx,kucoin,cryptocom,bitfinex,gemini
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - run: make .venv/.ready
+      - name: Endpoints for one market
+        run: .venv/bin/gossip-price sources --cross-check --pair ETH-USD
+      - name: Endpoints for all markets
+        if: ${{ !cancelled() }}
+        run: .venv/bin/gossip-price sources --cross-check --pair BTC-USD --pair ETH-USD --pair SOL-USD
+      - name: Symbols that differ between exchanges
+        if: ${{ !cancelled() }}
+        env: { GP_SOURCES: "coinbase,kraken" }
+        run: >-
+          .venv/bin/gossip-price sources --cross-check
+          --pair JUP-USD --pair MNT-USD --pair RON-USD --pair CELO-USD --pair DYDX-USD
+          --pair DOGE-USD --pair ATOM-USD --pair ALGO-USD --pair PAXG-USD
+
+  symbols:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - run: make check-symbols

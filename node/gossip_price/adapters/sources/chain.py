@@ -1,0 +1,251 @@
+"""Read prices from an EVM chain over JSON-RPC: Uniswap v3 TWAPs and contract rates.
+
+All calls of one observation use the same block. The endpoint is trusted for their results, like an
+exchange for its ticker.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections import Counter
+from collections.abc import Callable, Collection, Sequence
+from decimal import Decimal
+from typing import Final
+
+import httpx
+
+from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX, QuoteResult
+from gossip_price.adapters.sources.credentials import Secrets, find_keys, read_credentials
+from gossip_price.adapters.sources.fetch import fetch
+from gossip_price.adapters.sources.response import (
+    ParsedResponse,
+    Quote,
+    SourceError,
+    show,
+    to_units,
+)
+from gossip_price.adapters.sources.throttle import Throttle
+from gossip_price.crypto import keccak256
+from gossip_price.network.chain_markets import (
+    Chain,
+    ChainMarket,
+    ContractRate,
+    UniswapV3,
+    parse_word,
+)
+from gossip_price.network.conversions import ARITHMETIC
+from gossip_price.network.sources import Source
+from gossip_price.ports import Clock
+
+_QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
+_WORDS: Final = re.compile(r"0x([0-9a-fA-F]{64}){1,64}")
+#: JSON-RPC error codes that providers use for an exceeded rate limit.
+_THROTTLED: Final = ("-32005", "429")
+#: A Uniswap v3 price is this number to the power of the tick.
+_TICK_BASE: Final = Decimal("1.0001")
+_TICK_MAX: Final = 887_272
+_DECIMALS_MAX: Final = 36
+
+
+class ChainClient:
+    """Queries one JSON-RPC endpoint. Its attributes and `query` match those of `SourceClient`.
+
+    Failed calls are not retried within an observation.
+    """
+
+    def __init__(
+        self,
+        source: Source,
+        chain: Chain,
+        client: httpx.AsyncClient,
+        *,
+        timeout_s: float,
+        clock: Clock,
+    ) -> None:
+        self.source = source
+        self.requests: Counter[str] = Counter()
+        self.latency_ms = 0
+        self.streamed: set[str] = set()
+        self._chain = chain
+        self._client = client
+        self._timeout_s = timeout_s
+        self._clock = clock
+        self._throttle = Throttle(None, clock)
+        self._slots = asyncio.Semaphore(REQUESTS_MAX)
+        #: For each checked pool, the base token's decimals minus the quote token's.
+        self._shifts: dict[UniswapV3, int] = {}
+
+    async def query(
+        self,
+        pairs: Sequence[str],
+        results: dict[str, QuoteResult],
+        _is_enough: Callable[[Collection[str]], bool],
+    ) -> None:
+        """Read the markets of `pairs` and add each result to `results` as it arrives."""
+        markets = {
+            pair: market
+            for pair in pairs
+            if (market := self._chain.find_market(self.source.find_market(pair).fill("{pair}")))
+        }
+        if not markets:
+            return
+        start_ms = self._clock.now().mono_ms
+        try:
+            block, time_ms = await self._read_head()
+        except SourceError as error:
+            results.update(dict.fromkeys(markets, error))
+            return
+
+        async def read(pair: str, market: ChainMarket) -> None:
+            try:
+                price = await self._read_price(market, block)
+                to_units(price)
+                results[pair] = Quote(price, time_ms)
+            except SourceError as error:
+                results[pair] = error
+
+        await asyncio.gather(*(read(pair, market) for pair, market in markets.items()))
+        self.latency_ms = self._clock.now().mono_ms - start_ms
+
+    async def _read_head(self) -> tuple[str, int]:
+        """Return the latest block's number and time in Unix ms, after checking chain id and age."""
+        chain_id = _read_quantity(await self._request("eth_chainId"), "result")
+        if chain_id != self._chain.id:
+            detail = f"the endpoint serves chain {chain_id}, not {self._chain.id}; correct the url"
+            raise SourceError("wrong_chain", detail)
+        head = await self._request("eth_getBlockByNumber", "latest", False)
+        number, time_s = (_read_quantity(head, "result", key) for key in ("number", "timestamp"))
+        age_s, limit_s = self._clock.now().wall_ms // 1_000 - time_s, self._chain.max_block_age
+        if age_s > limit_s:
+            detail = f"the latest block is {age_s} s old; maxBlockAge is {limit_s} s"
+            raise SourceError("stale", detail)
+        if age_s < -limit_s:
+            raise SourceError("ahead", f"the latest block is dated {-age_s} s in the future")
+        return hex(number), time_s * 1_000
+
+    async def _read_price(self, market: ChainMarket, block: str) -> Decimal:
+        if market.uniswap_v3 is not None:
+            return await self._read_twap(market.uniswap_v3, block)
+        assert market.call is not None  # noqa: S101  # the model requires one of the two
+        return await self._read_rate(market.call, block)
+
+    async def _read_rate(self, rate: ContractRate, block: str) -> Decimal:
+        arguments = map(parse_word, rate.arguments)
+        value, *_ = await self._call(block, rate.address, rate.function, *arguments)
+        if not value:
+            raise SourceError("zero", f"{rate.function} returned 0")
+        return ARITHMETIC.scaleb(Decimal(value), -rate.decimals)
+
+    async def _read_twap(self, twap: UniswapV3, block: str) -> Decimal:
+        if twap not in self._shifts:
+            self._shifts[twap] = await self._check_pool(twap, block)
+        (current,) = await self._call(block, twap.pool, "liquidity()", words=1)
+        # The argument is the array [window, 0], and the results are two arrays of two values.
+        observed = await self._call(
+            block, twap.pool, "observe(uint32[])", 32, 2, twap.window, 0, words=8
+        )
+        _, _, _, tick_before, tick_now, _, inverse_before, inverse_now = observed
+        # Both accumulators wrap by design: int56 for ticks, uint160 for seconds per liquidity.
+        ticks = (tick_now - tick_before + 2**55) % 2**56 - 2**55
+        mean = (twap.window << 128) // max(1, (inverse_now - inverse_before) % 2**160)
+        # The pool counts an empty period as liquidity 1, so a mean of 1 is not liquidity.
+        liquidity, needed = min(current, mean if mean > 1 else 0), parse_word(twap.min_liquidity)
+        if liquidity < needed:
+            detail = f"the pool's liquidity is {liquidity}; minLiquidity is {needed}"
+            raise SourceError("illiquid", detail)
+        tick = ARITHMETIC.divide(Decimal(ticks), Decimal(twap.window))
+        if abs(tick) > _TICK_MAX:
+            raise SourceError("out_of_range", f"the mean tick {tick:.0f} is not a valid tick")
+        # A tick prices the token with the lower address in the other token.
+        is_base_first = int(twap.base, 16) < int(twap.quote, 16)
+        price = ARITHMETIC.power(_TICK_BASE, tick if is_base_first else -tick)
+        return ARITHMETIC.scaleb(price, self._shifts[twap])
+
+    async def _check_pool(self, twap: UniswapV3, block: str) -> int:
+        """Check the pool's tokens, and return the base's decimals minus the quote's."""
+        tokens = [
+            (await self._call(block, twap.pool, function, words=1))[0]
+            for function in ("token0()", "token1()")
+        ]
+        if tokens != sorted(int(token, 16) for token in (twap.base, twap.quote)):
+            found = " and ".join(f"0x{token:040x}" for token in tokens)
+            raise SourceError("wrong_pair", f"the pool trades {found}; correct base and quote")
+        base, quote = [
+            (await self._call(block, token, "decimals()", words=1))[0]
+            for token in (twap.base, twap.quote)
+        ]
+        if max(base, quote) > _DECIMALS_MAX:
+            raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
+        return base - quote
+
+    async def _call(
+        self, block: str, address: str, function: str, *arguments: int, words: int = 0
+    ) -> list[int]:
+        """Call a view function and return its result as 32-byte words: `words` of them, if set."""
+        data = keccak256(function.encode())[:4] + b"".join(one.to_bytes(32) for one in arguments)
+        try:
+            response = await self._request(
+                "eth_call", {"to": address, "data": f"0x{data.hex()}"}, block
+            )
+        except SourceError as error:
+            hint = "; the pool has too few observations for the window" * ("OLD" in error.detail)
+            raise SourceError(error.reason, f"{function}: {error.detail}{hint}") from None
+        result = response.find_text(("result",))
+        if not _WORDS.fullmatch(result) or (words and len(result) != 2 + 64 * words):
+            detail = f"{function} at {address} returned no valid result; check the address"
+            raise SourceError("rpc", detail)
+        return [int(result[at : at + 64], 16) for at in range(2, len(result), 64)]
+
+    async def _request(self, method: str, *parameters: object) -> ParsedResponse:
+        """Send one JSON-RPC request. Raises `SourceError` without any credential in its text."""
+        headers, query = read_credentials(self.source.headers), read_credentials(self.source.query)
+        payload = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
+        async with self._slots:
+            if self._throttle.get_pause_s():
+                raise SourceError(
+                    self._throttle.pause_error.reason, self._throttle.pause_error.detail
+                )
+            outcome = "timeout"
+            try:
+                body, _ = await fetch(
+                    self._client,
+                    self.source.url,
+                    self._timeout_s,
+                    headers=headers,
+                    query=query,
+                    payload=payload,
+                )
+                response = _parse(body)
+                outcome = GOOD
+            except SourceError as error:
+                outcome = error.reason
+                secrets = Secrets([*headers.values(), *query.values(), *find_keys(self.source.url)])
+                hidden = SourceError(
+                    outcome, secrets.hide(error.detail), retry_after_s=error.retry_after_s
+                )
+                raise self._throttle.record_failure(hidden) from None
+            finally:
+                self.requests[outcome] += 1
+        if method == "eth_call":  # providers often throttle only the expensive calls
+            self._throttle.record_success()
+        return response
+
+
+def _parse(body: bytes) -> ParsedResponse:
+    response = ParsedResponse(body)
+    if code := response.find_text(("error", "code")):
+        reason = "throttled" if code in _THROTTLED else "rpc"
+        raise SourceError(
+            reason, f"JSON-RPC error {show(response.find_text(('error', 'message')))}"
+        )
+    return response
+
+
+def _read_quantity(response: ParsedResponse, *path: str) -> int:
+    text = response.find_text(path)
+    if not _QUANTITY.fullmatch(text):
+        raise SourceError(
+            "rpc", f"{'.'.join(path)} is not a hex number; check that url is JSON-RPC"
+        )
+    return int(text, 16)

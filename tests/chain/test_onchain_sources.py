@@ -1,0 +1,145 @@
+"""On-chain sources against Uniswap's published v3 contracts and OpenZeppelin's ERC-4626 vault."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from math import isqrt
+
+import pytest
+
+from gossip_price.network.source_mapping import parse_source
+from support.sources.canned_server import CannedServer, ManualClock, make_response
+from support.sources.price_observer import ONE, observe_all
+
+LIQUIDITY = 10**18
+#: A pool stores whole ticks, which are 0.01% apart.
+TICK = 1.1e-4
+
+
+class Pool:
+    """A pool of an 18-decimal base token and a 6-decimal quote token, starting at 2,000."""
+
+    def __init__(self, anvil, *, is_base_first: bool = True, liquidity: int = LIQUIDITY) -> None:
+        self._anvil, self._is_base_first, self._price = anvil, is_base_first, 2_000
+        while True:
+            self.base, self.quote = (
+                anvil.deploy("Token", decimals).address for decimals in (18, 6)
+            )
+            if (int(self.base, 16) < int(self.quote, 16)) == is_base_first:
+                break
+        factory = anvil.deploy("UniswapV3Factory").functions
+        anvil.send(factory.createPool(self.base, self.quote, 3_000))
+        self.address = factory.getPool(self.base, self.quote, 3_000).call()
+        pool = anvil.attach("UniswapV3Pool", self.address).functions
+        anvil.send(pool.initialize(self._compute_sqrt_price(2_000)))
+        anvil.send(pool.increaseObservationCardinalityNext(8))
+        self._trader = anvil.deploy("Trader").functions
+        self.add_liquidity(liquidity)
+
+    def _compute_sqrt_price(self, price: int) -> int:
+        ratio = Fraction(price * 10**6, 10**18) ** (1 if self._is_base_first else -1)
+        return isqrt(int(ratio * 2**192))
+
+    def add_liquidity(self, amount: int) -> None:
+        if amount:
+            self._anvil.send(self._trader.addLiquidity(self.address, amount))
+
+    def move_to(self, price: int) -> None:
+        is_down = (price < self._price) == self._is_base_first
+        self._anvil.set_next_time(self._anvil.get_time_s() + 1)
+        self._anvil.send(
+            self._trader.movePrice(self.address, is_down, self._compute_sqrt_price(price))
+        )
+        self._price = price
+
+    def to_market(self, **changes: object) -> dict:
+        twap = {"pool": self.address, "base": self.base, "quote": self.quote} | changes
+        return {"pair": "ETH-USDC", "uniswapV3": twap}
+
+
+async def observe(anvil, market: dict, *others, pair="", age_s=0, chain_id=31_337, **options):
+    chain = {"id": chain_id, "markets": [market]}
+    source = parse_source(
+        {"name": "chain", "url": anvil.url, "chain": chain, "quotes": {"USD": "USDC"}}
+    )
+    clock = ManualClock((anvil.get_time_s() + age_s) * 1_000)
+    pair = pair or market["pair"]
+    return (await observe_all(source, *others, pairs=[pair], clock=clock, **options))[0][pair]
+
+
+@pytest.mark.parametrize("is_base_first", [True, False])
+async def test_twap_is_the_geometric_mean_over_the_window(anvil, is_base_first: bool) -> None:
+    pool = Pool(anvil, is_base_first=is_base_first)
+    anvil.advance(1_800)
+    assert (await observe(anvil, pool.to_market())).price / ONE == pytest.approx(2_000, rel=TICK)
+    pool.move_to(8_000)
+    seen = await observe(anvil, pool.to_market())
+    assert seen.price / ONE == pytest.approx(2_000, rel=TICK), (
+        "a swap must not count in its own block"
+    )
+    anvil.advance(900)
+    assert (await observe(anvil, pool.to_market())).price / ONE == pytest.approx(4_000, rel=TICK)
+    seen = await observe(anvil, pool.to_market(window="10m"))
+    assert seen.price / ONE == pytest.approx(8_000, rel=TICK)
+
+
+async def test_unusable_pool_or_chain_is_explained(anvil) -> None:
+    pool = Pool(anvil)
+    young = await observe(anvil, pool.to_market())
+    assert "too few observations for the window" in young.detail
+    anvil.advance(1_800)
+    reasons = [
+        (await observe(anvil, market, **options)).reason
+        for market, options in (
+            (pool.to_market(), {"age_s": 60}),
+            (pool.to_market(), {"age_s": 61}),
+            (pool.to_market(), {"age_s": -61}),
+            (pool.to_market(), {"chain_id": 1}),
+            (pool.to_market(quote=pool.address), {}),
+            (pool.to_market(pool=pool.base), {}),
+            (pool.to_market(pool="0x" + "11" * 20), {}),
+            (pool.to_market(minLiquidity=str(2 * LIQUIDITY)), {}),
+        )
+    ]
+    assert reasons == ["", "stale", "ahead", "wrong_chain", "wrong_pair", "rpc", "rpc", "illiquid"]
+
+
+async def test_liquidity_must_last_for_the_whole_window(anvil) -> None:
+    pool = Pool(anvil, liquidity=0)
+    anvil.advance(1_800)
+    assert (await observe(anvil, pool.to_market())).reason == "illiquid"
+    pool.add_liquidity(LIQUIDITY)
+    assert (await observe(anvil, pool.to_market())).reason == "illiquid"
+    anvil.advance(1_800)
+    assert (await observe(anvil, pool.to_market())).reason == ""
+
+
+async def test_twap_is_converted_to_dollars_at_another_sources_rate(anvil) -> None:
+    pool = Pool(anvil)
+    anvil.advance(1_800)
+    async with CannedServer.start() as server:
+        url = server.serve("/", make_response('{"USDC-USD": 0.9}'))
+        exchange = parse_source({"name": "exchange", "url": url, "path": ["{pair}"]})
+        seen = await observe(anvil, pool.to_market(), exchange, pair="ETH-USD")
+    assert seen.price / ONE == pytest.approx(1_800, rel=TICK)
+
+
+async def test_vault_share_price_is_a_leg_of_a_derived_pair(anvil) -> None:
+    asset = anvil.deploy("Token", 6)
+    vault, me = anvil.deploy("Vault", asset.address), anvil.web3.eth.default_account
+    anvil.send(asset.functions.mint(me, 10**12))
+    anvil.send(asset.functions.approve(vault.address, 10**12))
+    anvil.send(vault.functions.deposit(10**12, me))
+    anvil.send(asset.functions.mint(vault.address, 25 * 10**10 + 1))
+    call = {"function": "convertToAssets(uint256)", "arguments": ["1000000"], "decimals": 6}
+    market = {"pair": "VUSDC-USDC", "call": {"address": vault.address, **call}}
+    async with CannedServer.start() as server:
+        url = server.serve("/", make_response('{"USDC-USD": 0.9}'))
+        exchanges = [parse_source({"name": one, "url": url, "path": ["{pair}"]}) for one in "ab"]
+        derived = {"VUSDC-USD": ["VUSDC-USDC", "USDC-USD"]}
+        seen = await observe(
+            anvil, market, *exchanges, pair="VUSDC-USD", derived=derived, min_sources=2
+        )
+        published = await observe(anvil, market, *exchanges, min_sources=2)
+    assert (seen.price, seen.sources) == (1_125 * ONE // 1_000, ("a", "b", "chain"))
+    assert published.price == 0, "a published pair still needs minSources"

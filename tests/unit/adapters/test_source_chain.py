@@ -1,0 +1,81 @@
+"""On-chain sources: configuration, and faulty JSON-RPC endpoints. tests/chain uses a real chain."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from gossip_price.network.source_mapping import format_source, parse_source
+from support.sources.exchanges import Exchanges
+from support.sources.price_observer import NOW_S
+
+ADDRESS = "0x7f39C581F595B53c5cb19bD0b3f8dA6c935E2Ca0"
+CALL = {"address": ADDRESS, "function": "stEthPerToken()", "decimals": 18}
+HEAD = [{"result": "0x1"}, {"result": {"number": "0x10", "timestamp": hex(NOW_S)}}]
+
+
+def make_source(call: dict = CALL, **fields: object) -> dict:
+    chain = {"id": 1, "markets": [{"pair": "WSTETH-STETH", "call": call}]}
+    return {"name": "mainnet", "url": "https://rpc.example/", "chain": chain, **fields}
+
+
+async def observe(monkeypatch: pytest.MonkeyPatch, replies: list, rounds: int = 1, **fields):
+    exchanges = Exchanges(monkeypatch)
+    exchanges.reply = lambda _url: replies[len(exchanges.urls) - 1]
+    node = exchanges.start_node(make_source(**fields))
+    return [(await node.observe(["WSTETH-STETH"], 20))[0] for _ in range(rounds)][-1]
+
+
+def test_configuration_round_trips() -> None:
+    given = make_source(quotes={"USD": "USDC"}, headers={"Authorization": {"env": "KEY"}})
+    assert format_source(parse_source(json.loads(json.dumps(given)))) == given
+
+
+@pytest.mark.parametrize(
+    ("source", "message"),
+    [
+        (make_source(CALL | {"address": ADDRESS.replace("C5", "c5")}), "EIP-55 checksum"),
+        (make_source(CALL | {"address": int(ADDRESS, 16)}), "an address in quotes"),
+        (make_source(CALL | {"function": "rate(string)"}), "a signature such as"),
+        (make_source(CALL | {"function": "rate(uint256)"}), "1 arguments"),
+        (make_source(CALL | {"function": "f(uint256)", "arguments": ["9" * 78]}), "a decimal"),
+        (make_source(None), "exactly one of uniswapV3 and call"),
+        (make_source(path=["p"]), "path cannot be set for an on-chain source"),
+        (make_source(url="https://rpc.example/{pair}"), "must not contain a placeholder"),
+        (make_source(url=None), "url is required"),
+    ],
+)
+def test_invalid_configuration_is_explained(source: dict, message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        parse_source(source)
+
+
+async def test_rate_is_scaled_by_its_decimals(monkeypatch: pytest.MonkeyPatch) -> None:
+    seen = await observe(monkeypatch, [*HEAD, {"result": f"0x{1_187_654_321_987_654_321:064x}"}])
+    assert seen.price == 1_187_654_321_987_654_321
+
+
+@pytest.mark.parametrize(
+    ("replies", "reason"),
+    [
+        ([["not", "JSON-RPC"]], "rpc"),
+        ([HEAD[0], {"result": None}], "rpc"),
+        ([*HEAD, {"result": "0x"}], "rpc"),
+        ([*HEAD, {"result": "0x1234"}], "rpc"),
+        ([*HEAD, {"error": {"code": 3, "message": "execution reverted"}}], "rpc"),
+        ([*HEAD, {"result": "0x" + "00" * 32}], "zero"),
+        ([*HEAD, {"result": "0x" + "ff" * 32}], "out_of_range"),
+    ],
+)
+async def test_invalid_response_gives_no_price(monkeypatch, replies: list, reason: str) -> None:
+    seen = await observe(monkeypatch, replies)
+    assert (seen.price, seen.reason) == (0, reason)
+
+
+async def test_throttled_endpoint_is_paused_and_its_key_is_hidden(monkeypatch) -> None:
+    monkeypatch.setenv("KEY", "s3cr3t-key")
+    replies = [{"error": {"code": -32005, "message": "limit exceeded for s3cr3t-key"}}]
+    seen = await observe(monkeypatch, replies, rounds=3, query={"key": {"env": "KEY"}})
+    assert seen.reason == "throttled"
+    assert "limit exceeded for ***" in seen.detail

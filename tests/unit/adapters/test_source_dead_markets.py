@@ -1,0 +1,129 @@
+"""Old trades, empty or wide books and frozen rows. Named markets are as recorded on 2022-11-22."""
+
+from __future__ import annotations
+
+import json
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+from gossip_price.adapters.sources.response import ParsedResponse, SourceError
+from gossip_price.network.presets import PRESETS
+from support.sources.exchanges import Exchanges
+from support.sources.price_observer import NOW_S, ONE
+
+VENUES = Path(__file__).parents[2] / "golden/venues"
+
+
+@pytest.fixture
+def exchanges(monkeypatch: pytest.MonkeyPatch) -> Exchanges:
+    return Exchanges(monkeypatch)
+
+
+def list_endpoints() -> list:
+    """Return a sample response and its reading for every endpoint that has a book."""
+    endpoints = []
+    for name, source in PRESETS.items():
+        table = (VENUES / f"{name}.json").read_text()
+        found = {"all": (table, source.make_all_markets_request(["ETH-USD"]).readings[0])}
+        if source.single:
+            own = VENUES / f"{name}.single.json"
+            body = own.read_text() if own.exists() else table
+            found["single"] = body, source.expand("ETH-USD").readings[0]
+        if source.stream:
+            message = (VENUES / f"{name}.stream.jsonl").read_text().splitlines()[1]
+            found["stream"] = message, source.stream.expand(source, "ETH-USD").reading
+        endpoints += [
+            pytest.param(body, reading, source.time_unit, id=f"{name} {kind}")
+            for kind, (body, reading) in found.items()
+            if reading.bid_path
+        ]
+    return endpoints
+
+
+def put(value: object, path: tuple[str, ...], new: object) -> None:
+    """Set the value at a source path in a parsed JSON document."""
+    for name in path[0].split("|"):
+        key, is_search, text = name.partition("=")
+        if is_search:
+            cells = [row[int(key)] if key.isdigit() else row.get(key) for row in value]
+            place = cells.index(text) if text in cells else None
+        else:
+            place = int(name) if isinstance(value, list) else name if name in value else None
+        if place is not None:
+            return put(value[place], path[1:], new) if path[1:] else value.__setitem__(place, new)
+    raise KeyError(path)
+
+
+@pytest.mark.parametrize(("body", "reading", "unit"), list_endpoints())
+def test_every_book_bounds_the_last_trade(body: str, reading, unit: str) -> None:
+    def read(last: object, bid: object, ask: object) -> Decimal | str:
+        value = json.loads(body)
+        for path, new in ((reading.path, last), (reading.bid_path, bid), (reading.ask_path, ask)):
+            put(value, path, new)
+        try:
+            return ParsedResponse(json.dumps(value).encode()).read_quote(reading, unit).price
+        except SourceError as error:
+            return error.reason
+
+    assert [read(last, 100, 102) for last in (50, 101, 500)] == [100, 101, 102]
+    assert read(101, 102, 100) == 101, "a slightly crossed book"
+    assert read(101, 100, 106) == "illiquid"
+    for empty in (0, "0.00000000", "", None):
+        assert [read(101, empty, 102), read(101, 100, empty), read(101, empty, empty)] == [
+            "illiquid"
+        ] * 3
+
+
+async def test_recorded_old_trade_is_limited_to_the_ask(exchanges: Exchanges) -> None:
+    row = ["tSXXUSD", 0.15047, 664071, 0.15159, 43700, 0, 0, 0.5285, 12.27, 0.5285, 0.5285]
+    (seen,) = await exchanges.observe("bitfinex", [row], "SXX-USD")
+    assert seen.price == 15159 * ONE // 100_000
+
+
+async def test_recorded_wide_book_gives_no_price(exchanges: Exchanges) -> None:
+    row = {"a": ["0.04437"], "b": ["0.04107"], "c": ["0.04656"]}
+    (seen,) = await exchanges.observe("kraken", {"result": {"IDEXUSD": row}}, "IDEX-USD")
+    assert seen.reason == "illiquid"
+    assert "(0.04107, 0.04437) are 7.7% apart; the limit is 5%" in seen.detail
+
+
+async def test_null_sides_of_a_nested_book_are_empty(exchanges: Exchanges) -> None:
+    tick = {"close": 3, "bid": None, "ask": []}
+    body = {"ch": "market.ethusdt.detail.merged", "ts": NOW_S * 1_000, "tick": tick}
+    (seen,) = await exchanges.observe("htx", body, "ETH-USDT")
+    assert seen.reason == "illiquid"
+
+
+async def test_gemini_row_without_daily_change_is_stale_unless_pegged(exchanges: Exchanges) -> None:
+    rows = [("ETH", "1106.43", "-0.0255"), ("MIR", "0.2732", "0.0000"), ("GUSD", "1", "0.0000")]
+    body = [{"pair": f"{a}USD", "price": b, "percentChange24h": c} for a, b, c in rows]
+    seen = await exchanges.observe("gemini", body, "ETH-USD", "MIR-USD", "GUSD-USD")
+    assert [one.reason for one in seen] == ["", "stale", ""]
+
+
+async def test_upbit_price_is_as_old_as_its_trade(exchanges: Exchanges) -> None:
+    times = {"timestamp": NOW_S * 1_000, "trade_timestamp": (NOW_S - 3_748) * 1_000}
+    body = [{"market": "USDT-ETH", "trade_price": 1109.1, **times}]
+    (seen,) = await exchanges.observe("upbit", body, "ETH-USDT")
+    assert (seen.reason, "3748 s old" in seen.detail) == ("stale", True)
+
+
+@pytest.mark.parametrize(("age_s", "reason"), [(180, ""), (181, "stale")])
+async def test_aggregator_may_lag_by_its_cache_time(exchanges: Exchanges, age_s, reason) -> None:
+    body = {"ethereum": {"usd": 2650, "last_updated_at": NOW_S - age_s}}
+    assert (await exchanges.observe("coingecko", body, "ETH-USD"))[0].reason == reason
+
+
+async def test_row_that_never_changes_under_a_current_timestamp_is_stale(
+    exchanges: Exchanges,
+) -> None:
+    row = {"symbol": "ETHUSDT", "lastPrice": 3, "bidPrice": 3, "askPrice": 3.01, "volume": 9}
+    exchanges.reply = lambda _url: row | {"closeTime": exchanges.clock.wall_ms}
+    node, reasons = exchanges.start_node("mexc"), []
+    for round_ in range(9):
+        row["volume"] += round_ == 8
+        reasons += [one.reason for one in await node.observe(["ETH-USDT"], 20)]
+        exchanges.advance(600)
+    assert reasons == [""] * 7 + ["stale", ""]

@@ -1,0 +1,75 @@
+"""`gossip-price sources --cross-check`, with the real presets and canned responses."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from gossip_price.adapters.sources import cross_check
+from gossip_price.cli import run
+from support.sources.exchanges import Exchanges
+
+
+@pytest.fixture
+def prices(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:
+    """The price of ABC-USD by exchange. All other exchanges are unreachable."""
+    prices: dict[str, float] = {}
+
+    def reply(url) -> object:
+        name = url.host.split(".")[-2]
+        if name not in prices:
+            return 451, "restricted location"
+        price = prices[name]
+        return {
+            "coinbase": {"data": {"currency": "ABC", "rates": {"USD": price}}},
+            "kraken": {"result": {"ABCUSD": {"c": [price]}}},
+            "bitfinex": [["tABCUSD", price, 9, price, 9, 0, 0, price, 9]],
+        }[name]
+
+    Exchanges(monkeypatch).reply = reply
+    # Without USDT venues, no conversion rate is needed.
+    presets = {name: cross_check.PRESETS[name] for name in ("coinbase", "kraken", "bitfinex")}
+    monkeypatch.setattr(cross_check, "PRESETS", presets)
+    monkeypatch.delenv("GP_SOURCES", raising=False)
+    return prices
+
+
+@pytest.mark.parametrize(
+    ("given", "code", "verdict"),
+    [
+        ({"coinbase": 100, "kraken": 101, "bitfinex": 99}, 0, "3 sources agree"),
+        ({"coinbase": 100, "kraken": 101}, 0, "2 sources agree"),
+        ({"coinbase": 0.175, "kraken": 100, "bitfinex": 100}, 1, "FAILED: coinbase: more than 2%"),
+        ({"coinbase": 100, "kraken": 100, "bitfinex": 103}, 1, "FAILED: bitfinex: more than 2%"),
+        ({"coinbase": 100, "kraken": 103}, 1, "FAILED: coinbase, kraken: more than 2%"),
+        ({"kraken": 100, "bitfinex": 100}, 1, "FAILED: coinbase: no usable price"),
+        ({"coinbase": 100}, 1, "FAILED: no other source has a price"),
+    ],
+)
+def test_default_source_is_compared_with_the_other_presets(
+    prices: dict, capsys: pytest.CaptureFixture[str], given: dict, code: int, verdict: str
+) -> None:
+    prices |= given
+    assert run(["sources", "--cross-check", "--pair", "ABC-USD"]) == code
+    assert capsys.readouterr().out.splitlines()[-1].startswith(f"cross-check ABC-USD: {verdict}")
+
+
+def test_json_checks_the_components_of_a_derived_pair(
+    prices: dict, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    prices |= {"coinbase": 100, "kraken": 50, "bitfinex": 100}
+    monkeypatch.setenv("GP_SOURCES", "kraken")
+    monkeypatch.setenv("GP_DERIVED", '{"USD-ABC": "ABC-USD"}')
+    assert run(["sources", "--cross-check", "--json", "--pair", "USD-ABC"]) == 1
+    (check,) = json.loads(capsys.readouterr().out)["crossCheck"]
+    assert (check["pair"], check["compared"], check["far"]) == ("ABC-USD", 3, ["kraken"])
+
+
+def test_pair_that_only_other_presets_provide_fails(
+    prices: dict, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    prices |= {"coinbase": 100, "bitfinex": 100}
+    monkeypatch.setenv("GP_SOURCES", '[{"name": "kraken", "exclude": ["ABC"]}]')
+    assert run(["sources", "--cross-check", "--pair", "ABC-USD"]) == 1
+    assert "no configured source provides this pair" in capsys.readouterr().out

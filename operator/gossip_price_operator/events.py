@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from gossip_price.network.deprecations import find_deprecations
-from gossip_price.network.spec import SpecError, parse_network
+from gossip_price.network.spec import SpecError, find_unpriced, parse_network
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.values import Manifest
@@ -92,10 +92,10 @@ def _find_events(
     # An operator upgrade leaves the generation unchanged but starts a new epoch.
     generation = after.get("observedGeneration")
     if generation != before.get("observedGeneration") or epoch.get("hash") != old_epoch.get("hash"):
-        yield from _warn_of_deprecations(resource)
+        yield from _warn_about_spec(resource)
 
 
-def _warn_of_deprecations(resource: Manifest) -> Iterator[_EventData]:
+def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
     try:
         spec = parse_network(resource).spec
     except SpecError:
@@ -105,6 +105,10 @@ def _warn_of_deprecations(resource: Manifest) -> Iterator[_EventData]:
     for warning in find_deprecations(spec):
         since = f"{warning.path} {resource['metadata']['generation']}"
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
+    if unpriced := find_unpriced(spec):
+        more = f" (and {len(unpriced) - 1} more)" * (len(unpriced) > 1)
+        since = str(resource["metadata"]["generation"])
+        yield _EventData("PairExcluded", f"{unpriced[0]}{more}", since, at, is_warning=True)
 
 
 def _is_expected(

@@ -15,13 +15,8 @@ from gossip_price.network.source_mapping import (
     parse_source,
     parse_sources,
 )
-from gossip_price.network.sources import (
-    PLACEHOLDERS,
-    TIME_UNITS,
-    Credential,
-    Source,
-    Stream,
-)
+from gossip_price.network.source_syntax import PLACEHOLDERS, Credential
+from gossip_price.network.sources import TIME_UNITS, Source, Stream
 
 PLAIN = st.text(st.characters(codec="utf-8", exclude_characters="{}"), min_size=1, max_size=6)
 TEMPLATES = PLAIN | st.sampled_from([f"{{{name}}}" for name in PLACEHOLDERS])

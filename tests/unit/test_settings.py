@@ -256,7 +256,7 @@ def test_custom_source_is_parsed_from_json(environ: Environ) -> None:
     source = {"name": "mine", "url": "http://127.0.0.1:1/{pair}", "path": ["price"]}
     given = json.dumps([{"name": "kraken"}, source | {"timePath": ["at"], "simulated": True}])
     first, second = load_settings(environ | {"GP_SOURCES": given}).sources
-    assert first is PRESETS["kraken"]
+    assert first == PRESETS["kraken"]
     assert (second.name, second.time_path, second.simulated) == ("mine", ("at",), True)
 
 

@@ -411,7 +411,7 @@ spec:
                                         type: string
                                         description: Signature of a view function whose first result is
                                           the rate, such as `stEthPerToken()`.
-                                        pattern: ^[A-Za-z_][A-Za-z0-9_]{0,63}\(((uint[0-9]{1,3}|address|bytes32),?){0,4}\)$
+                                        pattern: ^[A-Za-z_][A-Za-z0-9_]{0,63}\(((uint[0-9]{1,3}|address|bytes32)(,(uint[0-9]{1,3}|address|bytes32)){0,3})?\)$
                                         maxLength: 128
                                       arguments:
                                         type: array

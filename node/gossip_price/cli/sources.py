@@ -19,13 +19,19 @@ from typing import Any, Final
 
 from gossip_price.adapters.network_file import read_network
 from gossip_price.adapters.sources import SourceAnswer
-from gossip_price.adapters.sources.cross_check import TOLERANCE, Comparison, add_references, compare
+from gossip_price.adapters.sources.cross_check import (
+    TOLERANCE,
+    Comparison,
+    add_references,
+    compare,
+    compare_derived,
+)
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import SourcePrice
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.localnet.overrides import Overrides, read_resource
-from gossip_price.network.coverage import list_requested_pairs
+from gossip_price.network.coverage import list_requested_pairs, resolve_derived
 from gossip_price.network.document import PAIR_PATTERN, DocumentError, NetworkFile
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import PriceBounds, make_bounds_variables
@@ -81,7 +87,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--cross-check",
         action="store_true",
-        help="also query all other presets, and exit with 1 if a price is more than"
+        help="also query all other presets, and exit with 1 if a configured price is more than"
         f" {TOLERANCE:.0%}% from the rest, a configured source fails, or there is nothing to"
         " compare with",
     )
@@ -110,7 +116,7 @@ def run(options: argparse.Namespace) -> int:
             given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
             pairs = pairs or spec.pairs
         settings = load_source_settings(given)
-        configured = [source.name for source in settings.sources]
+        configured = settings
         if options.cross_check:
             sources = add_references(settings.sources)
             settings = settings.model_copy(update={"sources": sources, "min_sources": 1})
@@ -126,8 +132,7 @@ def run(options: argparse.Namespace) -> int:
     lines = _format(prices, responses, int(time.time() * 1000))
     is_ok = not any(map(_has_problem, responses)) and all(one.price for one in prices)
     if options.cross_check:
-        requested = list_requested_pairs(pairs, (), settings.derived)
-        comparisons = [compare(pair, responses, configured) for pair in requested]
+        comparisons = _cross_check(configured, settings, prices, responses)
         described = {**described, "crossCheck": [one._asdict() for one in comparisons]}
         lines += ["", *map(_format_comparison, comparisons)]
         is_ok = not any(one.problem for one in comparisons)
@@ -149,6 +154,28 @@ async def _query_sources(
         return prices, source.describe(), describe_sources(source)
     finally:
         await source.aclose()
+
+
+def _cross_check(
+    configured: SourceSettings,
+    extended: SourceSettings,
+    prices: Sequence[SourcePrice],
+    responses: Sequence[SourceAnswer],
+) -> list[Comparison]:
+    """Compare the configured sources with those that `extended` adds to them."""
+    pairs = [one.pair for one in prices]
+    derived = resolve_derived(extended.derived, extended.sources)
+    names = [source.name for source in configured.sources]
+    comparisons = []
+    for pair in list_requested_pairs(pairs, (), derived):
+        on_chain = any(one.chain and not one.find_exclusion(pair) for one in configured.sources)
+        needed = 1 if on_chain and pair not in pairs else configured.min_sources
+        comparisons.append(compare(pair, responses, names, needed))
+    direct: Sequence[SourceAnswer] = ()
+    if computed := [pair for pair in pairs if pair in derived]:
+        references = extended.model_copy(update={"sources": add_references(()), "derived": {}})
+        _, direct, _ = asyncio.run(_query_sources(references, computed, {}))
+    return compare_derived(prices, direct, comparisons, derived)
 
 
 def _has_problem(response: SourceAnswer) -> bool:
@@ -183,7 +210,10 @@ def _format(
 
 
 def _format_comparison(one: Comparison) -> str:
-    verdict = f"FAILED: {one.problem}" if one.problem else f"{one.compared} sources agree"
+    verdict = f"FAILED: {one.problem}"
+    if not one.problem:
+        verdict = f"{one.compared - len(one.far)} sources agree"
+        verdict += f"; do not add {', '.join(one.far)}, whose price differs" * bool(one.far)
     return f"cross-check {one.pair}: {verdict}"
 
 

@@ -24,7 +24,13 @@ from gossip_price.network.document import MEMBER_PAIRS_MAX, Document
 from gossip_price.network.durations import format_duration
 from gossip_price.network.pairs import format_pairs, make_sample_pairs
 from gossip_price.network.problems import Problem, collect_problems
-from gossip_price.network.spec import SpecError, load_yaml, merge_overrides, parse_network
+from gossip_price.network.spec import (
+    SpecError,
+    find_unpriced,
+    load_yaml,
+    merge_overrides,
+    parse_network,
+)
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
 from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
@@ -164,7 +170,7 @@ class Overrides:
         return [text for path, text in _compare(wanted, existing) if path in self.given]
 
     def _warn(self, spec: NetworkSpec) -> None:
-        for warning in find_deprecations(spec):
+        for warning in (*find_deprecations(spec), *find_unpriced(spec)):
             print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 
     def _name(self, problem: Problem) -> Problem:

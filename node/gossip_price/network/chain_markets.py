@@ -15,7 +15,8 @@ ARGUMENTS_MAX: Final = 4
 
 _ADDRESS: Final = "^0x[0-9a-fA-F]{40}$"
 #: Only types that are encoded as one 32-byte word.
-_FUNCTION: Final = r"^[A-Za-z_][A-Za-z0-9_]{0,63}\(((uint[0-9]{1,3}|address|bytes32),?){0,4}\)$"
+_TYPE: Final = "(uint[0-9]{1,3}|address|bytes32)"
+_FUNCTION: Final = rf"^[A-Za-z_][A-Za-z0-9_]{{0,63}}\(({_TYPE}(,{_TYPE}){{0,3}})?\)$"
 _WORD: Final = "^([0-9]{1,77}|0x[0-9a-fA-F]{1,64})$"
 
 
@@ -29,7 +30,7 @@ def _check_address(value: object) -> str:
 
 
 def _check_function(text: str) -> str:
-    if not re.fullmatch(_FUNCTION, text) or text.endswith(",)"):
+    if not re.fullmatch(_FUNCTION, text):
         raise ValueError(
             f"a signature such as convertToAssets(uint256), with at most {ARGUMENTS_MAX}"
             " parameters of type uintN, address or bytes32"
@@ -92,7 +93,7 @@ class ContractRate(Part):
     def _check_arguments(self) -> Self:
         expected = len(re.findall(r"\w+", self.function)) - 1
         if len(self.arguments) != expected:
-            raise ValueError(f"{expected} arguments, as in {self.function}")
+            raise ValueError(f"one argument for each parameter of {self.function}")
         return self
 
 

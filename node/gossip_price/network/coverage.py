@@ -3,9 +3,46 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import Final
 
-from gossip_price.network.conversions import Derived
+from gossip_price.network.conversions import Derived, find_factors, order_derived
 from gossip_price.network.sources import Source
+
+#: A warning quotes the reasons of at most this many sources.
+_REASONS_MAX: Final = 3
+
+
+def resolve_derived(derived: Derived, sources: Iterable[Source]) -> Derived:
+    """Return `derived` with components reversed where a symbol would otherwise change its meaning.
+
+    In a table of currency rates, RON is a token as a base and the leu as a quote. ETH-RON must then
+    use USD-RON instead of RON-USD. A pair that becomes its own component is no longer derived.
+    Raises ValueError if no orientation keeps the meanings, or if the result has a cycle.
+    """
+    two_meanings = {code for source in sources for code in source.list_two_meanings()}
+    resolved = {}
+    for pair, parts in derived.items():
+        currency, _, quote = pair.partition("-")
+        is_base = True  # whether the previous pair has `currency` as its base
+        oriented = []
+        for part, is_inverted in find_factors(pair, parts):
+            following = part.split("-")[0 if is_inverted else 1]
+            is_forward = not is_inverted
+            if currency in two_meanings:
+                is_forward = is_base
+            elif following == quote and quote in two_meanings:
+                is_forward = True
+            oriented.append(f"{currency}-{following}" if is_forward else f"{following}-{currency}")
+            currency, is_base = following, not is_forward
+        if quote in two_meanings and is_base:
+            raise ValueError(
+                f"{pair}: {quote} would denote a token in {oriented[-1]} but is a currency here;"
+                " derive the pair through another currency, such as USD"
+            )
+        if oriented != [pair]:
+            resolved[pair] = tuple(oriented)
+    order_derived(resolved)
+    return resolved
 
 
 def list_requested_pairs(
@@ -45,6 +82,10 @@ def find_coverage_problem(
     This happens if a source would return the same price for different pairs, if no source can
     provide a pair, or if no source provides the rate that converts another source's quote currency.
     """
+    try:
+        derived = resolve_derived(derived, sources)
+    except ValueError as error:
+        return str(error)
     requested = list_requested_pairs(pairs, (), derived)
     for source in sources:
         if source.is_ambiguous(requested):
@@ -72,3 +113,17 @@ def find_coverage_problem(
                     " kraken"
                 )
     return None
+
+
+def list_excluded(pairs: Iterable[str], sources: Sequence[Source], derived: Derived) -> list[str]:
+    """Return a warning for each needed pair that no source will be asked for.
+
+    These are not errors, because the network's other pairs still get prices.
+    """
+    return [
+        f"{pair} will have no price ({'; '.join(reasons[:_REASONS_MAX])}); correct the symbol, set"
+        " the source's aliases or add another source"
+        for pair in list_requested_pairs(pairs, (), resolve_derived(derived, sources))
+        if all(source.find_exclusion(pair) for source in sources)
+        and (reasons := [f"{one.name}: {one.find_exclusion(pair)}" for one in sources])
+    ]

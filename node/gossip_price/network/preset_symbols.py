@@ -16,6 +16,8 @@ TOKENS_AND_CURRENCIES: Final = ("BOB", "DOP", "GEL", "MNT", "RON", "SCR", "SOS",
 _CURRENCIES: Final = ("ALL", "AMD", "BDT", "BYN", "CAD", "ISK", "MAD", "MOP", "PEN", "TTD")
 #: Current and former symbols of one asset. Both stay valid, whichever an exchange uses.
 _RENAMED: Final = ("GRAM", "TON")
+#: For exchanges not known to have renamed it. While they list TON, their GRAM may be another token.
+_EITHER_NAME: Final = dict.fromkeys(_RENAMED, "TON|GRAM")
 
 #: Each exchange's own symbols. `A|B` lists alternatives in order of preference.
 ALIASES: Final[Mapping[str, Mapping[str, str]]] = {
@@ -33,22 +35,22 @@ ALIASES: Final[Mapping[str, Mapping[str, str]]] = {
     "binance": {
         "BEAM": "BEAMX", "BROCCOLI": "BROCCOLI714", "BTT": "BTTC", "RON": "RONIN", "TON": "GRAM",
     },
-    "bitstamp": {"USDP": "PAX"},
+    "bitstamp": {"USDP": "PAX", **_EITHER_NAME},
     "okx": {"TON": "GRAM"},
     "bybit": {"BABY": "BABY1", "NEIRO": "NEIROCTO", "TON": "GRAM"},
-    "bitget": {"AI": "AIGENSYN", "NEIRO": "NEIROCTO", "RON": "RONIN"},
+    "bitget": {"AI": "AIGENSYN", "NEIRO": "NEIROCTO", "RON": "RONIN", **_EITHER_NAME},
     "gate": {
         "AI": "AIGENSYN", "AXL": "WAXL", "BEAM": "BEAMX", "EDGE": "EDGEX", "ELON": "DOGELONMARS",
-        "GTC": "GITCOIN", "QI": "BENQI", "TST": "TSTBSC", "XNO": "NANO",
+        "GTC": "GITCOIN", "QI": "BENQI", "TST": "TSTBSC", "XNO": "NANO", **_EITHER_NAME,
     },
     "mexc": {
         "ALT": "ALTLAYER", "AXL": "WAXL", "BEAM": "BEAMX", "FLUX": "FLUX1|FLUX",
         "GAS": "GASNEO", "GMT": "STEPN", "NEIRO": "NEIROCTO", "PAXG": "GOLD(PAXG)",
-        "QI": "BENQI", "XAUT": "GOLD(XAUT)",
+        "QI": "BENQI", "XAUT": "GOLD(XAUT)", **_EITHER_NAME,
     },
     "htx": {
         "ACT": "ACTSOL", "BEAM": "BEAMX", "MON": "MONAD", "PNT": "XPNT", "PRO": "PROPY",
-        "RON": "RONIN", "XNO": "NANO",
+        "RON": "RONIN", "XNO": "NANO", **_EITHER_NAME,
     },
     "kucoin": {
         "ACE": "KACE", "ACT": "ACTSOL", "ALT": "KALT", "ARC": "ARCSOL", "AXL": "WAXL",
@@ -58,7 +60,7 @@ ALIASES: Final[Mapping[str, Mapping[str, str]]] = {
     },
     "cryptocom": {
         "AI": "AIGENSYN", "BEAM": "BEAMX", "LIT": "LIGHTER", "LUNA": "LUNA2", "RON": "RONIN",
-        "SCR": "SCROLL",
+        "SCR": "SCROLL", **_EITHER_NAME,
     },
     "upbit": {"MET": "MET2"},
     "bitfinex": {
@@ -70,7 +72,7 @@ ALIASES: Final[Mapping[str, Mapping[str, str]]] = {
         "USTC": "TERRAUST", "VSYS": "VSY", "WAXP": "WAX", "WBT": "WHBT", "WBTC": "WBT",
         "XEC": "BCHABC",
     },
-    "gemini": {"LUNC": "LUNA"},
+    "gemini": {"LUNC": "LUNA", **_EITHER_NAME},
 }  # fmt: skip
 
 #: Symbols (`X`), bases (`X-*`), quotes (`*-X`) and pairs that an exchange uses for something else.
@@ -182,7 +184,7 @@ def list_conflicts(exchange: str) -> dict[str, str]:
 
     This includes the exchange's own symbols: WBT is not WhiteBIT where it stands for WBTC.
     """
-    aliases = ALIASES.get(exchange, {})
+    aliases = ALIASES[exchange]
     conflicts = {
         theirs: ours
         for ours, spellings in aliases.items()

@@ -19,7 +19,8 @@ from gossip_price.network.preset_symbols import (
     TOKENS_AND_CURRENCIES,
     list_conflicts,
 )
-from gossip_price.network.sources import Credential, Listing, RateLimit, Single, Source, Stream
+from gossip_price.network.source_syntax import Credential
+from gossip_price.network.sources import Listing, RateLimit, Single, Source, Stream
 
 _TETHER: Final = (("USD", "USDT"),)
 #: Aggregators cache a price for a minute, after averaging over their own sources.
@@ -54,7 +55,7 @@ def _add_symbols(source: Source, exchange: str) -> Source:
     listing = source.listing._replace(
         conflicts=tuple(list_conflicts(exchange).items()), currency_quotes=TOKENS_AND_CURRENCIES
     )
-    return replace(source, aliases=tuple(ALIASES.get(exchange, {}).items()), listing=listing)
+    return replace(source, aliases=tuple(ALIASES[exchange].items()), listing=listing)
 
 
 _EXCHANGES: Final = (
@@ -110,7 +111,7 @@ _EXCHANGES: Final = (
             ("market={base}/{quote}|pair={base}/{quote}",),  # `pair` is deprecated
             "last", bid="bid", ask="ask", time="timestamp", volume="volume",
         ),
-        limit=RateLimit(10_000, 600, signal=r"400\.002"),
+        limit=RateLimit(10_000, 600, signal=r'"response_code": ?"400\.002"'),
         single=Single(
             "https://www.bitstamp.net/api/v2/ticker/{base_lower}{quote_lower}/",
             **_locate((), "last", bid="bid", ask="ask", time="timestamp", volume="volume"),
@@ -146,7 +147,10 @@ _EXCHANGES: Final = (
         time_path=("time",),
         time_unit="ms",
         quotes=_TETHER,
-        limit=RateLimit(600, 5, block_s=600, signal=r'^status 403|"retCode": ?100(06|18)\b'),
+        # Status 403 also rejects clients in a blocked country.
+        limit=RateLimit(
+            600, 5, block_s=600, signal=r'^status 403(?!.*country)|"retCode": ?100(06|18)\b'
+        ),
         single=Single("https://api.bybit.com/v5/market/tickers?category=spot&symbol={base}{quote}"),
         stream=Stream(
             "wss://stream.bybit.com/v5/public/spot",
@@ -290,7 +294,7 @@ _EXCHANGES: Final = (
         limit=RateLimit(120, 60),
         single=Single(
             "https://api.gemini.com/v1/pubticker/{base_lower}{quote_lower}",
-            **_locate((), "last", bid="bid", ask="ask"),
+            **_locate((), "last", bid="bid", ask="ask", volume="volume.{base}"),
         ),
     ),
     # Coinbase Exchange has no ticker for all markets, so each pair needs its own request.

@@ -93,6 +93,8 @@ def _explain(details: ErrorDetails, model: type[BaseModel]) -> Problem:
     given = "no value" if details["input"] is None else show(details["input"])
     if kind in ("model_type", "dict_type"):
         return Problem(path, given, "a mapping of `name: value` lines, or {}")
+    if kind == "string_type" and isinstance(details["input"], int | float):
+        return Problem(path, given, "a string; put the value in quotes")
     if kind == "value_error":
         return Problem(path, given, str(context["error"]))
     return Problem(path, given, _clean(details["msg"]))

@@ -25,15 +25,8 @@ from pydantic import (
 from gossip_price.network.chain_markets import Chain
 from gossip_price.network.presets import PRESETS, customise_preset
 from gossip_price.network.problems import collect_problems, make_hidden_error, show, suggest
-from gossip_price.network.sources import (
-    ECHOES_MAX,
-    NAME_PATTERN,
-    PATH_LENGTH_MAX,
-    URL_LENGTH_MAX,
-    Credential,
-    Source,
-    Stream,
-)
+from gossip_price.network.source_syntax import URL_LENGTH_MAX, Credential
+from gossip_price.network.sources import ECHOES_MAX, NAME_PATTERN, PATH_LENGTH_MAX, Source, Stream
 from gossip_price.network.spec_values import Listed, Name, Part, Text
 
 SOURCES_MAX: Final = 32

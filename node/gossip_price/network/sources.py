@@ -13,17 +13,26 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 from gossip_price.network.chain_markets import Chain
+from gossip_price.network.source_syntax import (
+    ALIAS,
+    BRACES,
+    CURRENCY,
+    PAIRS,
+    TEXT_LENGTH_MAX,
+    Credential,
+    find_credential_problems,
+    find_currency_problems,
+    find_template_problems,
+    find_url_problems,
+    is_text,
+)
 from gossip_price.network.symbols import EXCLUSION, Market, list_patterns
 
 #: A source name is used as a metric label and is stored in each row's list of sources.
 NAME_PATTERN: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")
-#: Placeholders allowed in braces in a URL or path template.
-PLACEHOLDERS: Final = ("base", "quote", "pair", "base_lower", "quote_lower", "pair_lower")
-#: URL placeholder for a comma-separated list of pairs in one request.
-PAIRS: Final = "{pairs}"
 #: Maximum pairs per request. At 31 characters each (`%22…%22,`), they fit in the usual 8 KB URL
 #: limit.
 LISTED_MAX: Final = 250
@@ -31,20 +40,9 @@ LISTED_MAX: Final = 250
 TIME_UNITS: Final = ("s", "ms", "us", "ns", "rfc3339")
 #: Path element that selects the only entry of an object or list, whatever its key.
 ONLY: Final = "*"
-URL_LENGTH_MAX: Final = 2_000
 PATH_LENGTH_MAX: Final = 16
-#: Maximum length of a path element or an expected echo value.
-TEXT_LENGTH_MAX: Final = 1_024
 ECHOES_MAX: Final = 16
 
-#: Locations from which a credential can be read.
-PLACES: Final = ("env", "file", "secret")
-
-_CURRENCY: Final = re.compile(r"[A-Z0-9]{1,12}")
-#: Aliases may contain Unicode, because exchanges name markets in any language.
-_ALIAS: Final = re.compile(r"(?! )[^{}\x00-\x1f\x7f\ud800-\udfff]{1,64}(?<! )")
-_HEADER: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
-_BRACES = re.compile(r"\{([^{}]*)\}")
 #: Matches a placeholder in a subscription message, where other braces are JSON syntax.
 _NAMED: Final = re.compile(r"\{\w+\}")
 _BASE: Final = re.compile(r"\{(?:base|pair)")
@@ -73,17 +71,6 @@ class Reading(NamedTuple):
     bid_path: tuple[str, ...] = ()
     ask_path: tuple[str, ...] = ()
     change_path: tuple[str, ...] = ()
-
-
-class Credential(NamedTuple):
-    """The location of a secret value, which itself never appears in the configuration.
-
-    `place` is `env`, `file` or `secret`. For a Kubernetes Secret, `name` is `name/key`. A file is
-    reread every round.
-    """
-
-    place: str
-    name: str
 
 
 class Request(NamedTuple):
@@ -302,6 +289,15 @@ class Source:
             return f"the source has no market for {base}-{quote}"
         return None
 
+    def list_two_meanings(self) -> list[str]:
+        """Return the symbols that this source prices as a currency only when they are the quote."""
+        return [
+            code
+            for code in self.listing.currency_quotes
+            if self.invertible
+            and (self._aliases.get(code, code) != code or f"{code}-*" in self._exclusions)
+        ]
+
     @property
     def names_base(self) -> bool:
         """Whether the URL, path or echoes name the base currency. If not, it has only one price."""
@@ -428,7 +424,7 @@ def _make_reading(source: Source, pair: str, *, is_inverted: bool = False) -> Re
 
 def _fill_url(market: Market, template: str) -> str:
     """Expand a URL template, percent-encoding the symbols."""
-    return _BRACES.sub(lambda match: quote(market.fill(match.group()), "~"), template)
+    return BRACES.sub(lambda match: quote(market.fill(match.group()), "~"), template)
 
 
 def find_problems(source: Source) -> list[str]:
@@ -438,7 +434,7 @@ def find_problems(source: Source) -> list[str]:
         problems.append(
             f"name: got {source.name!r}, expected 1 to 32 lower-case letters, digits and dashes"
         )
-    problems += _find_url_problems(source.url)
+    problems += find_url_problems(source.url)
     if source.chain is None:
         problems += _find_path_problems(source, *(("echoes", path) for path, _ in source.echoes))
     elif "{" in source.url:
@@ -452,39 +448,40 @@ def find_problems(source: Source) -> list[str]:
     if len(source.echoes) > ECHOES_MAX:
         problems.append(f"echoes: got {len(source.echoes)}, expected at most {ECHOES_MAX}")
     for field, text in [("each", source.each), *(("echoes", text) for _, text in source.echoes)]:
-        if not _is_text(text):
+        if not is_text(text):
             problems.append(f"{field}: expected a string of 1 to {TEXT_LENGTH_MAX} characters")
-        problems += _find_template_problems(field, text)
+        problems += find_template_problems(field, text)
     if source.time_unit not in TIME_UNITS:
         problems.append(
             f"time_unit: got {source.time_unit!r}, expected one of {', '.join(TIME_UNITS)}"
         )
-    problems += _find_currency_problems("aliases", source.aliases, _ALIAS)
-    problems += _find_currency_problems("quotes", source.quotes, _CURRENCY)
+    problems += find_currency_problems("aliases", source.aliases, ALIAS)
+    problems += find_currency_problems("quotes", source.quotes, CURRENCY)
     if source.invertible and source.quotes:
         problems.append("invertible: cannot be combined with quotes")
-    problems += _find_credential_problems("headers", source.headers)
-    problems += _find_credential_problems("query", source.query)
+    problems += find_credential_problems("headers", source.headers)
+    problems += find_credential_problems("query", source.query)
     if source.stream is not None:
         problems += (f"stream.{one}" for one in _find_stream_problems(source, source.stream))
     return problems
 
 
 def _find_stream_problems(source: Source, stream: Stream) -> Iterator[str]:
-    yield from _find_url_problems(stream.url, "ws")
+    yield from find_url_problems(stream.url, "ws")
     if source.url.lower().startswith("https:") and stream.url.lower().startswith("ws:"):
         yield "url: must use wss:// if the source uses https://, to protect prices and credentials"
     for field, text in (("url", stream.url), ("market_path", "".join(stream.market_path))):
         if "{" in text:
             yield f"{field}: must not contain a placeholder, because all pairs share it"
     yield from _find_path_problems(stream, ("market_path", stream.market_path))
-    yield from _find_template_problems("subscribe", "".join(_NAMED.findall(stream.subscribe)))
-    yield from _find_template_problems("market", stream.market)
+    yield from find_template_problems("subscribe", "".join(_NAMED.findall(stream.subscribe)))
+    yield from find_template_problems("market", stream.market)
     # Without the placeholder, one market's price would be attributed to another.
     for name, placeholder in (("{base}", _BASE), ("{quote}", _QUOTE)):
         if source._names(placeholder) and not placeholder.search(stream.market):
             yield f"market: must contain {name} or {{pair}}, as the source's templates do"
-    yield from _find_currency_problems("aliases", stream.aliases or (), _ALIAS)
+    own = [one for one in stream.aliases or () if one not in source.aliases]
+    yield from find_currency_problems("aliases", own, ALIAS)
 
 
 def _find_path_problems(
@@ -494,91 +491,14 @@ def _find_path_problems(
     given += [("volume_path", source.volume_path), *others]
     given += [("bid_path", source.bid_path), ("ask_path", source.ask_path)]
     if (source.bid_path is None) != (source.ask_path is None):
-        yield "bid_path and ask_path: set both or neither"
+        yield "bidPath and askPath: set both or neither"
     for field, path in given:
         if path is None:
             continue
-        if not 1 <= len(path) <= PATH_LENGTH_MAX or not all(map(_is_text, path)):
+        if not 1 <= len(path) <= PATH_LENGTH_MAX or not all(map(is_text, path)):
             yield (
                 f"{field}: got {path!r:.200}, expected 1 to {PATH_LENGTH_MAX} keys of 1 to"
                 f" {TEXT_LENGTH_MAX} characters"
             )
         for element in path:
-            yield from _find_template_problems(field, element)
-
-
-def _find_currency_problems(
-    field: str, names: Sequence[tuple[str, str]], allowed: re.Pattern[str]
-) -> Iterator[str]:
-    if len(dict(names)) < len(names):
-        yield f"{field}: each currency may appear only once"
-    for ours, theirs in names:
-        if not _CURRENCY.fullmatch(ours) or not allowed.fullmatch(theirs):
-            expected = (
-                "another symbol" if allowed is _CURRENCY else "1 to 64 characters without braces"
-            )
-            yield (
-                f"{field}: got {ours!r} = {theirs!r}, expected an upper-case currency symbol"
-                f" mapped to {expected}"
-            )
-
-
-def _find_credential_problems(field: str, given: Sequence[tuple[str, Credential]]) -> Iterator[str]:
-    if len({name.lower() for name, _ in given}) < len(given):
-        yield f"{field}: each name may appear only once"
-    for name, (place, where) in given:
-        if not _HEADER.fullmatch(name):
-            # The name is not shown, because it may mistakenly contain the secret value.
-            yield f"{field}: names may contain only letters, digits, - and _"
-        if place not in PLACES or not where:
-            yield f"{field}: {name}: expected a value from one of {', '.join(PLACES)}"
-
-
-def _is_text(text: str) -> bool:
-    return 1 <= len(text) <= TEXT_LENGTH_MAX
-
-
-def _find_url_problems(url: str, scheme: str = "http") -> list[str]:
-    form = f"url: expected {scheme}:// or {scheme}s:// and a fixed host"
-    problems = _find_template_problems("url", url, (*PLACEHOLDERS, "pairs"))
-    if PAIRS in url and len(_BRACES.findall(url)) > 1:
-        problems.append("url: {pairs} cannot be combined with other placeholders")
-    if len(url) > URL_LENGTH_MAX or not url.isascii() or re.search(r"[\s\x00-\x1f\x7f]", url):
-        return [
-            *problems,
-            f"url: expected at most {URL_LENGTH_MAX} ASCII characters without spaces",
-        ]
-    try:
-        parts = urlsplit(url)
-        host, userinfo, _port = parts.hostname, parts.username or parts.password, parts.port
-    except ValueError:
-        # The library's message quotes part of the URL, which may be a password.
-        return [*problems, f"{form}, with a valid port number if any"]
-    if userinfo:
-        # The URL is not shown, because it contains credentials.
-        problems.append(
-            "url: must not contain a user name or password, because specs and logs are not"
-            " secret; use headers or query for credentials"
-        )
-    elif parts.scheme not in (scheme, f"{scheme}s") or not host or "{" in parts.netloc:
-        # The URL is not shown, because its query may contain an API key.
-        problems.append(form)
-    return problems
-
-
-def _show(placeholder: str) -> str:
-    """Format a placeholder for an error message, hiding text that could be an API key."""
-    return f"{{{placeholder}}}" if re.fullmatch("[a-z_]{1,16}", placeholder) else "in braces"
-
-
-def _find_template_problems(
-    field: str, template: str, allowed: Sequence[str] = PLACEHOLDERS
-) -> list[str]:
-    problems = [
-        f"{field}: unknown placeholder {_show(name)}; expected one of {', '.join(allowed)}"
-        for name in _BRACES.findall(template)
-        if name not in allowed
-    ]
-    if re.search(r"[{}]", _BRACES.sub("", template)):
-        problems.append(f"{field}: unmatched brace")
-    return problems
+            yield from find_template_problems(field, element)

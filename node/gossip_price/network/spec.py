@@ -14,7 +14,7 @@ from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
-from gossip_price.network.coverage import find_coverage_problem
+from gossip_price.network.coverage import find_coverage_problem, list_excluded
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     ZERO_HASH,
@@ -63,6 +63,13 @@ _P = TypeVar("_P", bound=Part)
 
 class SpecError(ProblemsError):
     """A PriceNetwork is invalid. `problems` lists every error that was found."""
+
+
+def find_unpriced(spec: NetworkSpec) -> list[Problem]:
+    """Return a warning for each pair of a valid spec that all its sources exclude."""
+    pairs = spec.pairs if spec.document_ref is None else ()
+    messages = list_excluded(pairs, spec.price.sources, spec.price.derived)
+    return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 
 def parse_network(raw: object) -> PriceNetwork:

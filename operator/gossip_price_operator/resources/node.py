@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Final
 
 from gossip_price.network.price_bounds import make_bounds_variables
-from gossip_price.network.sources import Credential
+from gossip_price.network.source_syntax import Credential
 from gossip_price.network.spec import make_price_variables
 from gossip_price.network.spec_parts import CaKind, PricePart
 from gossip_price_operator import names

@@ -41,9 +41,10 @@ class Exchanges:
         self.clock.wall_ms += seconds * 1_000
         self.clock.mono_ms += seconds * 1_000
 
-    def start_node(self, *sources: object) -> observer.HttpPriceSource:
+    def start_node(self, *sources: object, **options: object) -> observer.HttpPriceSource:
         """Return an observer for sources in their configuration format."""
-        return make_observer(*map(parse_source, sources), clock=self.clock, may_stream=False)
+        parsed = map(parse_source, sources)
+        return make_observer(*parsed, clock=self.clock, may_stream=False, **options)
 
     async def observe(self, source: object, body: object, *pairs: str) -> list[SourcePrice]:
         """Observe `pairs` once on a new node, answering every request with `body`."""

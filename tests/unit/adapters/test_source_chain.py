@@ -38,7 +38,9 @@ def test_configuration_round_trips() -> None:
         (make_source(CALL | {"address": ADDRESS.replace("C5", "c5")}), "EIP-55 checksum"),
         (make_source(CALL | {"address": int(ADDRESS, 16)}), "an address in quotes"),
         (make_source(CALL | {"function": "rate(string)"}), "a signature such as"),
-        (make_source(CALL | {"function": "rate(uint256)"}), "1 arguments"),
+        (make_source(CALL | {"function": "rate(uint256)"}), "one argument for each parameter"),
+        (make_source(CALL | {"function": "f(uint256address)"}), "a signature such as"),
+        (make_source(CALL | {"function": "f(uint256)", "arguments": [1]}), "value in quotes"),
         (make_source(CALL | {"function": "f(uint256)", "arguments": ["9" * 78]}), "a decimal"),
         (make_source(None), "exactly one of uniswapV3 and call"),
         (make_source(path=["p"]), "path cannot be set for an on-chain source"),
@@ -79,3 +81,18 @@ async def test_throttled_endpoint_is_paused_and_its_key_is_hidden(monkeypatch) -
     seen = await observe(monkeypatch, replies, rounds=3, query={"key": {"env": "KEY"}})
     assert seen.reason == "throttled"
     assert "limit exceeded for ***" in seen.detail
+
+
+@pytest.mark.parametrize(("is_up", "sources"), [(True, ("a", "mainnet")), (False, ())])
+async def test_failed_chain_does_not_lower_the_minimum_for_exchanges(
+    monkeypatch: pytest.MonkeyPatch, is_up: bool, sources: tuple[str, ...]
+) -> None:
+    exchanges = Exchanges(monkeypatch)
+    rpc = iter([*HEAD, {"result": f"0x{10**18:064x}"}] if is_up else [])
+    replies = {"a.example": lambda: {"p": 1}, "rpc.example": lambda: next(rpc, (503, ""))}
+    exchanges.reply = lambda url: replies.get(url.host, lambda: (503, ""))()
+    others = [{"name": one, "url": f"https://{one}.example/", "path": ["p"]} for one in "abc"]
+    derived = {"STETH-WSTETH": ["WSTETH-STETH"]}
+    node = exchanges.start_node(make_source(), *others, min_sources=3, derived=derived)
+    (seen,) = await node.observe(["STETH-WSTETH"], 20)
+    assert (bool(seen.price), seen.sources) == (is_up, sources)

@@ -184,3 +184,38 @@ def test_api_key_selects_the_aggregators_endpoint(name: str, header: str, url: s
 def test_invalid_addition_to_a_preset_is_explained(fields: dict, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         parse_source({"name": "kraken", **fields})
+
+
+@pytest.mark.parametrize(
+    ("pair", "parts", "price"),
+    [
+        ("SOL-RON", ["SOL-USD", "RON-USD"], 494.7),
+        ("SOL-RON", ["SOL-USD", "USD-RON"], 494.7),
+        ("USD-RON", ["RON-USD"], 4.513),
+        ("MNT-USD", ["USD-MNT"], 0.5153),
+        ("MNT-SOL", ["USD-MNT", "SOL-USD"], 0.004701),
+        ("SOL-USD", ["SOL-RON", "RON-USD"], 109.61),
+        ("SOL-USD", ["RON-SOL", "USD-RON"], 109.61),
+    ],
+)
+async def test_derived_pair_does_not_mix_a_token_with_a_currency(
+    exchanges: Exchanges, pair: str, parts: list[str], price: float
+) -> None:
+    exchanges.reply = reply_as_coinbase
+    (seen,) = await exchanges.start_node("coinbase", derived={pair: parts}).observe([pair], 20)
+    assert seen.price / ONE == pytest.approx(price, rel=1e-3)
+
+
+def test_derivation_that_cannot_keep_both_meanings_is_refused(exchanges: Exchanges) -> None:
+    with pytest.raises(ValueError, match="RON would denote a token in RON-MNT"):
+        exchanges.start_node("coinbase", derived={"SOL-RON": ["SOL-MNT", "MNT-RON"]})
+
+
+@pytest.mark.parametrize("pair", ["TON-USDT", "GRAM-USDT"])
+@pytest.mark.parametrize("listed", [{"TON": 3}, {"GRAM": 3}, {"TON": 3, "GRAM": 1}])
+async def test_former_symbol_is_preferred_while_it_is_listed(
+    exchanges: Exchanges, pair: str, listed: dict[str, int]
+) -> None:
+    table = [{"currency_pair": f"{name}_USDT", "last": price} for name, price in listed.items()]
+    (seen,) = await exchanges.observe("gate", table, pair)
+    assert seen.price == 3 * ONE

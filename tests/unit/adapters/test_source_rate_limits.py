@@ -63,10 +63,11 @@ async def test_retries_stay_within_a_quarter_of_the_limit(exchanges: Exchanges, 
     for _ in range(25):
         await node.observe(["ETH-USD" if name.startswith("coin") else "ETH-USDT"], 20)
         exchanges.advance(1)
-    allowed = max(1, limit.requests // 4)
+    window_s = min(60, limit.window_s)
+    allowed = max(1, limit.requests * window_s // limit.window_s // 4)
     gaps = [later - earlier for earlier, later in zip(sent_ms, sent_ms[allowed:], strict=False)]
     assert sent_ms
-    assert min(gaps, default=10**9) >= limit.window_s * 1_000
+    assert min(gaps, default=10**9) >= window_s * 1_000
 
 
 @pytest.mark.parametrize(
@@ -107,12 +108,11 @@ def test_backoff_is_capped_and_the_share_recovers() -> None:
         pauses.append(throttle.get_pause_s())
         clock.mono_ms += int(pauses[-1] * 1_000)
     assert pauses == [10, 20, 40, 80, 160, 320, 600, 600]
-    windows = []
+    reused_s = []
     for _ in range(6):
-        throttle.reserve()
-        windows.append(throttle.get_delay_s())
+        reused_s.append(next(s for s in range(1_000) if not throttle.is_scarce(s * 1_000)))
         clock.mono_ms += RECOVERY_MS
-    assert windows == [960, 480, 240, 120, 60, 60]
+    assert reused_s == [960, 480, 240, 120, 0, 0]
     throttle.record_success()
     throttle.record_failure(SourceError("throttled", ""))
     assert throttle.get_pause_s() == 10
@@ -148,3 +148,36 @@ async def test_unknown_product_is_not_requested_again(exchanges: Exchanges) -> N
 async def test_aggregator_is_never_queried_without_ids(exchanges: Exchanges) -> None:
     await exchanges.observe("coinmarketcap", (400, {"status": {"error_code": 400}}), "ETH-USD")
     assert [url.params["id"] for url in exchanges.urls] == ["1027"]
+
+
+@pytest.mark.parametrize(
+    ("pairs", "round_s", "throttled_s", "missed_s"),
+    [(["ETH-USD"], 5, 20, 30), (["ETH-USD"], 15, 120, 180), (["ETH-USD", "BTC-EUR"], 2, 0, 0)],
+)
+async def test_budget_of_an_hourly_limit_causes_no_gap(
+    exchanges: Exchanges, pairs: list[str], round_s: int, throttled_s: int, missed_s: int
+) -> None:
+    def reply(url) -> object:
+        if 0 <= exchanges.clock.wall_ms // 1_000 - NOW_S - 1_500 < throttled_s:
+            return 429, ""
+        return {"data": {"currency": url.params["currency"], "rates": {"USD": 3, "EUR": 2}}}
+
+    exchanges.reply, node, missed = reply, exchanges.start_node("coinbase"), 0
+    for _ in range(3_000 // round_s):
+        missed += not all(one.price for one in await node.observe(pairs, 20))
+        exchanges.advance(round_s)
+    assert missed * round_s == missed_s
+
+
+@pytest.mark.parametrize(
+    ("name", "reply", "reason"),
+    [
+        ("bitstamp", {"last": "3", "timestamp": str(NOW_S), "volume": "1400.00213457"}, ""),
+        ("bybit", (403, "CloudFront is configured to block access from your country"), "http_4xx"),
+    ],
+)
+async def test_other_responses_are_not_mistaken_for_throttling(
+    exchanges: Exchanges, name: str, reply: object, reason: str
+) -> None:
+    (seen,) = await exchanges.observe(name, reply, "ETH-USDT")
+    assert seen.reason == reason

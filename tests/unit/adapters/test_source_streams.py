@@ -17,7 +17,8 @@ from websockets.asyncio.server import ServerConnection, serve
 from websockets.exceptions import ConnectionClosed
 
 from gossip_price.adapters.sources import stream
-from gossip_price.network.sources import Credential, Source, Stream
+from gossip_price.network.source_syntax import Credential
+from gossip_price.network.sources import Source, Stream
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.certificates import make_private_ca_certificates
 from support.sources.price_observer import NOW_S, ONE, make_observer
@@ -438,3 +439,15 @@ async def test_stream_without_its_sources_book_counts_only_after_a_new_trade() -
         assert await venue.observe(["ETH-USD"]) == [REQUESTED]
         await venue.tick("ETH-USD")
         assert await venue.observe(["ETH-USD"]) == [STREAMED]
+
+
+@pytest.mark.parametrize(("volume", "price"), [(9, REQUESTED), (11, STREAMED)])
+async def test_falling_volume_is_no_sign_of_a_trade(volume: int, price: int) -> None:
+    async with open_venue() as venue:
+        venue.source = replace(venue.source, bid_path=("bid",), ask_path=("ask",))
+        venue.stream = venue.stream._replace(time_path=None, volume_path=("v",))
+        venue.start()
+        await venue.connect(["ETH-USD"])
+        for one in (10, volume):
+            await venue.send(json.dumps({"s": "ETH-USD", "p": STREAMED, "v": one}))
+        assert await venue.observe(["ETH-USD"]) == [price]

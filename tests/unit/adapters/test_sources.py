@@ -19,7 +19,8 @@ from gossip_price.adapters.sources.response import ParsedResponse, SourceError
 from gossip_price.core.types import PRICE_MAX, SourcePrice
 from gossip_price.network import sources
 from gossip_price.network.presets import PRESETS, make_coinbase_like
-from gossip_price.network.sources import Credential, Reading, Source
+from gossip_price.network.source_syntax import Credential
+from gossip_price.network.sources import Reading, Source
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import (
     NOW_S,

@@ -21,6 +21,8 @@ def prices(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:
         if name not in prices:
             return 451, "restricted location"
         price = prices[name]
+        if url.params.get("currency") == "USD":
+            return {"data": {"currency": "USD", "rates": {"ABC": prices.get("USD-ABC")}}}
         return {
             "coinbase": {"data": {"currency": "ABC", "rates": {"USD": price}}},
             "kraken": {"result": {"ABCUSD": {"c": [price]}}},
@@ -41,7 +43,7 @@ def prices(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:
         ({"coinbase": 100, "kraken": 101, "bitfinex": 99}, 0, "3 sources agree"),
         ({"coinbase": 100, "kraken": 101}, 0, "2 sources agree"),
         ({"coinbase": 0.175, "kraken": 100, "bitfinex": 100}, 1, "FAILED: coinbase: more than 2%"),
-        ({"coinbase": 100, "kraken": 100, "bitfinex": 103}, 1, "FAILED: bitfinex: more than 2%"),
+        ({"coinbase": 100, "kraken": 100, "bitfinex": 103}, 0, "2 sources agree; do not add bitf"),
         ({"coinbase": 100, "kraken": 103}, 1, "FAILED: coinbase, kraken: more than 2%"),
         ({"kraken": 100, "bitfinex": 100}, 1, "FAILED: coinbase: no usable price"),
         ({"coinbase": 100}, 1, "FAILED: no other source has a price"),
@@ -73,3 +75,35 @@ def test_pair_that_only_other_presets_provide_fails(
     monkeypatch.setenv("GP_SOURCES", '[{"name": "kraken", "exclude": ["ABC"]}]')
     assert run(["sources", "--cross-check", "--pair", "ABC-USD"]) == 1
     assert "no configured source provides this pair" in capsys.readouterr().out
+
+
+def test_pair_with_fewer_sources_than_the_minimum_fails(
+    prices: dict, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    prices |= {"coinbase": 100, "kraken": 100, "bitfinex": 100}
+    monkeypatch.setenv("GP_SOURCES", '["coinbase", {"name": "kraken", "exclude": ["ABC"]}]')
+    monkeypatch.setenv("GP_MINSOURCES", "2")
+    assert run(["sources", "--cross-check", "--pair", "ABC-USD"]) == 1
+    assert "only 1 of the configured sources" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("listed", "code", "verdict"),
+    [
+        (0.01, 0, "cross-check USD-ABC: 2 sources agree"),
+        (0.02, 1, "cross-check USD-ABC: FAILED: (derived), coinbase: more than 2%"),
+        (None, 1, "cross-check ABC-USD: FAILED: no other source"),
+    ],
+)
+def test_listed_price_of_a_derived_pair_confirms_its_component(
+    prices: dict,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    listed: float | None,
+    code: int,
+    verdict: str,
+) -> None:
+    prices |= {"coinbase": 100, "USD-ABC": listed}
+    monkeypatch.setenv("GP_DERIVED", '{"USD-ABC": "ABC-USD"}')
+    assert run(["sources", "--cross-check", "--pair", "USD-ABC"]) == code
+    assert capsys.readouterr().out.splitlines()[-1].startswith(verdict)

@@ -7,7 +7,7 @@ import pytest
 from gossip_price.adapters.network_file import read_network
 from gossip_price.cli import run
 from gossip_price.localnet.overrides import Overrides
-from gossip_price.network.spec import parse_network
+from gossip_price.network.spec import make_resource, parse_network
 from gossip_price_operator.events import make_events
 from support.protocol.spec_cases import make_raw
 
@@ -68,3 +68,22 @@ def test_the_operator_warns_once_per_generation_and_after_an_upgrade():
     assert make_events(resource, status, status | {"readyNodes": 4}) == []
     epoch = {"number": 2, "members": 4, "hash": "0x02", "start": "2026-01-01T00:00:00Z"}
     assert event in make_events(resource, status, status | {"epoch": epoch})
+
+
+@pytest.mark.parametrize(
+    ("pair", "source", "reason"),
+    [
+        ("GEL-USD", {"name": "coinbase"}, "GEL denotes the Georgian lari"),
+        ("XBT-USD", {"name": "kraken"}, "XBT denotes BTC"),
+        ("GNO-USD", {"name": "coingecko"}, "no asset id is known for GNO"),
+        ("ETH-USD", {"name": "kraken", "exclude": ["ETH"]}, "excluded by"),
+    ],
+)
+def test_operator_warns_of_a_pair_that_every_source_excludes(
+    pair: str, source: dict, reason: str
+) -> None:
+    resource = make_resource({"pairs": ["BTC-USD", pair], "price": {"sources": [source]}})
+    resource["metadata"] |= {"namespace": "n", "uid": "u", "resourceVersion": "1", "generation": 1}
+    (event,) = make_events(resource, {}, {"observedGeneration": 1})
+    assert (event["type"], event["reason"]) == ("Warning", "PairExcluded")
+    assert f"{pair} will have no price ({source['name']}: {reason}" in event["message"]

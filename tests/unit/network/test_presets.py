@@ -89,7 +89,10 @@ def test_single_pair_endpoint_matches_the_all_markets_response(name: str) -> Non
     assert urlsplit(url).netloc == urlsplit(source.url).netloc
     own = VENUES / f"{name}.single.json"
     body = (own if own.exists() else VENUES / f"{name}.json").read_bytes()
-    assert parse(body, reading, source) == read(name, pair)
+    expected = read(name, pair)
+    if name == "gemini":  # only its single ticker has a volume
+        expected = expected._replace(volume=Decimal("2210.5"))
+    assert parse(body, reading, source) == expected
 
 
 @pytest.mark.parametrize("name", [name for name, source in PRESETS.items() if source.stream])

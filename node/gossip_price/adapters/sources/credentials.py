@@ -14,7 +14,7 @@ from typing import Final
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from gossip_price.adapters.sources.response import CUT, SourceError
-from gossip_price.network.sources import Credential
+from gossip_price.network.source_syntax import Credential
 from gossip_price.user_files import UserFileError, read_secret, require_regular
 
 _HIDDEN: Final = "***"

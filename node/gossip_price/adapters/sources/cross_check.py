@@ -10,11 +10,17 @@ from statistics import median
 from typing import Final, NamedTuple
 
 from gossip_price.adapters.sources.observer import SourceAnswer
+from gossip_price.core.types import SourcePrice
+from gossip_price.network.conversions import Derived
+from gossip_price.network.coverage import list_requested_pairs
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.sources import Source
 
 #: A price is far from the rest if it differs from their median by more than this fraction.
 TOLERANCE: Final = 0.02
+#: The source name of a derived price. It is not a valid name for a configured source.
+_DERIVED: Final = "(derived)"
+_UNCONFIRMED: Final = "no other source has a price to compare with; check the asset yourself"
 
 
 class Comparison(NamedTuple):
@@ -36,8 +42,13 @@ def add_references(configured: Sequence[Source]) -> tuple[Source, ...]:
     return (*configured, *(one for one in PRESETS.values() if one.name not in names))
 
 
-def compare(pair: str, answers: Iterable[SourceAnswer], configured: Collection[str]) -> Comparison:
-    """Compare all sources' prices for `pair`. Failures count only for `configured` sources."""
+def compare(
+    pair: str, answers: Iterable[SourceAnswer], configured: Collection[str], needed: int = 1
+) -> Comparison:
+    """Compare all sources' prices for `pair`, of which `configured` sources must supply `needed`.
+
+    Other sources are only references: their failures and deviations are no problem.
+    """
     relevant = [one for one in answers if one.pair == pair]
     # Prices that aggregation rejected for their value are the ones to find.
     prices = {
@@ -51,19 +62,49 @@ def compare(pair: str, answers: Iterable[SourceAnswer], configured: Collection[s
         for one in relevant
         if one.source in configured and one.source not in prices and one.reason != "unlisted"
     ]
+    supplied = len(prices.keys() & set(configured))
     problem = ""
-    if far:
+    if set(far) & set(configured) or 2 * len(far) >= len(prices) > 0:
         problem = (
             f"{', '.join(far)}: more than {TOLERANCE:.0%} from the other sources; check the asset,"
             " then correct the source's aliases or exclude the pair"
         )
     elif failed:
         problem = f"{', '.join(failed)}: no usable price"
-    elif not prices.keys() & set(configured):
+    elif not supplied:
         problem = "no configured source provides this pair"
+    elif supplied < needed:
+        problem = (
+            f"only {supplied} of the configured sources can provide this pair, but minSources is"
+            f" {needed}; add a source that lists it"
+        )
     elif len(prices) == 1:
-        problem = "no other source has a price to compare with; check the asset yourself"
+        problem = _UNCONFIRMED
     return Comparison(pair, len(prices), far, problem)
+
+
+def compare_derived(
+    prices: Iterable[SourcePrice],
+    direct: Sequence[SourceAnswer],
+    components: Sequence[Comparison],
+    derived: Derived,
+) -> list[Comparison]:
+    """Add the comparison of each derived price with the `direct` answers of sources that list it.
+
+    A derived price that passes also confirms its components that have only one source, such as a
+    contract's rate.
+    """
+    added: list[Comparison] = []
+    confirmed: set[str] = set()
+    for one in prices:
+        if one.pair in derived and one.price:
+            own = SourceAnswer(_DERIVED, one.pair, one.pair, one.price)
+            result = compare(one.pair, [own, *direct], [_DERIVED])
+            added += [result] * (result.compared > 1)
+            if not result.problem:
+                confirmed.update(list_requested_pairs([one.pair], (), derived))
+    kept = [one for one in components if one.problem != _UNCONFIRMED or one.pair not in confirmed]
+    return [*kept, *added]
 
 
 def _is_far(name: str, prices: dict[str, int]) -> bool:

@@ -39,7 +39,11 @@ from gossip_price.network.conversions import (
     multiply,
     order_derived,
 )
-from gossip_price.network.coverage import find_coverage_problem, list_requested_pairs
+from gossip_price.network.coverage import (
+    find_coverage_problem,
+    list_requested_pairs,
+    resolve_derived,
+)
 from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.ports import Clock
@@ -124,6 +128,7 @@ class HttpPriceSource:
             raise ValueError(
                 f"timeout_s and max_age_s must be positive, got {timeout_s} and {max_age_s}"
             )
+        derived = resolve_derived(derived, sources)
         # Fail only if no pair can be priced. Otherwise one unsupported pair from a new epoch would
         # stop the node from restarting.
         problems = [find_coverage_problem((pair,), sources, derived) for pair in pairs]
@@ -220,14 +225,16 @@ class HttpPriceSource:
             for source in self._sources
         }
         # Pairs that serve only as conversion rates are not listed here and need just one quote.
-        published = set(pairs)
-        needed = {
-            pair: self.min_sources if pair in published else self._count_needed_for_leg(pair)
-            for pair in required
-        }
+        is_leg = dict.fromkeys(required, True) | dict.fromkeys(pairs, False)
+
+        def is_covered(pair: str) -> bool:
+            good = self._list_good(pair, by_source)
+            if pair not in is_leg:
+                return bool(good)
+            return len(good) >= self._count_needed(pair, good, is_leg=is_leg[pair])
 
         def is_enough(pairs: Collection[str]) -> bool:
-            return all(self._count_good(pair, by_source) >= needed.get(pair, 1) for pair in pairs)
+            return all(map(is_covered, pairs))
 
         tasks = [
             asyncio.create_task(client.query(requested[name], by_source[name], is_enough))
@@ -248,39 +255,45 @@ class HttpPriceSource:
             for pair in requested[name]:
                 results.setdefault(pair, too_late)
         self.observed_ms = self._clock.now().wall_ms
-        self._newest = self._aggregate_all(all_pairs, by_source, needed)
+        self._newest = self._aggregate_all(all_pairs, by_source, is_leg)
         self._failures.record({pair: one.results for pair, one in self._newest.items()})
         self.seen = tuple(self._newest[pair].seen for pair in pairs)
         return self.seen
 
-    def _count_needed_for_leg(self, pair: str) -> int:
-        """Return the number of quotes required for a pair that is only a component of others.
+    def _count_needed(self, pair: str, good: Collection[str], *, is_leg: bool) -> int:
+        """Return the number of quotes that a pair requires, given the sources with a `good` one.
 
-        A contract's rate has no other source, so its on-chain sources are enough.
+        A contract's rate may have no other source. For a pair that is only a component of others,
+        it is therefore enough that all its on-chain sources have a quote.
         """
-        on_chain = sum(
-            source.chain is not None and not source.find_exclusion(pair) for source in self._sources
-        )
-        return min(self.min_sources, on_chain or self.min_sources)
+        on_chain = [
+            one.name
+            for one in self._sources
+            if is_leg and one.chain and not one.find_exclusion(pair)
+        ]
+        if on_chain and all(name in good for name in on_chain):
+            return min(self.min_sources, len(on_chain))
+        return self.min_sources
 
     def _get_bounds(self, pair: str) -> PriceBounds:
         return self._bounds.get(pair, UNBOUNDED)
 
-    def _count_good(self, pair: str, by_source: _ResultsBySource) -> int:
-        """Count the usable quotes so far. Bounds cannot be checked before a quote is converted."""
+    def _list_good(self, pair: str, by_source: _ResultsBySource) -> list[str]:
+        """List the sources with a usable quote so far. Bounds apply only after conversion."""
         bounds = self._get_bounds(pair)
-        return sum(
-            not bounds.find_violation(result.price) or bool(source.find_rate(pair))
+        return [
+            source.name
             for source in self._sources
             if isinstance(result := by_source[source.name].get(pair), Quote)
-        )
+            and (not bounds.find_violation(result.price) or source.find_rate(pair))
+        ]
 
     def _aggregate(self, pair: str, results: QuoteResults, min_sources: int) -> Aggregate:
         bounds = self._get_bounds(pair)
         return aggregate(pair, results, min_sources, is_weighted=self._is_weighted, bounds=bounds)
 
     def _aggregate_all(
-        self, all_pairs: Sequence[str], by_source: _ResultsBySource, minimums: Mapping[str, int]
+        self, all_pairs: Sequence[str], by_source: _ResultsBySource, is_leg: Mapping[str, bool]
     ) -> dict[str, Aggregate]:
         """Aggregate the conversion rates first, then the requested pairs, then derived pairs."""
         rates = {
@@ -306,7 +319,10 @@ class HttpPriceSource:
         for pair in all_pairs:
             results = {name: given[pair] for name, given in by_source.items() if pair in given}
             converted = convert(results, {name: rates[name][pair] for name in results}, prices)
-            one = self._aggregate(pair, converted, minimums.get(pair, self.min_sources))
+            one = self._aggregate(pair, converted, 1)
+            minimum = self._count_needed(pair, one.seen.sources, is_leg=is_leg.get(pair, False))
+            if len(one.seen.sources) < minimum:
+                one = self._aggregate(pair, converted, minimum)
             aggregated[pair] = one
             for name, result in one.results.items():
                 outcome = result.reason if isinstance(result, SourceError) else GOOD

@@ -12,7 +12,6 @@ import logging
 import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from decimal import Decimal
 from functools import partial
 from typing import Any, Final
 
@@ -161,8 +160,8 @@ class StreamClient:
         self._newest_ms = 0
         #: The latest source timestamp (wall time) received on this connection, by pair.
         self._dated_ms: dict[str, int] = {}
-        #: The latest price and volume by pair, for a stream that lacks its source's book.
-        self._traded: dict[str, tuple[Decimal, Decimal | None]] = {}
+        #: The latest quote by pair, for a stream that lacks its source's book.
+        self._traded: dict[str, Quote] = {}
         #: The last JSON message without a usable price. It may explain why no prices arrive.
         self._last_message = b""
         self._pause_ms = 0
@@ -321,14 +320,14 @@ class StreamClient:
     def _is_current(self, reading: Reading, quote: Quote) -> bool:
         """Return whether a streamed quote is as reliable as a response with a book.
 
-        Without a book, only a change of price or volume shows that the last trade is recent.
+        Without a book, only a new price or a higher volume shows that the last trade is recent. A
+        rolling volume also falls without trades.
         """
         if reading.bid_path or not self._source.bid_path:
             return True
-        traded = quote.price, quote.volume
-        is_changed = self._traded.get(reading.pair, traded) != traded
-        self._traded[reading.pair] = traded
-        return is_changed
+        before = self._traded.get(reading.pair, quote)
+        self._traded[reading.pair] = quote
+        return quote.price != before.price or (quote.volume or 0) > (before.volume or 0)
 
     def _explain_silence(self) -> SourceError:
         excerpt = f"; last message: {show(self._last_message)}" if self._last_message else ""

@@ -18,10 +18,12 @@ NODES_PER_ADDRESS: Final = 4
 #: Bounds of the exponential backoff after throttling without a Retry-After header.
 PAUSE_S_MIN: Final = 10
 PAUSE_S_MAX: Final = 600
-#: Throttling shows that more clients share the address, so it halves this node's share, down to
-#: this fraction of the original.
+#: A limit with a longer window is applied pro rata to this one, so a spent budget returns soon.
+WINDOW_S_MAX: Final = 60
+#: Throttling shows that more clients share the address, so it doubles the time for which a response
+#: is reused, up to this factor. It never withholds a request that is needed for a current price.
 SLOWDOWN_MAX: Final = 16
-#: The share doubles again after this long without throttling.
+#: The factor halves again after this long without throttling.
 RECOVERY_MS: Final = 3_600_000
 
 
@@ -31,7 +33,11 @@ class Throttle:
     def __init__(self, limit: RateLimit | None, clock: Clock) -> None:
         self._limit = limit
         self._clock = clock
-        self._allowed = max(1, limit.requests // NODES_PER_ADDRESS) if limit else 0
+        self._allowed = self._window_ms = 0
+        if limit is not None:
+            window_s = min(limit.window_s, WINDOW_S_MAX)
+            self._allowed = max(1, limit.requests * window_s // limit.window_s // NODES_PER_ADDRESS)
+            self._window_ms = window_s * 1_000
         #: When the most recent requests were or will be sent (monotonic), oldest first.
         self._sent_ms: deque[int] = deque(maxlen=self._allowed)
         self._slowdown = 1
@@ -49,22 +55,23 @@ class Throttle:
         """Return the seconds until the budget allows another request."""
         if not self._sent_ms or len(self._sent_ms) < self._allowed:
             return 0
-        return max(0, self._sent_ms[0] + self._get_window_ms() - self._clock.now().mono_ms) / 1_000
+        return max(0, self._sent_ms[0] + self._window_ms - self._clock.now().mono_ms) / 1_000
 
     def is_scarce(self, age_ms: int) -> bool:
         """Return whether a response of this age should be reused to save a request.
 
-        Once half of the budget is spent, the rest is spread evenly, so that no long gap follows.
+        Requests are spread evenly once half of the budget is spent, and after throttling.
         """
         if not self._allowed:
             return False
-        window_ms = self._get_window_ms()
+        slowdown = self._get_slowdown()
         middle = self._allowed // 2 + 1
         is_half_spent = (
             len(self._sent_ms) >= middle
-            and self._sent_ms[-middle] > self._clock.now().mono_ms - window_ms
+            and self._sent_ms[-middle] > self._clock.now().mono_ms - self._window_ms
         )
-        return self.get_delay_s() > 0 or (is_half_spent and age_ms * self._allowed < window_ms)
+        is_early = age_ms * self._allowed < self._window_ms * slowdown
+        return self.get_delay_s() > 0 or (is_early and (is_half_spent or slowdown > 1))
 
     def reserve(self) -> float:
         """Count a request, and return the seconds to wait before sending it."""
@@ -101,8 +108,8 @@ class Throttle:
         self.pause_error, self._paused_until_ms = SourceError(error.reason, detail), until_ms
         return self.pause_error
 
-    def _get_window_ms(self) -> int:
+    def _get_slowdown(self) -> int:
         now_ms = self._clock.now().mono_ms
         if self._slowdown > 1 and now_ms - self._slowed_ms >= RECOVERY_MS:
             self._slowdown, self._slowed_ms = self._slowdown // 2, now_ms
-        return self._limit.window_s * 1_000 * self._slowdown if self._limit else 0
+        return self._slowdown

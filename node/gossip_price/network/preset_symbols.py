@@ -41,7 +41,9 @@ ALIASES: Final[Mapping[str, Mapping[str, str]]] = {
     "bitget": {"AI": "AIGENSYN", "NEIRO": "NEIROCTO", "RON": "RONIN", **_EITHER_NAME},
     "gate": {
         "AI": "AIGENSYN", "AXL": "WAXL", "BEAM": "BEAMX", "EDGE": "EDGEX", "ELON": "DOGELONMARS",
-        "GTC": "GITCOIN", "QI": "BENQI", "TST": "TSTBSC", "XNO": "NANO", **_EITHER_NAME,
+        "GTC": "GITCOIN", "QI": "BENQI", "TST": "TSTBSC", "XNO": "NANO",
+        # While Gate listed TONCOIN, its TON was another token.
+        **dict.fromkeys(_RENAMED, "TONCOIN|TON|GRAM"),
     },
     "mexc": {
         "ALT": "ALTLAYER", "AXL": "WAXL", "BEAM": "BEAMX", "FLUX": "FLUX1|FLUX",

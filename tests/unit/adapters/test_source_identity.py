@@ -212,7 +212,9 @@ def test_derivation_that_cannot_keep_both_meanings_is_refused(exchanges: Exchang
 
 
 @pytest.mark.parametrize("pair", ["TON-USDT", "GRAM-USDT"])
-@pytest.mark.parametrize("listed", [{"TON": 3}, {"GRAM": 3}, {"TON": 3, "GRAM": 1}])
+@pytest.mark.parametrize(
+    "listed", [{"TON": 3}, {"GRAM": 3}, {"TON": 3, "GRAM": 1}, {"TONCOIN": 3, "TON": 1}]
+)
 async def test_former_symbol_is_preferred_while_it_is_listed(
     exchanges: Exchanges, pair: str, listed: dict[str, int]
 ) -> None:

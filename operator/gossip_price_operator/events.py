@@ -106,7 +106,7 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
         since = f"{warning.path} {resource['metadata']['generation']}"
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
     if unpriced := find_unpriced(spec):
-        more = f" (and {len(unpriced) - 1} more)" * (len(unpriced) > 1)
+        more = f" (and {len(unpriced) - 1} more)" if len(unpriced) > 1 else ""
         since = str(resource["metadata"]["generation"])
         yield _EventData("PairExcluded", f"{unpriced[0]}{more}", since, at, is_warning=True)
 

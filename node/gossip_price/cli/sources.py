@@ -213,7 +213,7 @@ def _format_comparison(one: Comparison) -> str:
     verdict = f"FAILED: {one.problem}"
     if not one.problem:
         verdict = f"{one.compared - len(one.far)} sources agree"
-        verdict += f"; do not add {', '.join(one.far)}, whose price differs" * bool(one.far)
+        verdict += f"; do not add {', '.join(one.far)}, whose price differs" if one.far else ""
     return f"cross-check {one.pair}: {verdict}"
 
 

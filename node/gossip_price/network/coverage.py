@@ -81,11 +81,8 @@ def find_coverage_problem(
 
     This happens if a source would return the same price for different pairs, if no source can
     provide a pair, or if no source provides the rate that converts another source's quote currency.
+    `derived` is the result of `resolve_derived`.
     """
-    try:
-        derived = resolve_derived(derived, sources)
-    except ValueError as error:
-        return str(error)
     requested = list_requested_pairs(pairs, (), derived)
     for source in sources:
         if source.is_ambiguous(requested):

@@ -10,6 +10,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
+from gossip_price.network.document import SYMBOL_PATTERN
+
 #: Placeholders allowed in braces in a URL or path template.
 PLACEHOLDERS: Final = ("base", "quote", "pair", "base_lower", "quote_lower", "pair_lower")
 #: URL placeholder for a comma-separated list of pairs in one request.
@@ -20,7 +22,6 @@ TEXT_LENGTH_MAX: Final = 1_024
 #: Locations from which a credential can be read.
 PLACES: Final = ("env", "file", "secret")
 
-CURRENCY: Final = re.compile(r"[A-Z0-9]{1,12}")
 #: Aliases may contain Unicode, because exchanges name markets in any language.
 ALIAS: Final = re.compile(r"(?![ |])(?!.*\|\|)[^{}\x00-\x1f\x7f\ud800-\udfff]{1,64}(?<![ |])")
 _HEADER: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
@@ -45,15 +46,15 @@ def find_currency_problems(
     if len(dict(names)) < len(names):
         yield f"{field}: each currency may appear only once"
     for ours, theirs in names:
-        if not CURRENCY.fullmatch(ours) or not allowed.fullmatch(theirs):
+        if not SYMBOL_PATTERN.fullmatch(ours) or not allowed.fullmatch(theirs):
             expected = (
                 "another symbol"
-                if allowed is CURRENCY
+                if allowed is SYMBOL_PATTERN
                 else "1 to 64 characters without braces or empty alternatives"
             )
             yield (
                 f"{field}: got {ours!r} = {theirs!r}, expected an upper-case currency symbol"
-                f" mapped to {'another symbol' if allowed is CURRENCY else expected}"
+                f" mapped to {'another symbol' if allowed is SYMBOL_PATTERN else expected}"
             )
 
 

@@ -16,10 +16,10 @@ from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from gossip_price.network.chain_markets import Chain
+from gossip_price.network.document import SYMBOL_PATTERN
 from gossip_price.network.source_syntax import (
     ALIAS,
     BRACES,
-    CURRENCY,
     PAIRS,
     TEXT_LENGTH_MAX,
     Credential,
@@ -456,7 +456,7 @@ def find_problems(source: Source) -> list[str]:
             f"time_unit: got {source.time_unit!r}, expected one of {', '.join(TIME_UNITS)}"
         )
     problems += find_currency_problems("aliases", source.aliases, ALIAS)
-    problems += find_currency_problems("quotes", source.quotes, CURRENCY)
+    problems += find_currency_problems("quotes", source.quotes, SYMBOL_PATTERN)
     if source.invertible and source.quotes:
         problems.append("invertible: cannot be combined with quotes")
     problems += find_credential_problems("headers", source.headers)

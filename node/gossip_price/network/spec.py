@@ -14,7 +14,7 @@ from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
-from gossip_price.network.coverage import find_coverage_problem, list_excluded
+from gossip_price.network.coverage import find_coverage_problem, list_excluded, resolve_derived
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     ZERO_HASH,
@@ -72,6 +72,15 @@ def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 
+def _check_sources(pairs: Sequence[str], price: PricePart) -> list[Problem]:
+    try:
+        derived = resolve_derived(price.derived, price.sources)
+    except ValueError as error:
+        return [Problem("spec.price.derived", None, str(error), is_sentence=True)]
+    problem = find_coverage_problem(pairs, price.sources, derived)
+    return [Problem("spec.price.sources", None, problem, is_sentence=True)] if problem else []
+
+
 def parse_network(raw: object) -> PriceNetwork:
     """Validate a decoded PriceNetwork resource. Raises SpecError with every problem."""
     problems: list[Problem] = []
@@ -84,8 +93,7 @@ def parse_network(raw: object) -> PriceNetwork:
         spec = network.spec
         # With documentRef the pairs are not known here, so the nodes check them.
         pairs = spec.pairs if spec.document_ref is None else ()
-        if problem := find_coverage_problem(pairs, spec.price.sources, spec.price.derived):
-            problems.append(Problem("spec.price.sources", None, problem, is_sentence=True))
+        problems += _check_sources(pairs, spec.price)
         if (bounded := len(spec.price_bounds)) > BOUNDED_PAIRS_MAX:
             allowed = f"minPrice or maxPrice on at most {BOUNDED_PAIRS_MAX} pairs"
             problems.append(Problem("spec.pairs", f"{bounded} pairs with bounds", allowed))

@@ -7,6 +7,7 @@ import pytest
 from gossip_price.network.preset_symbols import ALIASES
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.source_mapping import format_source, parse_source
+from gossip_price.network.spec import make_resource, parse_network
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 
@@ -207,6 +208,9 @@ async def test_derived_pair_does_not_mix_a_token_with_a_currency(
 
 
 def test_derivation_that_cannot_keep_both_meanings_is_refused(exchanges: Exchanges) -> None:
+    spec = {"pairs": ["SOL-RON"], "price": {"derived": {"SOL-RON": ["SOL-MNT", "MNT-RON"]}}}
+    with pytest.raises(ValueError, match=r"spec\.price\.derived: SOL-RON: RON would denote"):
+        parse_network(make_resource(spec))
     with pytest.raises(ValueError, match="RON would denote a token in RON-MNT"):
         exchanges.start_node("coinbase", derived={"SOL-RON": ["SOL-MNT", "MNT-RON"]})
 

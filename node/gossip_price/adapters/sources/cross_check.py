@@ -47,7 +47,7 @@ def compare(
 ) -> Comparison:
     """Compare all sources' prices for `pair`, of which `configured` sources must supply `needed`.
 
-    Other sources are only references: their failures and deviations are no problem.
+    Other sources are only references: they may fail, and a minority of them may deviate.
     """
     relevant = [one for one in answers if one.pair == pair]
     # Prices that aggregation rejected for their value are the ones to find.
@@ -64,7 +64,8 @@ def compare(
     ]
     supplied = len(prices.keys() & set(configured))
     problem = ""
-    if set(far) & set(configured) or 2 * len(far) >= len(prices) > 0:
+    has_majority = 2 * len(far) < len(prices)
+    if far and (set(far) & set(configured) or not has_majority):
         problem = (
             f"{', '.join(far)}: more than {TOLERANCE:.0%} from the other sources; check the asset,"
             " then correct the source's aliases or exclude the pair"
@@ -100,7 +101,8 @@ def compare_derived(
         if one.pair in derived and one.price:
             own = SourceAnswer(_DERIVED, one.pair, one.pair, one.price)
             result = compare(one.pair, [own, *direct], [_DERIVED])
-            added += [result] * (result.compared > 1)
+            if result.compared > 1:
+                added.append(result)
             if not result.problem:
                 confirmed.update(list_requested_pairs([one.pair], (), derived))
     kept = [one for one in components if one.problem != _UNCONFIRMED or one.pair not in confirmed]

@@ -224,7 +224,8 @@ class HttpPriceSource:
             )
             for source in self._sources
         }
-        # Pairs that serve only as conversion rates are not listed here and need just one quote.
+        # A leg is a pair that is only a component of derived pairs. Pairs that serve only as
+        # conversion rates are not listed here and need just one quote.
         is_leg = dict.fromkeys(required, True) | dict.fromkeys(pairs, False)
 
         def is_covered(pair: str) -> bool:

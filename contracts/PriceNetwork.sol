@@ -4,6 +4,8 @@ pragma solidity 0.8.39;
 import {ECDSA} from "@openzeppelin/contracts/utils/cryptography/ECDSA.sol";
 import {MerkleProof} from "@openzeppelin/contracts/utils/cryptography/MerkleProof.sol";
 
+import {Answer, makeAnswer} from "./Answer.sol";
+
 /// @notice The members that may sign reports from a given round onwards.
 /// @param id The hash of the epoch document.
 /// @param start The epoch's first round, in Unix seconds.
@@ -39,10 +41,8 @@ struct Signed {
 /// no owner and cannot be upgraded.
 /// @dev docs/protocol.md specifies the signed messages.
 contract PriceNetwork {
-    struct Answer {
-        uint96 price;
-        uint64 round;
-    }
+    /// @notice Version 1 lacks this function, and does not revoke the keys of earlier epochs.
+    uint256 public constant version = 2;
 
     bytes32 private constant REPORT = keccak256("Report(bytes32 epoch,uint64 round,bytes32 prices)");
     bytes32 private constant HANDOVER = keccak256(
@@ -55,11 +55,12 @@ contract PriceNetwork {
     bytes32 public newest;
     /// @notice The hash of the epoch before the newest, or zero before the first handover.
     bytes32 public previous;
-    /// @notice The first round that an epoch may no longer sign, by the hash of the `Epoch`.
-    /// @dev An epoch expires when its successor's successor starts. Unknown epochs map to zero.
+    /// @notice The Unix time at which an epoch ends, by the hash of the `Epoch`.
+    /// @dev An epoch ends when its successor starts. Unknown epochs map to zero.
     mapping(bytes32 terms => uint256 round) public left;
-    /// @notice Each pair's latest price and its round. The round is zero if there is no price.
-    mapping(bytes32 pair => Answer) public latest;
+    /// @dev Each pair's two latest answers, in either order. An update overwrites the older one,
+    /// so keeping the previous answer costs one read and no write.
+    mapping(bytes32 pair => Answer[2]) private _answers;
 
     event Updated(bytes32 indexed pair, uint256 price, uint64 round);
     event Followed(bytes32 indexed epoch, Epoch terms);
@@ -71,6 +72,7 @@ contract PriceNetwork {
     error OtherReport(bytes32 pair);
     error NotSigned(uint256 member);
     error TooFewSigners();
+    error StartNotLater();
 
     /// @notice All trust derives from the first epoch. Before relying on a deployment, compare its
     /// first `Followed` event with the network's epoch document.
@@ -85,11 +87,11 @@ contract PriceNetwork {
                 networkId
             )
         );
-        if (first.minimumSigners == 0) revert TooFewSigners();
         _follow(first);
     }
 
-    /// @notice Stores prices from one report, skipping pairs that have this round or a later one.
+    /// @notice Stores prices from one report, skipping pairs that have a price from a later epoch,
+    /// or from this epoch and the same or a later round.
     /// @dev Reverts with NothingNewer if every pair is skipped, so a sender can detect a redundant
     /// update with a gas estimate instead of paying for it.
     /// @param epoch The epoch whose members signed the report.
@@ -99,18 +101,19 @@ contract PriceNetwork {
     function update(Epoch calldata epoch, uint64 round, Price[] calldata prices, Signed calldata signed)
         external
     {
-        if (round < epoch.start || round >= left[keccak256(abi.encode(epoch))]) revert EpochNotInForce();
-        // A round far in the future would block all updates until then.
+        uint256 end = left[keccak256(abi.encode(epoch))];
+        // Signers choose the round, so only the block time stops retired keys from backdating it.
+        if (round < epoch.start || round >= end || block.timestamp >= end) revert EpochNotInForce();
+        // A chain's clock may lag, but a round far ahead would block the epoch's updates until then.
         if (round > block.timestamp + 1 hours) revert NotYet();
         bytes32 root = _getRoot(prices[0]);
         _check(epoch, keccak256(abi.encode(REPORT, epoch.id, round, root)), signed);
         bool isNewer = false;
         for (uint256 i = 0; i < prices.length; ++i) {
             Price calldata given = prices[i];
-            if (_getRoot(given) != root) revert OtherReport(given.pair);
+            if (i != 0 && _getRoot(given) != root) revert OtherReport(given.pair);
             if (given.price == 0 || given.price > type(uint96).max) revert NoPrice(given.pair);
-            if (round <= latest[given.pair].round) continue;
-            latest[given.pair] = Answer(uint96(given.price), round);
+            if (!_store(given.pair, makeAnswer(epoch.start, round, uint96(given.price)))) continue;
             emit Updated(given.pair, given.price, round);
             isNewer = true;
         }
@@ -118,11 +121,13 @@ contract PriceNetwork {
     }
 
     /// @notice Adopts the next epoch, given a handover signed by a quorum of the newest epoch.
+    /// The outgoing epoch can store no price once `next` has started.
     /// @param epoch The newest epoch known to this contract.
     /// @param next Its successor.
     /// @param signed A quorum's signatures over the handover.
     function follow(Epoch calldata epoch, Epoch calldata next, Signed calldata signed) external {
         if (keccak256(abi.encode(epoch)) != newest) revert EpochNotInForce();
+        if (next.start <= epoch.start) revert StartNotLater();
         bytes32 signers = keccak256(abi.encodePacked(next.signers));
         bytes32 terms =
             keccak256(abi.encode(HANDOVER, epoch.id, next.id, next.start, signers, next.minimumSigners));
@@ -130,8 +135,67 @@ contract PriceNetwork {
         _follow(next);
     }
 
+    /// @notice Returns a pair's latest price and its round. The round is zero if there is no price.
+    function latest(bytes32 pair) external view returns (uint96 price, uint64 round) {
+        Answer answer = latestAnswer(pair);
+        return (answer.price(), answer.round());
+    }
+
+    /// @notice Returns a pair's latest answer, or zero if there is none.
+    function latestAnswer(bytes32 pair) public view returns (Answer answer) {
+        (, answer,) = _read(_answers[pair]);
+    }
+
+    /// @notice Returns a pair's newest answer whose round is at most `round`, or zero if that answer
+    /// is not kept. This contract keeps the two latest.
+    function findAnswer(bytes32 pair, uint256 round) external view virtual returns (Answer) {
+        (, Answer last, Answer before) = _read(_answers[pair]);
+        if (last.round() <= round) return last;
+        return before.round() <= round ? before : Answer.wrap(0);
+    }
+
+    /// @notice Returns everything that a pusher needs, in one call.
+    /// @param terms Hashes of `Epoch` structs.
+    /// @return time The block time.
+    /// @return newestTerms The value of `newest`.
+    /// @return ends The value of `left` for each of `terms`.
+    /// @return answers The latest answer of each of `pairs`.
+    function getState(bytes32[] calldata terms, bytes32[] calldata pairs)
+        external
+        view
+        returns (uint256 time, bytes32 newestTerms, uint256[] memory ends, Answer[] memory answers)
+    {
+        ends = new uint256[](terms.length);
+        for (uint256 i = 0; i < terms.length; ++i) ends[i] = left[terms[i]];
+        answers = new Answer[](pairs.length);
+        for (uint256 i = 0; i < pairs.length; ++i) answers[i] = latestAnswer(pairs[i]);
+        return (block.timestamp, newest, ends, answers);
+    }
+
+    /// @dev Stores `answer` and returns true, unless the pair's latest answer is at least as new.
+    function _store(bytes32 pair, Answer answer) internal virtual returns (bool) {
+        Answer[2] storage slots = _answers[pair];
+        (uint256 older, Answer last, Answer before) = _read(slots);
+        if (!answer.supersedes(last)) return false;
+        if (last.round() == 0) {
+            // Allocate both slots now, so that all later updates cost the same.
+            slots[older ^ 1] = answer;
+        } else if (last.round() >= answer.round()) {
+            // An earlier epoch signed rounds past its end before the handover arrived. Drop them.
+            slots[older ^ 1] = before.round() < answer.round() ? before : answer;
+        }
+        slots[older] = answer;
+        return true;
+    }
+
+    function _read(Answer[2] storage slots) private view returns (uint256 older, Answer last, Answer before) {
+        (Answer first, Answer second) = (slots[0], slots[1]);
+        return first.supersedes(second) ? (1, first, second) : (0, second, first);
+    }
+
     function _follow(Epoch memory next) private {
-        left[previous] = next.start;
+        if (next.minimumSigners == 0) revert TooFewSigners();
+        if (newest != 0) left[newest] = next.start;
         previous = newest;
         newest = keccak256(abi.encode(next));
         left[newest] = type(uint256).max;

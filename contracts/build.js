@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
 const solc = require("solc");
-const NAMES = ["PriceNetwork", "PriceFeed"];
+const NAMES = ["PriceNetwork", "PriceNetworkWithHistory", "PriceFeed", "Version1Reader"];
 const TARGET = new URL("../node/gossip_price/evm/contracts.json", import.meta.url);
 
 const read = (name) => readFileSync(new URL(name, import.meta.url), "utf8");
@@ -17,7 +17,7 @@ const input = {
     outputSelection: { "*": { "*": ["abi", "evm.bytecode.object", "metadata"] } },
   },
 };
-const find = (path) => ({ contents: readFileSync(require.resolve(path), "utf8") });
+const find = (path) => ({ contents: path.startsWith("@") ? readFileSync(require.resolve(path), "utf8") : read(path) });
 const output = JSON.parse(solc.compile(JSON.stringify(input), { import: find }));
 for (const error of output.errors ?? []) console.error(error.formattedMessage);
 if (output.errors?.length) process.exit(1);

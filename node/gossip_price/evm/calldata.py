@@ -35,8 +35,7 @@ def encode_update(
     listed = tuple(prices)
     (report,) = {one.report for one in listed}
     encoded = (
-        join(int.from_bytes(pad_pair(one.pair)), one.price, _list_words(one.proof))
-        for one in listed
+        join(int.from_bytes(pad_pair(one.pair)), one.price, list_words(one.proof)) for one in listed
     )
     signed = _encode_signed(document, signatures)
     return _UPDATE + join(encode_terms(document), report.round, _list(encoded), signed)
@@ -50,7 +49,7 @@ def encode_follow(document: Document, following: Document, signatures: Signature
 
 def encode_terms(document: Document) -> bytes:
     """Encode an epoch document as the contract's `Epoch` struct."""
-    signers = _list_words(document.addresses)
+    signers = list_words(document.addresses)
     return join(int.from_bytes(document.hash), document.start, document.minimum_signers, signers)
 
 
@@ -99,5 +98,6 @@ def _list(items: Iterable[bytes]) -> bytes:
     return _word(len(listed)) + join(*listed)
 
 
-def _list_words(items: Sequence[bytes]) -> bytes:
+def list_words(items: Sequence[bytes]) -> bytes:
+    """ABI-encode a dynamic array of `bytes32` or `address` values."""
     return _word(len(items)) + b"".join(item.rjust(32, b"\0") for item in items)

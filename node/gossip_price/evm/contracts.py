@@ -25,14 +25,17 @@ class Contract(msgspec.Struct, frozen=True):
 
 @lru_cache(maxsize=1)
 def read_contracts() -> dict[str, Contract]:
-    """Return the compiled `PriceNetwork` and `PriceFeed` contracts by name."""
+    """Return the compiled contracts by name."""
     return msgspec.json.decode(_FILE.read_bytes(), type=dict[str, Contract])
 
 
-def make_network_code(document: Document) -> bytes:
-    """Return the transaction data that deploys a PriceNetwork trusting the epoch `document`."""
-    network_id = int(document.network_id, 16)
-    return _get_code("PriceNetwork") + join(network_id, encode_terms(document))
+def make_network_code(document: Document, *, keeps_history: bool = False) -> bytes:
+    """Return the transaction data that deploys a PriceNetwork trusting the epoch `document`.
+
+    With `keeps_history`, the contract keeps every price instead of each pair's two latest.
+    """
+    name = "PriceNetworkWithHistory" if keeps_history else "PriceNetwork"
+    return get_code(name) + join(int(document.network_id, 16), encode_terms(document))
 
 
 def make_feed_code(network: bytes, pair: str, decimals: int) -> bytes:
@@ -41,8 +44,9 @@ def make_feed_code(network: bytes, pair: str, decimals: int) -> bytes:
     `network` is the address of the PriceNetwork contract that the feed reads.
     """
     named = int.from_bytes(pad_pair(pair))
-    return _get_code("PriceFeed") + join(int.from_bytes(network), named, decimals)
+    return get_code("PriceFeed") + join(int.from_bytes(network), named, decimals)
 
 
-def _get_code(name: str) -> bytes:
+def get_code(name: str) -> bytes:
+    """Return a contract's creation code, without constructor arguments."""
     return bytes.fromhex(read_contracts()[name].bytecode.removeprefix("0x"))

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from eth.chains.base import MiningChain
@@ -13,6 +15,7 @@ from eth.vm.forks.prague import PragueVM
 from eth_keys.datatypes import PrivateKey
 
 from gossip_price.crypto import keccak256
+from gossip_price.evm.calldata import encode_terms, join
 from gossip_price.evm.contracts import make_feed_code, make_network_code, read_contracts
 from gossip_price.network.document import Document
 
@@ -22,7 +25,7 @@ _GAS_MAX = 10_000_000
 _FUNDED_ACCOUNT = {"balance": 10**30, "nonce": 0, "code": b"", "storage": {}}
 #: The genesis timestamp, which is later than every round of the sample networks.
 GENESIS_TIME = 4_000_000_000
-_GENESIS = {"difficulty": 0, "gas_limit": 100_000_000, "timestamp": GENESIS_TIME}
+_RELEASED = Path(__file__).resolve().parents[2] / "compat/releases/a0bdc29/contracts.json"
 _ERRORS = {
     keccak256(f"{item['name']}({','.join(one['type'] for one in item['inputs'])})".encode())[:4]: (
         item["name"]
@@ -37,22 +40,42 @@ class RevertedError(Exception):
     """A call reverted. The message is the name of the contract's custom error, if it has one."""
 
 
-class Chain:
-    """An EVM chain that mines one block per transaction."""
+def make_released_network_code(document: Document) -> bytes:
+    """Return the transaction data that deploys the PriceNetwork of release a0bdc29."""
+    code = bytes.fromhex(json.loads(_RELEASED.read_text())["PriceNetwork"]["bytecode"][2:])
+    return code + join(int(document.network_id, 16), encode_terms(document))
 
-    def __init__(self) -> None:
+
+class Chain:
+    """An EVM chain that mines one block per transaction. Each block adds a second to `time`."""
+
+    def __init__(self, time: int = GENESIS_TIME) -> None:
+        genesis = {"difficulty": 0, "gas_limit": 100_000_000, "timestamp": time}
         make = build(MiningChain, fork_at(PragueVM, 0), disable_pow_check())
-        self._chain: Any = make.from_genesis(AtomicDB(), _GENESIS, {_SENDER: _FUNDED_ACCOUNT})
+        self._chain: Any = make.from_genesis(AtomicDB(), genesis, {_SENDER: _FUNDED_ACCOUNT})
+        self.set_time(time + 1)
         self._will_roll_back = False
         #: Total gas used by the last transaction, including calldata.
         self.gas_used = 0
+
+    @property
+    def time(self) -> int:
+        """The timestamp of the block that the next call or transaction runs in."""
+        return self._chain.header.timestamp
+
+    def set_time(self, time: int) -> None:
+        """Set the next block's timestamp, which must be later than the last block's."""
+        self._chain.header = self._chain.header.copy(timestamp=time)
 
     def deploy(self, code: bytes) -> str:
         """Deploy a contract and return its address."""
         return "0x" + bytes(self._apply(b"", code).msg.storage_address).hex()
 
-    def deploy_network(self, document: Document) -> str:
-        return self.deploy(make_network_code(document))
+    def deploy_network(self, document: Document, *, keeps_history: bool = False) -> str:
+        return self.deploy(make_network_code(document, keeps_history=keeps_history))
+
+    def deploy_released_network(self, document: Document) -> str:
+        return self.deploy(make_released_network_code(document))
 
     def deploy_feed(self, network: str, pair: str, decimals: int) -> str:
         return self.deploy(make_feed_code(bytes.fromhex(network[2:]), pair, decimals))
@@ -74,10 +97,13 @@ class Chain:
         price, round_ = self.call(network, "latest(bytes32)", padded)
         return price, round_
 
-    def run(self, to: str, data: bytes) -> bytes:
-        """Execute a call without changing state and return its output. Raises RevertedError."""
+    def run(self, to: str | None, data: bytes) -> bytes:
+        """Execute a call without changing state and return its output. Raises RevertedError.
+
+        Without `to`, `data` is creation code.
+        """
         with self.rolled_back():
-            return bytes(self._apply(bytes.fromhex(to[2:]), data).output)
+            return bytes(self._apply(bytes.fromhex(to[2:]) if to else b"", data).output)
 
     @contextmanager
     def rolled_back(self) -> Iterator[None]:
@@ -105,7 +131,9 @@ class Chain:
         _, _, computation = self._chain.apply_transaction(transaction)
         self.gas_used = self._chain.header.gas_used - used
         if not self._will_roll_back:
+            time = self.time
             self._chain.mine_block()
+            self.set_time(time + 1)  # py-evm would use the wall clock if that is later
         if computation.is_error:
             output = bytes(computation.output)
             raise RevertedError(_ERRORS.get(output[:4], str(computation.error)))

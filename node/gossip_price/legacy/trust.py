@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import NoReturn
 
+from gossip_price.core.epoch_book import EpochBook
 from gossip_price.core.handovers import Handover
-from gossip_price.core.proof import EpochBook, UndecidedError, UnprovenError
+from gossip_price.core.proof_errors import UndecidedError, UnprovenError
 from gossip_price.legacy.documents import Format1Document
 from gossip_price.network.document import Document
 
@@ -29,19 +30,25 @@ class MixedEpochBook(EpochBook):
     ) -> None:
         current = {one: signed for one, signed in epochs.items() if isinstance(one, Document)}
         self._format1 = {one.hash: one for one in epochs if isinstance(one, Format1Document)}
+        ends = self._list_ends(trusted or ())
+        # An unsigned format 1 successor is enough to doubt the derived one, but anyone can write
+        # it, so the handovers that follow the derived epoch still count towards expiry.
+        followed = set(map(_get_previous, self._format1.values()))
+        derived = {one.successor.hash for one in ends if one.hash not in followed}
+        doubted = {one.successor.hash for one in ends} - derived
         if trusted is not None:
-            last = self._format1.keys() - set(map(_get_previous, self._format1.values()))
-            trusted = {*trusted, *(self._format1[one].successor.hash for one in last & {*trusted})}
+            trusted = {*trusted, *derived}
         super().__init__(current, trusted)
         anchors = [*(trusted or ()), *map(_get_previous, self.list_trusted())]
         anchors += [key for key, one in self._format1.items() if one.successor.hash in anchors]
         self._trusted_format1 = self._walk_back(
             self._format1 if trusted is None and not current else anchors
         )
+        approved = EpochBook(current, {*(trusted or ()), *doubted}) if doubted else self
         # A derived successor has a nominal start, which does not show that an epoch had ended.
         self._dated: list[AnyDocument] = [
-            *self._trusted_format1.values(),
-            *(one for one in self.list_trusted() if _get_previous(one) not in self._format1),
+            *(self._format1 if trusted is None else self._trusted_format1).values(),
+            *(one for one in approved.list_approved() if _get_previous(one) not in self._format1),
         ]
 
     def __contains__(self, epoch: object) -> bool:
@@ -56,6 +63,19 @@ class MixedEpochBook(EpochBook):
         """Check that an epoch of either format is valid for a round. Raises as `find` does."""
         (self.find_format1 if epoch in self._format1 else self.find)(epoch, round_)
 
+    def require_current(
+        self, epoch: bytes, round_: int, now_s: float, max_age_s: float | None = None
+    ) -> None:
+        """Check that a round of either format is current. Raises as `find_current` does."""
+        if epoch in self._format1:
+            document = self.find_format1(epoch, round_)
+            raise UnprovenError(
+                "epoch_retired",
+                f"epoch {document.epoch} has format 1, which has no handovers, so its prices can"
+                " be verified only as history; upgrade the network",
+            )
+        self.find_current(epoch, round_, now_s, max_age_s)
+
     def find_format1(self, epoch: bytes, round_: int = 0) -> Format1Document:
         """Return the format 1 epoch with this hash. Raises the same errors as `find`."""
         document = self._format1.get(epoch)
@@ -65,7 +85,11 @@ class MixedEpochBook(EpochBook):
             )
         name = f"format 1 epoch {document.epoch} (0x{epoch.hex()})"
         if epoch not in self._trusted_format1:
-            if any(one.epoch == document.epoch for one in self._dated):
+            chain: list[AnyDocument] = [
+                *self._trusted_format1.values(),
+                *(one for one in self.list_trusted() if _get_previous(one) not in self._format1),
+            ]
+            if any(one.epoch == document.epoch for one in chain):
                 raise UnprovenError("epoch_foreign", f"{name} is not on the trusted chain")
             raise UndecidedError(
                 "epoch_untrusted",
@@ -101,6 +125,12 @@ class MixedEpochBook(EpochBook):
                 " pass the members' current network file",
             )
         super()._raise_untrusted(document)
+
+    def _list_ends(self, trusted: Collection[bytes]) -> list[Format1Document]:
+        """Return the format 1 epochs in `trusted` that no trusted format 1 epoch follows."""
+        chain = self._walk_back(trusted)
+        followed = set(map(_get_previous, chain.values()))
+        return [one for epoch, one in chain.items() if epoch not in followed]
 
     def _walk_back(self, anchors: Iterable[bytes]) -> dict[bytes, Format1Document]:
         found: dict[bytes, Format1Document] = {}

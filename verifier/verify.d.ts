@@ -10,7 +10,8 @@ export interface Price {
   report: { epoch: string; round: number; prices: string };
   proof: string[];
   signatures: Signature[];
-  document: NetworkDocument;
+  /** Omitted from brief prices, whose document must be in the epoch list. */
+  document?: NetworkDocument;
 }
 
 export interface Signature {
@@ -61,15 +62,42 @@ export class Unproven extends Error {
   reason: string;
 }
 
-/** The price could not be checked and may be valid: the JSON is incomplete (`malformed`) or has
- * lost information (`rounded_price`, `unclear_time`). The message gives the fix. */
+/** The price could not be checked and may be valid: the JSON is incomplete (`malformed`), has
+ * lost information (`rounded_price`, `unclear_time`) or lacks the epoch document (`unknown_epoch`).
+ * The message gives the fix. */
 export class Undecided extends Unproven {}
 
 /**
- * Verify a price, or throw Unproven. `trusted` lists epoch hashes from a source that you trust, and
- * `epochs` links those epochs to earlier and later ones.
+ * Verify a price as history, or throw Unproven. `trusted` lists epoch hashes from a source that you
+ * trust, and `epochs` links those epochs to earlier and later ones. This does not show that the
+ * price is recent or that its signers are still members.
  */
 export function verifyPrice(price: Price, trusted?: string[], epochs?: Epoch[]): Proven;
+
+export interface CurrentOptions {
+  /** Seconds from the start of the round. Default: twice the epoch's interval plus 60. */
+  maxAge?: number;
+  /** A Date, or milliseconds as from `Date.now()`. Default: the system clock. */
+  now?: Date | number;
+}
+
+/**
+ * Verify a price as `verifyPrice` does, and check that it is recent and that its epoch is active.
+ * Adds the reasons `epoch_retired`, `too_old` and `from_future`, and refuses every price after an
+ * `epoch_conflict`. Pass a fresh epoch list: a handover that it omits cannot be detected.
+ */
+export function verifyCurrentPrice(
+  price: Price,
+  trust: string | string[],
+  epochs: Epoch[],
+  options?: CurrentOptions,
+): Proven;
+
+/** Return the trusted epoch that starts last, or null if `epochs` has no trusted epoch. */
+export function findNewestTrusted(
+  trust: string | string[],
+  epochs: Epoch[],
+): { hash: string; document: NetworkDocument } | null;
 
 /** Return the Keccak-256 hash of an epoch document. */
 export function computeDocumentHash(document: NetworkDocument): string;

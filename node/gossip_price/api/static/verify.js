@@ -1,9 +1,26 @@
 // Verifies a signed price offline, in a browser or Node.js. It applies the rules of core/proof.py
-// to the encodings in docs/protocol.md and makes no network requests.
+// and makes no network requests. A copy needs every verify*.js file and vendor/noble-*.
 
-import { secp256k1 } from "./vendor/noble-curves/secp256k1.js";
-import { keccak_256 } from "./vendor/noble-hashes/sha3.js";
-import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from "./vendor/noble-hashes/utils.js";
+import {
+  ADDRESS,
+  DOCUMENT_FIELDS,
+  HASH,
+  PRICE,
+  computeId,
+  computeLeaf,
+  computePriceId,
+  computeRoot,
+  formatAddress,
+  fromHex,
+  hashCanonical,
+  parsePrice,
+  readDocument,
+  readSignatures,
+  toHex,
+  verifySignature,
+} from "./verify-encoding.js";
+import { openBook } from "./verify-epochs.js";
+import { Undecided, Unproven } from "./verify-errors.js";
 import {
   listOf,
   matchesTime,
@@ -15,138 +32,27 @@ import {
   unchanged,
 } from "./verify-input.js";
 
-const REPORT_TYPE = "Report(bytes32 epoch,uint64 round,bytes32 prices)";
-const HANDOVER_TYPE =
-  "Handover(bytes32 epoch,bytes32 next,uint64 start,address[] signers,uint256 minimumSigners)";
-const DOMAIN_TYPE = "EIP712Domain(string name,string version,bytes32 salt)";
-const HASH = /^0x[0-9a-f]{64}$/;
-const ADDRESS = /^0x[0-9a-fA-F]{40}$/;
+export {
+  computeDocumentHash,
+  computeHandover,
+  computeId,
+  computeLeaf,
+  computePriceId,
+  computeRoot,
+  formatAddress,
+  parsePrice,
+  recover,
+} from "./verify-encoding.js";
+export { Undecided, Unproven };
+
 /** Start of the year 10000 in Unix seconds. RFC 3339 cannot represent later times. */
 const TIMESTAMP_END_S = 253_402_300_800;
-const SIGNATURE = /^0x[0-9a-f]{130}$/;
-/** A decimal price. The signed value is at most 2^96 - 1, in units of 10^-18. */
-const PRICE = /^(\d{1,11})(?:\.(\d{1,18}))?$/;
 const PRICE_MAX = 2n ** 96n - 1n;
 /** The supported protocol versions. They differ only in the pair names that they allow. */
 const PROTOCOLS = [1, 2];
 /** Maximum length of a Merkle proof, which is enough for 50,000 pairs. */
 const PROOF_HASHES_MAX = 16;
-const HALF_ORDER = secp256k1.Point.Fn.ORDER / 2n;
 
-/** Verification failed. `reason` is the same code that `gossip-price verify` reports. */
-export class Unproven extends Error {
-  constructor(reason, detail) {
-    super(detail);
-    this.reason = reason;
-  }
-}
-
-/** The price could not be checked and may be valid. The message gives the cause and the fix. */
-export class Undecided extends Unproven {}
-
-const keccakText = (text) => keccak_256(utf8ToBytes(text));
-const toHex = (bytes) => `0x${bytesToHex(bytes)}`;
-const fromHex = (text) => hexToBytes(text.slice(2));
-const word = (number) => hexToBytes(BigInt(number).toString(16).padStart(64, "0"));
-
-/** Format a 20-byte address with its EIP-55 mixed-case checksum. */
-export function formatAddress(bytes) {
-  const digits = bytesToHex(bytes);
-  const hash = bytesToHex(keccakText(digits));
-  return `0x${[...digits].map((digit, at) => (parseInt(hash[at], 16) >= 8 ? digit.toUpperCase() : digit)).join("")}`;
-}
-
-const wordOfAddress = (address) => hexToBytes(address.slice(2).toLowerCase().padStart(64, "0"));
-
-/** Return the EIP-712 digest of a struct in this network's domain, given its encoded values. */
-function computeDigest(networkId, type, ...values) {
-  const domain = keccak_256(
-    concatBytes(
-      keccakText(DOMAIN_TYPE),
-      keccakText("gossip-price"),
-      keccakText("1"),
-      fromHex(networkId),
-    ),
-  );
-  const content = keccak_256(concatBytes(keccakText(type), ...values));
-  return keccak_256(concatBytes(Uint8Array.of(0x19, 0x01), domain, content));
-}
-
-/** Return a report's id, which is the 32-byte digest that members sign. */
-export function computeId({ epoch, round, prices }, networkId) {
-  return computeDigest(networkId, REPORT_TYPE, fromHex(epoch), word(round), fromHex(prices));
-}
-
-/** Return the 32-byte digest that an epoch's members sign to approve the next epoch. */
-export function computeHandover({ epoch, next, start, signers, minimumSigners }, networkId) {
-  const roster = keccak_256(concatBytes(...signers.map(wordOfAddress)));
-  const values = [fromHex(epoch), fromHex(next), word(start), roster, word(minimumSigners)];
-  return computeDigest(networkId, HANDOVER_TYPE, ...values);
-}
-
-/** Return a price's Merkle leaf. It is hashed twice so that an inner node cannot pose as a leaf. */
-export function computeLeaf(pair, price) {
-  const name = new Uint8Array(32);
-  name.set(utf8ToBytes(pair));
-  return keccak_256(keccak_256(concatBytes(name, word(price))));
-}
-
-/** Return the Merkle root for `leaf` and `proof`. Each pair of hashes is sorted before hashing. */
-export function computeRoot(leaf, proof) {
-  return proof.reduce((node, sibling) => {
-    const [first, second] = [toHex(node), sibling].sort();
-    return keccak_256(concatBytes(fromHex(first), fromHex(second)));
-  }, leaf);
-}
-
-/** Return a price's id, which is the hash of its report id and Merkle leaf. */
-export const computePriceId = (reportId, leaf) => keccak_256(concatBytes(reportId, leaf));
-
-/** Parse a decimal string into the integer that members sign, in units of 10^-18. */
-export function parsePrice(text) {
-  const [, whole, part = ""] = PRICE.exec(text);
-  return BigInt(whole + part.padEnd(18, "0"));
-}
-
-/**
- * Recover the signer's address from a 65-byte signature. Throws unless v is 27 or 28 and s is low.
- */
-export function recover(digest, signature) {
-  const v = signature[64];
-  if (v !== 27 && v !== 28) throw new Error(`v must be 27 or 28, got ${v}`);
-  if (BigInt(toHex(signature.slice(32, 64))) > HALF_ORDER)
-    throw new Error("s is in the upper half of the curve order");
-  const given = concatBytes(Uint8Array.of(v - 27), signature.slice(0, 64));
-  const point = secp256k1.Signature.fromBytes(given, "recovered").recoverPublicKey(digest);
-  return formatAddress(keccak_256(point.toBytes(false).slice(1)).slice(-20));
-}
-
-function readAddress(value) {
-  const hex = readHex(value);
-  return typeof hex === "string" && ADDRESS.test(hex) ? formatAddress(fromHex(hex)) : value;
-}
-
-/** The fields of an epoch document, in the canonical order used for hashing. */
-const DOCUMENT_FIELDS = {
-  protocol: readInteger,
-  networkId: readHex,
-  epoch: readInteger,
-  previous: readHex,
-  start: readInteger,
-  interval: readInteger,
-  minimumSigners: readInteger,
-  faulty: readInteger,
-  fallbackDelay: readInteger,
-  skew: readInteger,
-  settle: readInteger,
-  settleCap: readInteger,
-  maxDeviation: readInteger,
-  pairs: listOf(unchanged),
-  members: listOf(objectOf({ address: readAddress, peerId: unchanged })),
-};
-const readDocument = objectOf(DOCUMENT_FIELDS);
-const readSignatures = listOf(objectOf({ signer: readAddress, signature: readHex }));
-const readEpochs = listOf(objectOf({ document: readDocument, handover: readSignatures }));
 const readPrice = objectOf({
   id: readHex,
   pair: unchanged,
@@ -161,15 +67,9 @@ const readPrice = objectOf({
   document: readDocument,
 });
 
-const hashCanonical = (document) => toHex(keccakText(JSON.stringify(document)));
-
-/** Return an epoch document's hash, which is the Keccak-256 of its canonical JSON. */
-export function computeDocumentHash(document) {
-  return hashCanonical(readDocument(document, "document"));
-}
-
 /**
- * Verify `price`, a price object from the HTTP API.
+ * Verify `price`, a price object from the HTTP API, as history. This does not show that it is recent
+ * or that its signers are still members; use verifyCurrentPrice for that.
  *
  * `trusted` lists trusted epoch hashes. If it is empty, the price is checked only against the epoch
  * document that it includes. `epochs`, from /api/v1/epochs, links trusted epochs to other epochs.
@@ -178,17 +78,73 @@ export function computeDocumentHash(document) {
  * Undecided if the JSON is incomplete or has lost information.
  */
 export function verifyPrice(price, trusted = [], epochs = []) {
+  return readingInput(() => prove(readPrice(price, "the price"), readTrust(trusted), epochs));
+}
+
+/**
+ * Verify `price` as verifyPrice does, and check that it is recent and that its epoch is active.
+ *
+ * `trust` is a trusted epoch hash or a list of them. `epochs` is a fresh epoch list; a handover that
+ * it omits cannot be detected. `maxAge` is in seconds from the start of the round, by default twice
+ * the epoch's interval plus 60. `now` is a Date, or milliseconds as from Date.now().
+ *
+ * Throws as verifyPrice does, or with the reason epoch_conflict, epoch_retired, too_old or
+ * from_future. Throws TypeError if an argument other than the price is missing or invalid.
+ */
+export function verifyCurrentPrice(price, trust, epochs, { maxAge, now = Date.now() } = {}) {
+  const trusted = readTrust(trust ?? []);
+  if (trusted.length === 0 || !trusted.every((one) => HASH.test(one)))
+    throw new TypeError("trust: expected the hash of a trusted epoch, 0x and 64 hex digits");
+  if (typeof epochs !== "object" || epochs === null)
+    throw new TypeError("epochs: expected the list from /api/v1/epochs");
+  if (maxAge !== undefined && !(typeof maxAge === "number" && maxAge >= 0))
+    throw new TypeError(`maxAge: expected 0 or more seconds, got ${maxAge}`);
+  const nowMs = now instanceof Date ? now.getTime() : now;
+  if (!Number.isFinite(nowMs))
+    throw new TypeError(`now: expected a Date or milliseconds, got ${now}`);
+  return readingInput(() =>
+    prove(readPrice(price, "the price"), trusted, epochs, { nowS: nowMs / 1000, maxAge }),
+  );
+}
+
+/**
+ * Return the set of epoch hashes that the `trusted` hashes vouch for, including themselves.
+ *
+ * Earlier epochs qualify because each document contains its predecessor's hash. A later epoch
+ * qualifies if a quorum of its predecessor signed the handover to it, and to no other.
+ */
+export function findVouched(trusted, epochs) {
+  const hashes = readTrust(trusted);
+  const found = [...openBook(hashes, epochs).trusted];
+  return new Set([...hashes, ...found.flatMap(([hash, { previous }]) => [hash, previous])]);
+}
+
+/** Return {hash, document} of the trusted epoch that starts last, or null if none is listed. */
+export function findNewestTrusted(trust, epochs) {
+  const found = readingInput(() => [...openBook(readTrust(trust), epochs).trusted]);
+  const [newest] = found.sort(([, one], [, other]) => other.start - one.start);
+  return newest ? { hash: newest[0], document: structuredClone(newest[1]) } : null;
+}
+
+const readTrust = (trust) =>
+  Array.from(typeof trust === "string" && trust ? [trust] : trust, readHex);
+
+function readingInput(read) {
   try {
-    return prove(readPrice(price, "the price"), Array.from(trusted, readHex), epochs);
+    return read();
   } catch (error) {
     if (error instanceof Unproven) throw error;
     throw new Undecided("malformed", `the input is not a valid price: ${error.message}`);
   }
 }
 
-function prove(price, trusted, epochs) {
-  const { report, document, networkId, signatures } = price;
-  checkShape(price);
+/** Verify a normalised price. `current` is {nowS, maxAge}, or undefined for history. */
+function prove(given, trusted, epochs, current) {
+  checkShape(given);
+  const { report, networkId, signatures } = given;
+  const document = given.document ?? openBook(trusted, epochs).getDocument(report.epoch);
+  checkDocumentShape(document);
+  const price = { ...given, document };
   const documentHash = hashCanonical(document);
   if (report.epoch !== documentHash) {
     throw new Unproven(
@@ -202,7 +158,8 @@ function prove(price, trusted, epochs) {
       `the epoch document belongs to another network, ${document.networkId}`,
     );
   }
-  if (trusted.length > 0) checkEpoch(report, trusted, epochs);
+  const book = trusted.length > 0 ? openBook(trusted, epochs, documentHash, document) : null;
+  book?.checkValid(report);
   checkDocument(document);
   const unclearTime = checkTime(price);
   checkReport(price);
@@ -229,6 +186,7 @@ function prove(price, trusted, epochs) {
   }
   // Last, so that lost information never hides an invalid signature.
   if (roundedPrice || unclearTime) throw roundedPrice ?? unclearTime;
+  if (current) book.checkCurrent(report, current);
   return {
     id: price.id,
     documentHash,
@@ -239,138 +197,38 @@ function prove(price, trusted, epochs) {
   };
 }
 
-/**
- * Return the set of epoch hashes that the `trusted` hashes vouch for, including themselves.
- *
- * Earlier epochs qualify because each document contains its predecessor's hash. A later epoch
- * qualifies if a quorum of its predecessor signed the handover.
- */
-export function findVouched(trusted, epochs) {
-  const endorsed = new Set(trusted);
-  const known = indexEpochs(epochs);
-  for (let hash of trusted) {
-    while (known.has(hash)) {
-      hash = known.get(hash).document.previous;
-      endorsed.add(hash);
-    }
-  }
-  const hasTrustedSuccessor = (hash) =>
-    [...known].some(([one, { document }]) => endorsed.has(one) && document.previous === hash);
-  const ends = [...endorsed].filter((hash) => known.has(hash) && !hasTrustedSuccessor(hash));
-  while (ends.length > 0) {
-    const end = ends.pop();
-    const following = [...known.entries()].filter(
-      ([next, { document }]) =>
-        document.previous === end && hasHandedOver(known.get(end), next, document),
-    );
-    // If quorums signed handovers to two different successors, trust neither.
-    if (following.length === 1) {
-      endorsed.add(following[0][0]);
-      ends.push(following[0][0]);
-    }
-  }
-  return endorsed;
-}
-
-const indexEpochs = (epochs) =>
-  new Map(readEpochs(epochs, "epochs").map((one) => [hashCanonical(one.document), one]));
-
-/** Cache per epoch list, because handover signatures are costly to check for every price. */
-const trustCache = new WeakMap();
-
-function resolveTrust(trusted, epochs) {
-  const key = [epochs.length, ...trusted].join();
-  if (trustCache.get(epochs)?.key !== key) {
-    const known = new Map([...indexEpochs(epochs)].map(([hash, one]) => [hash, one.document]));
-    trustCache.set(epochs, { key, known, endorsed: findVouched(trusted, epochs) });
-  }
-  return trustCache.get(epochs);
-}
-
-/** Check that the report's epoch is trusted and had not expired by the report's round. */
-function checkEpoch({ epoch, round }, trusted, epochs) {
-  const { known, endorsed } = resolveTrust(trusted, epochs);
-  if (!endorsed.has(epoch)) {
-    throw new Unproven(
-      "epoch_untrusted",
-      `epoch ${epoch} is not linked to a trusted epoch; check the trusted hash and the epoch list`,
-    );
-  }
-  for (const [later, { previous, start }] of known) {
-    if (endorsed.has(later) && known.get(previous)?.previous === epoch && round >= start)
-      throw new Unproven(
-        "epoch_left",
-        `the epoch is not valid for round ${round}, because two later epochs had started by then`,
-      );
-  }
-}
-
-function hasHandedOver({ document, handover = [] }, next, following) {
-  const digest = computeHandover(
-    {
-      epoch: following.previous,
-      next,
-      start: following.start,
-      signers: following.members.map(({ address }) => address),
-      minimumSigners: following.minimumSigners,
-    },
-    document.networkId,
-  );
-  const members = new Set(document.members.map(({ address }) => address));
-  const signers = new Set();
-  for (const { signer, signature } of handover) {
-    try {
-      if (members.has(verifySignature(digest, signer, signature))) signers.add(signer);
-    } catch {
-      // Ignore an invalid signature, since the valid ones may still form a quorum.
-    }
-  }
-  return signers.size >= document.minimumSigners;
-}
-
-function verifySignature(digest, signer, signature) {
-  if (!SIGNATURE.test(signature))
-    throw new Unproven("malformed", `the signature of ${signer} is not 0x and 130 hex digits`);
-  let address;
-  try {
-    address = recover(digest, fromHex(signature));
-  } catch (error) {
-    throw new Unproven("bad_signature", `the signature of ${signer} is invalid: ${error.message}`);
-  }
-  if (address !== signer)
-    throw new Unproven(
-      "bad_signature",
-      `the signature of ${signer} does not match this content and signer`,
-    );
-  return address;
-}
-
 const makeMalformedError = (field) =>
   new Undecided(
     "malformed",
     `${field} is missing or invalid; verify the JSON as the API returned it`,
   );
 
-function checkShape({ id, networkId, pair, price, proof = [], report, signatures, document }) {
-  const require = (condition, field) => {
-    if (!condition) throw makeMalformedError(field);
-  };
-  require(HASH.test(id), "id");
-  require(HASH.test(networkId), "networkId");
-  require(typeof pair === "string", "pair");
-  require(PRICE.test(readDecimal(price)), "price");
-  require(report && typeof report === "object", "report");
-  require(HASH.test(report.epoch), "report.epoch");
-  require(isCount(report.round), "report.round");
-  require(HASH.test(report.prices), "report.prices");
-  require(Array.isArray(proof) && proof.length <= PROOF_HASHES_MAX, "proof");
-  require(proof.every((one) => HASH.test(one)), "proof");
-  require(Array.isArray(signatures) && signatures.length <= 256, "signatures");
-  const areText = (...values) => values.every((one) => typeof one === "string");
-  require(signatures.every((one) => areText(one.signer, one.signature)), "signatures");
-  require(document, "document");
-  for (const field of Object.keys(DOCUMENT_FIELDS)) require(field in document, `document.${field}`);
-  require(document.members.every((one) => areText(one.address, one.peerId)), "document.members");
+function requireField(condition, field) {
+  if (!condition) throw makeMalformedError(field);
+}
+
+const areText = (...values) => values.every((one) => typeof one === "string");
+
+function checkShape({ id, networkId, pair, price, proof = [], report, signatures }) {
+  requireField(HASH.test(id), "id");
+  requireField(HASH.test(networkId), "networkId");
+  requireField(typeof pair === "string", "pair");
+  requireField(PRICE.test(readDecimal(price)), "price");
+  requireField(report && typeof report === "object", "report");
+  requireField(HASH.test(report.epoch), "report.epoch");
+  requireField(isCount(report.round), "report.round");
+  requireField(HASH.test(report.prices), "report.prices");
+  requireField(Array.isArray(proof) && proof.length <= PROOF_HASHES_MAX, "proof");
+  requireField(proof.every((one) => HASH.test(one)), "proof");
+  requireField(Array.isArray(signatures) && signatures.length <= 256, "signatures");
+  requireField(signatures.every((one) => areText(one.signer, one.signature)), "signatures");
+}
+
+function checkDocumentShape(document) {
+  for (const field of Object.keys(DOCUMENT_FIELDS))
+    requireField(field in document, `document.${field}`);
+  const areMembers = document.members.every((one) => areText(one.address, one.peerId));
+  requireField(areMembers, "document.members");
 }
 
 const isCount = (value) => Number.isSafeInteger(value) && value >= 0;
@@ -397,7 +255,7 @@ function checkDocument(document) {
   const addresses = members.map(({ address }) => address);
   if (
     !addresses.every(
-      (one) => ADDRESS.test(one) && formatAddress(hexToBytes(one.slice(2).toLowerCase())) === one,
+      (one) => ADDRESS.test(one) && formatAddress(fromHex(one.toLowerCase())) === one,
     )
   )
     fail("a member's address is invalid");

@@ -14,8 +14,7 @@ from typing import Any, Final
 from gossip_price.evm.push_metrics import FAMILIES as PUSHER_FAMILIES
 from gossip_price.telemetry.metrics import BOOTSTRAP_FAMILIES, NODE_FAMILIES
 from gossip_price_operator.metrics import FAMILIES as OPERATOR_FAMILIES
-from gossip_price_operator.resources.alerts import ALERTS
-from gossip_price_operator.rule_files import PLAIN
+from gossip_price_operator.rule_files import ALERTS, PLAIN
 from settings_page import fill_page, format_table
 
 _COLUMNS: Final = ("Name", "Type", "Labels", "Description")

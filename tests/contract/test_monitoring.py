@@ -17,9 +17,9 @@ from gossip_price.evm.push_metrics import FAMILIES as PUSHER_FAMILIES
 from gossip_price.telemetry.metrics import NODE_FAMILIES
 from gossip_price_operator.metrics import FAMILIES as OPERATOR_FAMILIES
 from gossip_price_operator.metrics import OperatorMetrics, make_registry
-from gossip_price_operator.resources.alerts import ALERTS, Alert, Scope
+from gossip_price_operator.resources.alerts import Alert, Scope
 from gossip_price_operator.resources.monitoring import make_scope
-from gossip_price_operator.rule_files import PLAIN, format_files
+from gossip_price_operator.rule_files import ALERTS, PLAIN, format_files
 from gossip_price_operator.values import Outcome
 from support.kube.operator_cases import make_inputs
 from support.monitoring.node_registry import make_full_registry

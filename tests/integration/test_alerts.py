@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip_price_operator.resources import alerts
+from gossip_price_operator import rule_files
 from gossip_price_operator.resources.alerts import (
     Alert,
     Scope,
@@ -28,7 +28,7 @@ from support.kube.operator_cases import make_inputs
 from support.monitoring.alert_cases import CAPACITY, CASES, NODES, TERMS, Case
 
 ROOT = Path(__file__).parents[2]
-ALERTS = {alert.name: alert for alert in alerts.ALERTS}
+ALERTS = {alert.name: alert for alert in rule_files.ALERTS}
 RENDERED = make_scope(make_inputs())
 
 

@@ -1,4 +1,4 @@
-"""Definitions of all Prometheus alerts for networks, the operator and the pusher.
+"""Definitions of the Prometheus alerts for networks and the operator.
 
 Network-specific thresholds (interval, minimum signers, clock skew) come from metrics that the nodes
 export, so the same rules work for every network and epoch. Each alert has a runbook in
@@ -350,27 +350,3 @@ OPERATOR_ALERTS: Final = (
         "Run kubectl describe pricenetwork. The Stalled condition gives the cause and the fix.",
     ),
 )
-
-PUSHER_ALERTS: Final = (
-    Alert(
-        "GossipPricePusherPoor",
-        "The pusher's wallet can pay for fewer than 100 more updates.",
-        "min by ($by) (gossip_price_push_updates_left{$m}) < 100",
-        "5m",
-        "warning",
-        "The pusher's wallet can pay for only {{ $value }} more contract updates.",
-        "Fund the wallet, or the contract's price will become stale. The pusher logs the address.",
-    ),
-    Alert(
-        "GossipPriceContractOld",
-        "A contract's price is older than the pusher's maximum age.",
-        "max by ($by, pair) (gossip_price_push_price_age_seconds{$m})"
-        " > on ($by) group_left () max by ($by) (gossip_price_push_price_age_max_seconds{$m})",
-        "5m",
-        "critical",
-        "The contract's price for {{ $labels.pair }} is {{ $value | humanizeDuration }} old.",
-        "Check the pusher's log for an unreachable endpoint or the reason no update was sent.",
-    ),
-)
-
-ALERTS: Final = (*NETWORK_ALERTS, *OPERATOR_ALERTS, *PUSHER_ALERTS)

@@ -406,6 +406,35 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             7,
         ),
     ),
+    "GossipPricePusherFailing": (
+        Case("never started", {("push_problem", "a", 'reason="starting"'): "1+0x10"}, 6, _NETWORK),
+        Case(
+            "one problem follows another",
+            {
+                ("push_problem", "a", 'reason="rpc_unavailable"'): "1 1 1 0+0x10",
+                ("push_problem", "a", 'reason="fee_limit"'): "0 0 0 1+0x10",
+            },
+            6,
+            _NETWORK,
+        ),
+        Case("a short outage", {("push_problem", "a", 'reason="stuck"'): "0 1 1 1 0+0x10"}, 7),
+    ),
+    "GossipPricePusherAbsent": (
+        Case("stopped", {("push_price_age_max_seconds", "a", ""): "60 60 stale"}, 8, _NETWORK),
+        Case(
+            "replaced by another pod",
+            {
+                ("push_price_age_max_seconds", "a", ""): "60 60 stale",
+                ("push_price_age_max_seconds", "b", ""): "_ _ _ 60+0x10",
+            },
+            8,
+        ),
+        Case("no pusher is used", {}, 8),
+    ),
+    "GossipPriceContractOutdated": (
+        Case("version 1", {("push_contract_version", "a", ""): "1+0x10"}, 6, _NETWORK),
+        Case("version 2", {("push_contract_version", "a", ""): "2+0x10"}, 6),
+    ),
     "GossipPriceOperatorFailing": (
         Case(
             "repeated failures",

@@ -1,4 +1,4 @@
-"""`gossip-price verify`: verify stored prices without a running network.
+"""`gossip-price verify`: verify prices without a running network, as history or as current.
 
 This package reads the prices and reports the result; `core.proof` implements the checks. By default
 the command stops at the first invalid or undecided price, because one is enough to distrust the
@@ -12,9 +12,17 @@ import json
 import sys
 from typing import Final
 
-from gossip_price.cli.parsers import parse_first_round
+from gossip_price.cli.parsers import parse_duration_option, parse_first_round
 from gossip_price.cli.verify.files import check_file
-from gossip_price.cli.verify.result import PROVEN, UNDECIDED, UNPROVEN, Check, UncheckableError
+from gossip_price.cli.verify.result import (
+    HISTORY_ONLY,
+    PROVEN,
+    UNDECIDED,
+    UNPROVEN,
+    Check,
+    Current,
+    UncheckableError,
+)
 from gossip_price.cli.verify.trust import add_trust_options, read_trust
 from gossip_price.cli.workers import WorkerError, add_jobs_option, count_cpus, exiting_cleanly
 
@@ -27,7 +35,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
     parser.usage = (
         "%(prog)s (FILE | - | --database URL) [--trust HASH | --network FILE]"
-        " [--epochs FILE] [--since TIME] [--all] [--json] [--jobs N]"
+        " [--epochs FILE] [--current] [--max-age TIME] [--since TIME] [--all] [--json] [--jobs N]"
     )
     given = parser.add_mutually_exclusive_group()
     given.add_argument(
@@ -41,6 +49,20 @@ def configure(parser: argparse.ArgumentParser) -> None:
         " the API's format (one price, a list, or one per line); - reads standard input",
     )
     add_trust_options(parser)
+    parser.add_argument(
+        "--current",
+        action="store_true",
+        help="also require that each price is recent, that its epoch is active and that no"
+        " handovers conflict; needs --trust or --network, and prices from the API (default: verify"
+        " history, of any age)",
+    )
+    parser.add_argument(
+        "--max-age",
+        metavar="TIME",
+        type=parse_duration_option,
+        help="maximum age of a current price from the start of its round, such as 90s; implies"
+        " --current (default: twice the epoch's interval plus 60s)",
+    )
     parser.add_argument(
         "--since",
         metavar="TIME",
@@ -58,8 +80,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_jobs_option(parser)
     parser.epilog = (
         "Without --trust or --network, prices are verified only against the epochs supplied with"
-        " them. Exit codes: 0 all prices are proven, or the table or list is empty; 1 a price is"
-        " invalid; 2 the check could not run, or a price is undecided."
+        " them. Exit codes: 0 all prices are proven, or the history is empty; 1 a price is invalid"
+        " or, with --current, not current; 2 the check could not run, or a price is undecided."
     )
 
 
@@ -68,7 +90,9 @@ def run(options: argparse.Namespace) -> int:
 
     Returns 0 if all are proven, 1 if any is invalid, and 2 if the check failed or is undecided.
     """
-    check = Check(stop_early=not (options.all or options.json), quiet=options.json)
+    is_current = options.current or options.max_age is not None
+    current = Current(options.max_age, bool(options.epochs)) if is_current else None
+    check = Check(stop_early=not (options.all or options.json), quiet=options.json, current=current)
     try:
         with exiting_cleanly():
             _check(options, check)
@@ -85,7 +109,21 @@ def run(options: argparse.Namespace) -> int:
     return check.exit_code
 
 
+def _check_current_options(options: argparse.Namespace) -> None:
+    if options.database is not None:
+        raise UncheckableError(f"a database {HISTORY_ONLY}")
+    if options.since is not None:
+        raise UncheckableError("--since would skip the old prices that --current refuses; omit it")
+    if options.trust is None and options.network is None:
+        raise UncheckableError(
+            "--current needs --trust HASH or --network FILE, because anyone can sign a recent price"
+            " under an epoch of their own"
+        )
+
+
 def _check(options: argparse.Namespace, check: Check) -> None:
+    if check.current is not None:
+        _check_current_options(options)
     trust, jobs = read_trust(options), options.jobs or count_cpus()
     try:
         since = None if options.since is None else parse_first_round(options.since)

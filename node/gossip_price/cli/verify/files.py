@@ -5,14 +5,23 @@ from __future__ import annotations
 import errno
 import pickle
 import tempfile
+import time
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, closing, suppress
 from functools import lru_cache, partial
 from typing import Any, BinaryIO, Final
 
-from gossip_price.cli.verify.result import Check, Failure, Proven, StopError, UncheckableError
-from gossip_price.cli.verify.trust import Trust, merge_epochs
+from gossip_price.cli.verify.result import (
+    HISTORY_ONLY,
+    Check,
+    Failure,
+    Proven,
+    StopError,
+    UncheckableError,
+)
+from gossip_price.cli.verify.trust import Trust
 from gossip_price.cli.workers import make_batches, map_in_order
+from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.proof import Price, UnprovenError, verify_price
 from gossip_price.formats.export_rows import GivenRow, check_shown, read_epochs_cell, read_row
 from gossip_price.formats.format1_json import read_any_price
@@ -26,8 +35,8 @@ from gossip_price.legacy.trust import AnyDocument, Epochs, MixedEpochBook
 EPOCHS_MAX: Final = 10_000
 BATCH_ROWS: Final = 500
 _BATCH_CHARS: Final = 2 << 20
-#: Anyone can add invalid signatures to a handover, and each one takes time to check.
-_HANDOVER_SIGNATURES_MAX: Final = 1_024
+#: With --current, each price is held in memory until all epochs have been read.
+CURRENT_PRICES_MAX: Final = 100_000
 
 _Given = GivenPrice | Format1Price | GivenRow
 _Item = tuple[Record, AnyDocument | None]
@@ -37,45 +46,62 @@ def check_file(name: str, trust: Trust, since: int | None, check: Check, jobs: i
     """Verify each price in the file `name` (- for stdin) and record the result in `check`.
 
     Epoch documents arrive with the prices in any order. Whether an epoch is trusted is therefore
-    checked at the end, against its newest price. Raises UncheckableError.
+    checked at the end, against its newest price, or against every price if they must be current.
+    Raises UncheckableError.
     """
     check.place = "standard input" if name == "-" else name
     epochs = _FileEpochs(trust.epochs, since or 0)
-    newest: dict[bytes, tuple[int, bytes]] = {}
+    pending: dict[bytes, Proven] = {}
     try:
         with open_records(name) as records, closing(epochs):
-            batches = make_batches(epochs.attach(records), _weigh, BATCH_ROWS)
+            given = records if check.current is None else _refuse_exports(records)
+            batches = make_batches(epochs.attach(given), _weigh, BATCH_ROWS)
             verify = partial(_verify_batch, since=since or 0)
             with closing(map_in_order(verify, batches, jobs)) as results:
                 for outcome in (one for result in results for one in result):
-                    _record(outcome, check, newest)
+                    _record(outcome, check, pending)
     except StopError:
         # Workers read ahead, so the epochs that were seen by now depend on their number.
         return
     except (OSError, PriceFormatError) as error:
         raise UncheckableError(f"{check.place}: {_describe(error)}") from error
     check.book = trust.open_book(epochs.found)
+    if check.current is not None and check.rows == 0:
+        raise UncheckableError(f"{check.place} has no price, so there is no current one")
+    now_s = time.time()
     with suppress(StopError):
-        for epoch, (round_, id_) in newest.items():
+        for price in pending.values():
             try:
-                check.book.require_trusted(epoch, round_)
+                if check.current is None:
+                    check.book.require_trusted(price.epoch, price.round)
+                else:
+                    max_age_s = check.current.max_age_s
+                    check.book.require_current(price.epoch, price.round, now_s, max_age_s)
             except UnprovenError as error:
-                check.fail(Failure.from_error("0x" + id_.hex(), error), counted=True)
+                check.fail(Failure.from_error("0x" + price.id.hex(), error), counted=True)
+
+
+def _refuse_exports(records: Iterable[Record]) -> Iterator[Record]:
+    for record in records:
+        if record.is_row:
+            raise PriceFormatError(f"an export {HISTORY_ONLY}")
+        yield record
 
 
 def _record(
-    outcome: Proven | Failure | PriceFormatError,
-    check: Check,
-    newest: dict[bytes, tuple[int, bytes]],
+    outcome: Proven | Failure | PriceFormatError, check: Check, pending: dict[bytes, Proven]
 ) -> None:
+    """Count an outcome, and keep in `pending` the prices whose epoch is checked at the end."""
     if isinstance(outcome, PriceFormatError):
         raise outcome
     if isinstance(outcome, Failure):
         check.fail(outcome)
-    else:
-        position = (outcome.round, outcome.id)
-        newest[outcome.epoch] = max(position, newest.get(outcome.epoch, position))
-        check.count(outcome)
+        return
+    key = outcome.epoch if check.current is None else outcome.id
+    pending[key] = max(outcome, pending.get(key, outcome))
+    check.count(outcome)
+    if len(pending) > CURRENT_PRICES_MAX:
+        raise PriceFormatError(f"more than {CURRENT_PRICES_MAX} current prices; split the input")
 
 
 def _weigh(item: _Item) -> int:
@@ -150,9 +176,9 @@ class _FileEpochs:
         self._by_hash |= {"0x" + document.hash.hex(): document for document in epochs}
         if len(self._by_hash) > EPOCHS_MAX:
             raise PriceFormatError(f"more than {EPOCHS_MAX} epochs; split the input")
-        if any(len(self.found[one] or ()) > _HANDOVER_SIGNATURES_MAX for one in epochs):
+        if any(len(self.found[one] or ()) > HANDOVER_SIGNATURES_MAX for one in epochs):
             raise PriceFormatError(
-                f"a handover has more than {_HANDOVER_SIGNATURES_MAX} signatures; keep the epochs"
+                f"a handover has more than {HANDOVER_SIGNATURES_MAX} signatures; keep the epochs"
                 " as they were exported"
             )
 

@@ -22,6 +22,25 @@ _REMEDY: Final = (
     "to decide, pass --epochs FILE with any node's response from /api/v1/epochs or the unfiltered"
     " export, or --trust HASH with the hash of a later epoch obtained from its members"
 )
+HISTORY_ONLY: Final = (
+    "holds history, so --current and --max-age do not apply; omit them, or pass a response of"
+    " /api/v1/prices/latest"
+)
+_NOT_CURRENT: Final = (
+    "this checks history: it does not show that a price is recent or its signers are still members"
+    " (see --current)"
+)
+_NO_EPOCH_LIST: Final = (
+    "no epoch list was given, so a later handover that retired these signers would go unnoticed;"
+    " pass --epochs FILE with a fresh response from /api/v1/epochs"
+)
+
+
+class Current(NamedTuple):
+    """The requirement that prices are current. `max_age_s` is None for each epoch's default."""
+
+    max_age_s: int | None
+    has_epoch_list: bool
 
 
 class UncheckableError(Exception):
@@ -70,7 +89,8 @@ class Failure(NamedTuple):
 class Check:
     """The running totals and failures of one `verify` run."""
 
-    def __init__(self, *, stop_early: bool, quiet: bool) -> None:
+    def __init__(self, *, stop_early: bool, quiet: bool, current: Current | None = None) -> None:
+        self.current = current
         self.place = ""
         self.rows = 0
         self.signatures = 0
@@ -126,6 +146,8 @@ class Check:
         newest = self.book.newest_of_any_format
         return {
             "proven": {PROVEN: True, UNPROVEN: False, UNDECIDED: None}[self.exit_code],
+            "mode": "history" if self.current is None else "current",
+            "warnings": self._list_warnings(),
             "rows": self.rows,
             "signatures": self.signatures,
             "epochs": len(self.epochs),
@@ -154,8 +176,11 @@ class Check:
             found = [(self.failed, "invalid row"), (self.undecided, "undecided row")]
             summary = " and ".join(_count(number, noun) for number, noun in found if number)
             lines.append(f"NOT all proven: {summary}{more}")
+        elif self.current is None:
+            lines += ["all proven", _NOT_CURRENT]
         else:
-            lines.append("all proven")
+            lines.append("all proven and current")
+        lines += self._list_warnings()
         if self._lacks_epochs:
             lines.append(_REMEDY)
         newest = self.book.newest_of_any_format
@@ -167,6 +192,10 @@ class Check:
                 " --network FILE"
             )
         return "\n".join(lines)
+
+    def _list_warnings(self) -> list[str]:
+        is_blind = self.current is not None and not self.current.has_epoch_list
+        return [_NO_EPOCH_LIST] if is_blind and self.exit_code == PROVEN else []
 
     def _get_range(self) -> str:
         if self.first is None or self.last is None:

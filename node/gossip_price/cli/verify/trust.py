@@ -5,12 +5,12 @@ from __future__ import annotations
 import argparse
 from collections.abc import Iterator
 from contextlib import contextmanager
-from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
 
 from gossip_price.adapters.network_file import parse_documents
 from gossip_price.cli.verify.result import UncheckableError
+from gossip_price.core.epoch_book import merge_epochs
 from gossip_price.core.proof import UnprovenError
 from gossip_price.formats.export_rows import read_epochs_cell
 from gossip_price.formats.json_values import read_hex
@@ -33,13 +33,6 @@ class Trust(NamedTuple):
         return MixedEpochBook(merged, self.hashes)
 
 
-def merge_epochs(known: Epochs, found: Epochs) -> None:
-    """Add the documents and handover signatures in `found` to `known`."""
-    for document, handover in found.items():
-        handovers = [one for one in (known.get(document), handover) if one is not None]
-        known[document] = tuple(dict.fromkeys(sum(handovers, ()))) if handovers else None
-
-
 def add_trust_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that `read_trust` reads."""
     trust = parser.add_mutually_exclusive_group()
@@ -56,21 +49,23 @@ def add_trust_options(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--epochs",
+        action="append",
         metavar="FILE",
         help="read epoch documents and handover signatures from this file, which is an export or"
         " the response of /api/v1/epochs; they count only if they link to a trusted epoch"
-        " (default: none)",
+        " (repeatable; default: none)",
     )
 
 
 def read_trust(options: argparse.Namespace) -> Trust:
     """Read --epochs, --trust and --network and the files they name. Raises UncheckableError."""
     epochs: Epochs = {}
-    if options.epochs is not None:
-        with _reading(f"--epochs {options.epochs}"):
-            epochs = _read_exported(options.epochs) or dict(
-                read_epochs(read_text(options.epochs, limit=JSON_BYTES_MAX)).items()
+    for name in options.epochs or ():
+        with _reading(f"--epochs {name}"):
+            found = _read_exported(name) or dict(
+                read_epochs(read_text(name, limit=JSON_BYTES_MAX)).items()
             )
+        merge_epochs(epochs, found)
     if options.trust is not None:
         with _reading("--trust"):
             return Trust(epochs, {read_hex(options.trust, 32)})
@@ -89,9 +84,12 @@ def _read_exported(name: str) -> Epochs:
     with open_records(name) as records:
         is_export = False
         try:
-            for record in takewhile(lambda one: one.is_row, records):
-                is_export = True
-                merge_epochs(epochs, read_epochs_cell(record.fields.get("epochs") or None))
+            for record in records:
+                is_export |= record.is_row
+                if not is_export:
+                    break
+                if record.is_row:
+                    merge_epochs(epochs, read_epochs_cell(record.fields.get("epochs") or None))
         except PriceFormatError:
             if is_export:
                 raise

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from typing import Any, Final, NamedTuple
 
-from gossip_price.simulator.mutations import audits, days, proofs, rounds, storing, votes
+from gossip_price.simulator.mutations import audits, days, proofs, rounds, storing, trust, votes
 from gossip_price.simulator.plan import Options, make_plan
 from gossip_price.simulator.run import Outcome, run_plan
 
@@ -35,6 +35,7 @@ def _sparse(fault: str) -> Options:
 
 
 _CRASHES: Final = _only("kill", behaviours=("split", "flood"), interval=30)
+_ROTATION: Final = _only(members=4, epochs=True, byzantine=False)
 
 MUTANTS: Final = (
     # --- observe and compute the price
@@ -180,6 +181,16 @@ MUTANTS: Final = (
            _only("away", long=True)),
     Mutant("leave an hour's reports unsorted", "agreement", days.leave_hours_unsorted,
            _only("away", long=True)),
+    # --- verify as a consumer
+    Mutant("forget expiry after a rival handover", "revocation", trust.date_by_trusted_epochs,
+           _ROTATION),
+    Mutant("read rivals behind the trusted hash", "revocation", trust.follow_from_first_epoch,
+           _ROTATION),
+    Mutant("accept a current price despite a conflict", "revocation", trust.ignore_conflicts,
+           _ROTATION),
+    Mutant("accept a replaced epoch as current", "revocation", trust.keep_previous_epoch,
+           _ROTATION),
+    Mutant("accept a current price of any age", "revocation", trust.ignore_age, _ROTATION),
 )  # fmt: skip
 
 

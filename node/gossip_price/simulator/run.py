@@ -25,6 +25,8 @@ from gossip_price.simulator.checkers import Checker, Evidence, Setting, Violatio
 from gossip_price.simulator.checkers.bounds import BoundsChecker
 from gossip_price.simulator.checkers.cost import CostChecker
 from gossip_price.simulator.checkers.liveness import Counts, LivenessChecker
+from gossip_price.simulator.checkers.revocation import RevocationChecker
+from gossip_price.simulator.consumer import list_decisions
 from gossip_price.simulator.database import Table
 from gossip_price.simulator.facts import Alarms, EpochParams, Moment, Watcher
 from gossip_price.simulator.faults import schedule_fault
@@ -101,6 +103,7 @@ class _Run:
         hashed: bool,
     ) -> None:
         self._plan = plan
+        self._sign = scheme.sign
         self._secrets, members = make_members(plan)
         self._peers = tuple(member.peer_id for member in members)
         chain = EpochChain([make_first(plan, members)])
@@ -124,7 +127,7 @@ class _Run:
         )
         self._checkers = make_checkers(setting)
         self._history = History()
-        announcer = Announcer(
+        self._announcer = announcer = Announcer(
             plan.changes,
             members,
             chain,
@@ -183,6 +186,7 @@ class _Run:
         violations = []
         try:
             self._simulate()
+            self._consume()
         except SpinError as error:
             violations.append(Violation("spin", self._world.true_ms, -1, str(error)))
         except Exception as error:  # noqa: BLE001  # any exception would have crashed a real node
@@ -222,6 +226,14 @@ class _Run:
             waited_ms = world.true_ms - first_ms
             world.run_until_ms(world.true_ms + max(_POLL_MS, waited_ms // _POLL_DIVISOR))
             self._inspect()
+
+    def _consume(self) -> None:
+        """Pass an offline verifier's decisions about the run's epochs to their checker."""
+        world, checker = self._world, self._get(RevocationChecker)
+        moment = Moment(world.true_ms, world.true_ms, 0)
+        documents = self._announcer.chain.documents
+        for decision in list_decisions(documents, self._secrets, self._sign):
+            checker.decided(moment, decision)
 
     def _inspect(self) -> None:
         """Pass each node's state, and then the table's rows, to the checkers."""

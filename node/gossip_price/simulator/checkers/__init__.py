@@ -16,6 +16,7 @@ from gossip_price.simulator.checkers.liveness import LivenessChecker
 from gossip_price.simulator.checkers.ordering import ScanOrderChecker, WriteOrderChecker
 from gossip_price.simulator.checkers.penalties import PenaltyChecker
 from gossip_price.simulator.checkers.proof import ProofChecker
+from gossip_price.simulator.checkers.revocation import RevocationChecker
 from gossip_price.simulator.checkers.settling import SettlingChecker
 from gossip_price.simulator.checkers.validity import ValidityChecker
 from gossip_price.simulator.checkers.votes import VotesChecker
@@ -38,5 +39,6 @@ def make_checkers(setting: Setting) -> list[Checker]:
         ScanOrderChecker,
         AgreementChecker,
         PenaltyChecker,
+        RevocationChecker,
     )
     return [maker(setting) for maker in makers]

@@ -26,6 +26,12 @@ def report_missing(error: ModuleNotFoundError, program: str, extras: Sequence[st
 
     Raises `error` again if no extra could provide the module.
     """
+    sys.stderr.write(describe_missing(error, program, extras) + "\n")
+    return 2
+
+
+def describe_missing(error: ModuleNotFoundError, program: str, extras: Sequence[str]) -> str:
+    """Return the line that `report_missing` prints. Raises as it does."""
     package = (error.name or "").partition(".")[0]
     if not extras or package in _NEVER_OPTIONAL:
         raise error
@@ -34,8 +40,7 @@ def report_missing(error: ModuleNotFoundError, program: str, extras: Sequence[st
     installed = next((one for one in found if one.read_text("INSTALLER")), None)
     command = shlex.join(make_install_command(installed, extras))
     needed = f"the {' and '.join(extras)} extra{'s' if len(extras) > 1 else ''}"
-    sys.stderr.write(f"{program}: needs {needed} ({package} is not installed); run: {command}\n")
-    return 2
+    return f"{program}: needs {needed} ({package} is not installed); run: {command}"
 
 
 def make_install_command(

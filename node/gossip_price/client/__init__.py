@@ -1,0 +1,23 @@
+"""Clients that fetch current prices from several nodes and verify them (docs/clients.md).
+
+with Client(["https://a.example", "https://b.example"], trust="0x5a97…") as client:
+    print(client.latest("ETH-USD").price)
+"""
+
+from __future__ import annotations
+
+try:
+    import httpx  # noqa: F401
+except ModuleNotFoundError as error:
+    from gossip_price.extras import describe_missing
+
+    raise ModuleNotFoundError(
+        describe_missing(error, __name__, ["client"]), name=error.name
+    ) from None
+
+from gossip_price.client.asynchronous import AsyncClient
+from gossip_price.client.blocking import Client
+from gossip_price.client.errors import ClientError
+from gossip_price.client.prices import CurrentPrice
+
+__all__ = ["AsyncClient", "Client", "ClientError", "CurrentPrice"]

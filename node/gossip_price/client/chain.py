@@ -1,0 +1,180 @@
+"""The chain of trusted epochs, built from the epoch lists of untrusted nodes."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Annotated, Final
+
+import msgspec
+
+from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.core.handovers import count_handover_signers
+from gossip_price.core.epoch_book import EpochBook
+from gossip_price.network.document import MEMBERS_MAX, Document, DocumentError
+from gossip_price.network.epochs import EpochChain
+from gossip_price.verifier import UnprovenError
+
+EPOCHS_MAX: Final = 10_000
+#: An honest node lists one successor of an epoch. The limit bounds the signature checks.
+_SUCCESSORS_MAX: Final = 4
+
+
+class SignatureJson(msgspec.Struct, frozen=True):
+    """An unverified signature."""
+
+    signer: str
+    signature: str
+
+
+Signatures = Annotated[tuple[SignatureJson, ...], msgspec.Meta(max_length=MEMBERS_MAX)]
+
+
+class _Entry(msgspec.Struct, frozen=True):
+    hash: str
+    document: msgspec.Raw
+    handover: Signatures | None = None
+
+
+class _Listing(msgspec.Struct, frozen=True):
+    epochs: Annotated[tuple[_Entry, ...], msgspec.Meta(max_length=EPOCHS_MAX)]
+
+
+class _Link(msgspec.Struct, frozen=True):
+    previous: str
+
+
+class TrustedChain:
+    """The epoch with the hash `trust`, its predecessors, and the successors that quorums signed.
+
+    Rivals that branch off before the pinned epoch are ignored, and later ones are a conflict.
+    Only linked documents are parsed and kept, and each handover is verified once.
+    """
+
+    def __init__(self, trust: str) -> None:
+        self.trust = trust
+        #: The trusted epoch and its successors. Empty until a node or the saved state has it.
+        self.documents: list[Document] = []
+        self._earlier: list[Document] = []
+        self._pinned = 0
+        #: The position of the earliest epoch with two signed successors, and their hashes.
+        self._fork: tuple[int, str, str] | None = None
+        self._book: EpochBook | None = None
+
+    @property
+    def book(self) -> EpochBook:
+        """The book for verifying prices. Raises ClientError if handovers conflict."""
+        self.check_conflict()
+        if self._book is None:
+            known = dict.fromkeys([*self._earlier, *self.documents])
+            self._book = EpochBook(known, [self.documents[-1].hash])
+        return self._book
+
+    def list_live(self, now_s: float) -> list[Document]:
+        """Return the active epoch, followed by those that are announced."""
+        known = [*self._earlier, *self.documents]
+        return known[max(0, sum(one.start <= now_s for one in known) - 1) :]
+
+    def check_conflict(self) -> None:
+        """Raise ClientError if a quorum has signed two successors of an epoch."""
+        if self._fork is not None:
+            position, first, second = self._fork
+            raise ClientError(
+                "epoch_conflict",
+                f"a quorum of epoch {self.documents[position].epoch} signed two successors, {first}"
+                f" and {second}; get the current epoch's hash from a member and trust that",
+            )
+
+    def pin(self) -> None:
+        """Pin the newest undisputed epoch."""
+        self._pinned = self._fork[0] if self._fork else max(0, len(self.documents) - 1)
+
+    def list_pinned(self) -> list[Document]:
+        """Return the epochs from the trusted one to the pinned one."""
+        return self.documents[: self._pinned + 1]
+
+    def restore(self, saved: Sequence[Document]) -> None:
+        """Pin the epochs that were saved, possibly by another process."""
+        for position, (ours, theirs) in enumerate(zip(self.list_pinned(), saved, strict=False)):
+            if ours.hash != theirs.hash:
+                self._note_fork(position - 1, ours, theirs)
+                return
+        if len(saved) <= len(self.list_pinned()):
+            return
+        self._pinned = len(saved) - 1
+        if self.documents[: len(saved)] != list(saved):
+            self.documents, self._book, self._fork = list(saved), None, None
+        elif self._fork is not None and self._fork[0] < self._pinned:
+            self._fork = None
+
+    def merge(self, body: bytes) -> None:
+        """Add what a response of /api/v1/epochs proves. Raises UnprovenError if it is unusable."""
+        try:
+            entries = msgspec.json.decode(body, type=_Listing).epochs
+            by_hash = {one.hash: one for one in entries}
+            self._extend_backward(by_hash)
+            self._extend_forward(entries, by_hash)
+        except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+            raise NodeError(f"invalid epoch list: {error}") from None
+        if not any(format_hash(one) in by_hash for one in (*self._earlier, *self.documents)):
+            raise UnprovenError(
+                "epoch_untrusted", "the node does not list the trusted epoch; check hash and URL"
+            )
+
+    def _extend_backward(self, by_hash: dict[str, _Entry]) -> None:
+        if not self.documents:
+            if self.trust not in by_hash:
+                return
+            self.documents.append(_read_document(by_hash[self.trust]))
+        while entry := by_hash.get((self._earlier or self.documents)[0].previous):
+            self._earlier.insert(0, _read_document(entry))
+            self._book = None
+
+    def _extend_forward(self, entries: Sequence[_Entry], by_hash: dict[str, _Entry]) -> None:
+        successors: dict[str, list[_Entry]] = defaultdict(list)
+        for entry in entries:
+            successors[msgspec.json.decode(entry.document, type=_Link).previous].append(entry)
+        position = self._pinned
+        while position < (self._fork[0] if self._fork else len(self.documents)):
+            document = self.documents[position]
+            listed = by_hash.get(format_hash(document))
+            candidates = successors[format_hash(document)]
+            if len(candidates) > _SUCCESSORS_MAX:
+                raise ValueError(f"epoch {document.epoch} has over {_SUCCESSORS_MAX} successors")
+            for candidate in candidates:
+                known = self.documents[position + 1 : position + 2]
+                if listed is None or candidate.hash in map(format_hash, known):
+                    continue
+                following = _read_document(candidate)
+                if not _is_handed_over(document, following, listed.handover or ()):
+                    continue
+                if known:
+                    self._note_fork(position, known[0], following)
+                    return
+                self.documents.append(following)
+                self._book = None
+            position += 1
+
+    def _note_fork(self, position: int, first: Document, second: Document) -> None:
+        self._fork = (position, format_hash(first), format_hash(second))
+
+
+def format_hash(document: Document) -> str:
+    """Return an epoch's hash as the API writes it."""
+    return "0x" + document.hash.hex()
+
+
+def _read_document(entry: _Entry) -> Document:
+    document = Document.parse(bytes(entry.document))
+    if format_hash(document) != entry.hash:
+        raise ValueError(f"the document of epoch {document.epoch} does not match its hash")
+    return document
+
+
+def _is_handed_over(document: Document, following: Document, handover: Signatures) -> bool:
+    try:
+        EpochChain((document, following))
+    except DocumentError:
+        return False
+    signed = {(bytes.fromhex(one.signer[2:]), bytes.fromhex(one.signature[2:])) for one in handover}
+    return count_handover_signers(document, following, signed) >= document.minimum_signers

@@ -1,0 +1,157 @@
+"""Merges the price streams of all nodes into one verified stream."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import time
+from collections.abc import Sequence
+from contextlib import aclosing, suppress
+from typing import Final
+
+from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.client.node import Node, summarize
+from gossip_price.client.prices import CurrentPrice, PriceChecker, read_prices
+from gossip_price.verifier import UnprovenError
+
+BACKOFF_MIN_S: Final = 0.25
+BACKOFF_MAX_S: Final = 10.0
+POLL_S: Final = 1.0
+#: How long to poll a node without a stream before checking whether it has one now.
+_POLLING_S: Final = 60.0
+#: Each polled price can include its epoch document, so these requests are kept small.
+_POLLED_PAIRS_MAX: Final = 50
+#: A pause after each polling request and refused price, which bounds the work for one node.
+_PAUSE_S: Final = 0.1
+_CHECK_S: Final = 1.0
+
+
+class Subscription:
+    """The prices of `pairs`, each pair's rounds in increasing order."""
+
+    def __init__(self, nodes: Sequence[Node], checker: PriceChecker, pairs: frozenset[str]) -> None:
+        self._nodes = nodes
+        self._checker = checker
+        self._pairs = pairs
+        self._rounds = dict.fromkeys(pairs, -1)
+        #: Only each pair's newest price waits for a slow reader.
+        self._unread: dict[str, tuple[Node, CurrentPrice]] = {}
+        self._arrived = asyncio.Event()
+        self._arrived_at = time.monotonic()
+        self._failures: dict[Node, UnprovenError] = {}
+        self._tasks: list[asyncio.Task[None]] = []
+
+    async def close(self) -> None:
+        """Disconnect from all nodes."""
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    async def take(self) -> CurrentPrice:
+        """Wait for the next price. Raises ClientError."""
+        while True:
+            self._arrived.clear()
+            try:
+                await self._prepare()
+            except ClientError as error:
+                if error.reason != "unavailable" or self._is_overdue():
+                    raise
+                continue  # the tracker limits the rate of these retries
+            while self._unread:
+                node, price = self._unread.pop(next(iter(self._unread)))
+                try:
+                    self._checker.recheck(price)
+                except UnprovenError as error:
+                    self._failures[node] = error
+                else:
+                    return price
+            if self._is_overdue():
+                silent = dict.fromkeys(self._nodes, NodeError("it sent no newer price"))
+                waited = time.monotonic() - self._arrived_at
+                raise summarize(f"no valid price for {waited:.0f} s", silent | self._failures)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_CHECK_S):
+                    await self._arrived.wait()
+
+    async def _prepare(self) -> None:
+        if not self._tasks:
+            await self._checker.require_pairs(self._pairs)
+            self._tasks = [asyncio.create_task(self._follow(node)) for node in self._nodes]
+        for task in self._tasks:
+            if task.done():
+                task.result()
+        await self._checker.epochs.ensure_fresh()
+
+    def _is_overdue(self) -> bool:
+        """Return whether even the round after the last price would be too old by now."""
+        live = self._checker.epochs.chain.list_live(time.time())
+        interval = live[0].interval if live else 0
+        max_age_s = self._checker.max_age_s
+        limit = interval + (interval + 60 if max_age_s is None else max_age_s)
+        return time.monotonic() - self._arrived_at > limit
+
+    async def _follow(self, node: Node) -> None:
+        backoff = BACKOFF_MIN_S
+        while True:
+            started = time.monotonic()
+            try:
+                await self._listen(node)
+            except NodeError as error:
+                self._failures[node] = error
+            if time.monotonic() - started > BACKOFF_MAX_S:
+                backoff = BACKOFF_MIN_S
+            await asyncio.sleep(backoff * random.uniform(0.5, 1))  # noqa: S311  jitter
+            backoff = min(2 * backoff, BACKOFF_MAX_S)
+
+    async def _listen(self, node: Node) -> None:
+        pairs = sorted(self._pairs)
+        try:
+            async with aclosing(node.stream_prices(pairs)) as events:
+                async for event in events:
+                    await self._accept(node, event)
+        except NodeError as error:
+            # An earlier release has no stream, and 503 means that the node has too many readers.
+            if error.status not in (400, 404, 503):
+                raise
+        until = time.monotonic() + _POLLING_S
+        while time.monotonic() < until:
+            for first in range(0, len(pairs), _POLLED_PAIRS_MAX):
+                await self._poll(node, pairs[first : first + _POLLED_PAIRS_MAX])
+            await asyncio.sleep(POLL_S)
+
+    async def _poll(self, node: Node, pairs: Sequence[str]) -> None:
+        halves: Sequence[Sequence[str]] = ()
+        try:
+            await self._accept(node, await node.get_prices(pairs))
+        except NodeError as error:
+            if error.status not in (400, 404):
+                raise
+            self._failures[node] = error
+            # An earlier release fails the whole request if one pair has no price.
+            if middle := len(pairs) // 2:
+                halves = (pairs[:middle], pairs[middle:])
+        await asyncio.sleep(_PAUSE_S)
+        for half in halves:
+            await self._poll(node, half)
+
+    async def _accept(self, node: Node, body: bytes) -> None:
+        refused = set()
+        for given in read_prices(body):
+            if given.pair not in self._pairs:
+                raise NodeError("it sent a pair that was not requested")
+            if given.report.round <= self._rounds[given.pair] or given.report in refused:
+                continue
+            try:
+                price = await self._checker.verify(given)
+            except UnprovenError as error:
+                self._failures[node] = error
+                refused.add(given.report)
+                await asyncio.sleep(_PAUSE_S)
+                continue
+            self._failures.pop(node, None)
+            if price.round > self._rounds[price.pair]:
+                self._rounds[price.pair] = price.round
+                self._unread[price.pair] = (node, price)
+                self._arrived_at = time.monotonic()
+                self._arrived.set()
+            await asyncio.sleep(0)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import argparse
 import math
+import re
+import sys
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, NoReturn
 
 from gossip_price.network.durations import parse_duration
 
@@ -18,14 +20,24 @@ class Parser(argparse.ArgumentParser):
     usage. Subparsers inherit this class.
     """
 
+    _arguments: Sequence[str] = ()
+
     def parse_known_args(  # type: ignore[override]  # simpler than argparse's overloads
         self, args: Sequence[str] | None = None, namespace: Any = None
     ) -> tuple[Any, list[str]]:
         """Parse `args`, and exit with code 2 if any argument is unknown."""
+        self._arguments = sys.argv[1:] if args is None else args
         parsed, unknown = super().parse_known_args(args, namespace)
         if unknown:
             self.error(f"unrecognized arguments: {' '.join(unknown)}")
         return parsed, unknown
+
+    def error(self, message: str) -> NoReturn:
+        """Exit with a usage error, hiding the URLs among the arguments: they often contain keys."""
+        urls = [one for word in self._arguments for one in re.findall("://.+", word, re.DOTALL)]
+        for url in sorted(urls, key=len, reverse=True):
+            message = message.replace(url, "://***").replace(repr(url)[1:-1], "://***")
+        super().error(message)
 
 
 def parse_duration_option(text: str) -> int:

@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import msgspec
 
+from gossip_price.core.epoch_book import merge_epochs
 from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.proof import (
     Price,
@@ -282,7 +283,7 @@ def read_epochs_cell(cell: Any) -> Epochs:
                 (read_hex(signed.signer, 20), bytes.fromhex(signed.signature.removeprefix("0x")))
                 for signed in one.handover or ()
             )
-            epochs[kind.parse(normalize(one.document, kind))] = handover or None
+            merge_epochs(epochs, {kind.parse(normalize(one.document, kind)): handover or None})
     except (ValueError, msgspec.ValidationError) as error:
         raise PriceFormatError(f"epochs: {error}; keep this cell as it was exported") from error
     return epochs

@@ -25,8 +25,9 @@ from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
 
-#: Default decimals of a feed, as in Chainlink's USD feeds.
+#: Default decimals of a feed. As at Chainlink, a price in ether has 18 and any other has 8.
 DECIMALS: Final = 8
+_DECIMALS_BY_QUOTE: Final = {"ETH": 18, "WETH": 18}
 _DEADLINE_S: Final = 600
 _POLL_INTERVAL_S: Final = 1.0
 
@@ -47,8 +48,14 @@ def configure(parser: argparse.ArgumentParser) -> None:
         default=[],
         type=parse_feed,
         metavar="PAIR[:DECIMALS]",
-        help="also deploy a Chainlink-compatible feed for this pair (repeatable; default: 8"
-        " decimals)",
+        help="also deploy a Chainlink-compatible feed for this pair (repeatable; default: 18"
+        " decimals for a price in ETH or WETH, otherwise 8)",
+    )
+    parser.add_argument(
+        "--history",
+        action="store_true",
+        help="keep every price in the contract, at a higher gas cost per update (default: keep each"
+        " pair's two latest prices)",
     )
     parser.epilog = (
         "Prints one line per contract with its name and address. Exit codes: 0 if all contracts"
@@ -73,9 +80,11 @@ def run(options: argparse.Namespace) -> int:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return USAGE_ERROR
     try:
-        network = _deploy(wallet, make_network_code(document), "PriceNetwork")
+        code = make_network_code(document, keeps_history=options.history)
+        network = _deploy(wallet, code, "PriceNetwork")
         for pair, decimals in options.feed:
             _deploy(wallet, make_feed_code(bytes.fromhex(network[2:]), pair, decimals), pair)
+            print(f"  {decimals} decimals", file=sys.stderr)
     except REMOTE_ERRORS as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
         return FAILED
@@ -111,8 +120,8 @@ def _wait(wallet: Wallet) -> MinedTransaction:
 def parse_feed(text: str) -> tuple[str, int]:
     """Parse `PAIR[:DECIMALS]` into the pair and its decimals. Raises ArgumentTypeError."""
     pair, _, decimals = text.partition(":")
-    if decimals and not (decimals.isdecimal() and int(decimals) <= 18):
+    if decimals and not (decimals.isascii() and decimals.isdecimal() and int(decimals) <= 18):
         raise argparse.ArgumentTypeError(
             f"invalid feed {text!r}: decimals must be from 0 to 18, as in ETH-USD:8"
         )
-    return pair, int(decimals or DECIMALS)
+    return pair, int(decimals or _DECIMALS_BY_QUOTE.get(pair.rpartition("-")[2], DECIMALS))

@@ -12,52 +12,18 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from gossip_price import crypto
-from gossip_price.core.handovers import compute_handover_digest
 from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.types import Report, StoredRow
-from gossip_price.evm.calldata import encode_follow, encode_update
+from gossip_price.evm.calldata import encode_update
 from gossip_price.evm.contracts import read_contracts
-from support.evm.evm_chain import GENESIS_TIME, Chain, RevertedError
+from support.evm.deployed import NETWORK, Deployed
+from support.evm.evm_chain import GENESIS_TIME, RevertedError
 from support.project.property_settings import examples
 from support.protocol.networks import PAIR, SampleNetwork, make_network
 
 ROOT = Path(__file__).resolve().parents[3]
+BENCHMARKS = (ROOT / "docs" / "benchmarks.md").read_text()
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
-ROUND_DATA = "latestRoundData()"
-NETWORK = make_network(4)
-
-
-class Deployed:
-    """A deployed PriceNetwork contract and a feed for the network's first pair."""
-
-    def __init__(self, network: SampleNetwork = NETWORK, decimals: int = 8) -> None:
-        self.network, self.chain = network, Chain()
-        self.address = self.chain.deploy_network(network.document)
-        pair = network.document.pairs[0]
-        self.feed = self.chain.deploy_feed(self.address, pair, decimals)
-
-    def update(self, *rows: StoredRow, network: SampleNetwork | None = None) -> int:
-        """Submit the prices and return the gas used."""
-        document = (network or self.network).document
-        return self.chain.send(
-            self.address, encode_update(document, rows, dict(rows[0].signatures))
-        )
-
-    def follow(self, network: SampleNetwork, following: SampleNetwork, *members: int) -> None:
-        digest = compute_handover_digest(network.document, following.document)
-        signatures = {
-            network.document.addresses[member]: crypto.sign(network.signing_secrets[member], digest)
-            for member in members
-        }
-        self.chain.send(
-            self.address, encode_follow(network.document, following.document, signatures)
-        )
-
-    def read(self) -> tuple[int, int]:
-        """Return the feed's latest round and answer."""
-        round_, answer, started, updated, answered = self.chain.call(self.feed, ROUND_DATA)
-        assert round_ == started == updated == answered
-        return round_, answer
 
 
 def sign(network: SampleNetwork, pair: str, price: int, index: int = 0) -> StoredRow:
@@ -76,23 +42,6 @@ def sign(network: SampleNetwork, pair: str, price: int, index: int = 0) -> Store
 # --- valid updates ------------------------------------------------------------------------------
 
 
-def test_feed_serves_latest_price_through_chainlink_interface() -> None:
-    deployed = Deployed()
-    with pytest.raises(RevertedError, match="NoPrice"):
-        deployed.read()
-    for index, price in enumerate((2_500_123_456_789 * 10**9, 2_400 * 10**18)):
-        deployed.update(*NETWORK.rows(NETWORK.signed(index, price)))
-        assert deployed.read() == (NETWORK.round(index), price // 10**10)
-    call, feed = deployed.chain.call, deployed.feed
-    assert call(feed, "decimals()") == [8]
-    assert call(feed, "version()") == [1]
-    assert call(feed, "description()")[1:] == [7, int.from_bytes(PAIR.encode().ljust(32, b"\0"))]
-    newest = NETWORK.round(1)
-    assert call(feed, "getRoundData(uint80)", newest) == call(feed, ROUND_DATA)
-    with pytest.raises(RevertedError, match="NoPrice"):
-        call(feed, "getRoundData(uint80)", NETWORK.round(0))
-
-
 def test_pairs_can_be_updated_together_or_separately() -> None:
     network = make_network(4, pairs=("BTC-USD", "ETH-USD", "SOL-USD"))
     deployed, rows = Deployed(network), network.rows(network.signed(1))
@@ -103,20 +52,6 @@ def test_pairs_can_be_updated_together_or_separately() -> None:
         assert stored == (row.price, row.report.round)
 
 
-@pytest.mark.parametrize("decimals", [0, 8, 18])
-def test_feed_scales_price_to_its_decimals(decimals: int) -> None:
-    deployed = Deployed(decimals=decimals)
-    deployed.update(*NETWORK.rows(NETWORK.signed(0, 25 * 10**17)))
-    assert deployed.read()[1] == 25 * 10**decimals // 10
-
-
-def test_feed_reverts_when_price_rounds_down_to_zero() -> None:
-    deployed = Deployed()
-    deployed.update(*NETWORK.rows(NETWORK.signed(0, 10**9)))
-    with pytest.raises(RevertedError, match="NoPrice"):
-        deployed.read()
-
-
 def test_rejects_round_far_in_the_future() -> None:
     deployed = Deployed()
     index = (GENESIS_TIME + 7_200 - NETWORK.round(0)) // NETWORK.document.interval
@@ -124,7 +59,13 @@ def test_rejects_round_far_in_the_future() -> None:
         deployed.update(sign(NETWORK, PAIR, 10**18, index))
 
 
-GAS = {(3, 4, 1): 56_522, (7, 10, 1): 82_220, (3, 4, 10): 163_663}
+GAS = {(3, 4, 1): 58_553, (7, 10, 1): 84_235, (3, 4, 10): 187_045}
+
+
+def measure_gas(network: SampleNetwork, *, keeps_history: bool = False) -> list[int]:
+    """Return the gas of the first three updates."""
+    deployed = Deployed(network, keeps_history=keeps_history)
+    return [deployed.update(*network.rows(network.signed(index))) for index in range(3)]
 
 
 @pytest.mark.parametrize(("signers", "members", "pairs"), GAS)
@@ -132,13 +73,21 @@ def test_update_gas_matches_documented_cost(signers: int, members: int, pairs: i
     """If the gas changes, update both GAS and docs/benchmarks.md."""
     network = make_network(members, pairs=tuple(f"P{number}-USD" for number in range(pairs)))
     assert network.document.minimum_signers == signers
-    deployed = Deployed(network)
-    deployed.update(*network.rows(network.signed(0)))
-    gas = deployed.update(*network.rows(network.signed(1)))
+    gas = measure_gas(network)[1]
     assert gas == GAS[signers, members, pairs]
-    page = (ROOT / "docs" / "benchmarks.md").read_text()
     what = "1 pair" if pairs == 1 else f"{pairs} pairs"
-    assert f"| {signers} of {members}, {what} | {gas:,} |" in page
+    assert f"| {signers} of {members}, {what} | {gas:,} |" in BENCHMARKS
+
+
+def test_only_the_first_update_costs_more_than_60_000_gas() -> None:
+    first, *later = measure_gas(NETWORK)
+    assert max(later) < 60_000
+    assert f"first price costs about {round(first - later[0], -3):,} more" in BENCHMARKS
+
+
+def test_history_gas_matches_documented_cost() -> None:
+    gas = measure_gas(NETWORK, keeps_history=True)[1]
+    assert f"| 3 of 4, 1 pair, with `--history` | {gas:,} |" in BENCHMARKS, gas
 
 
 # --- rejected updates ---------------------------------------------------------------------------
@@ -173,12 +122,6 @@ def test_rejects_prices_from_two_reports_in_one_update() -> None:
     other = network.rows(network.signed(0, prices=(7, 7)))[1]
     with pytest.raises(RevertedError, match="OtherReport"):
         Deployed(network).update(rows[0], replace(other, report=rows[0].report))
-
-
-def flip(signature: bytes) -> bytes:
-    """Return the malleated (high-s) form of a signature, which plain ECDSA also accepts."""
-    s = (ORDER - int.from_bytes(signature[32:64])).to_bytes(32)
-    return signature[:32] + s + bytes([55 - signature[64]])
 
 
 @pytest.mark.parametrize(
@@ -227,51 +170,21 @@ def test_rejects_too_few_signers_and_signatures_for_another_network() -> None:
         twin.chain.send(twin.address, encode_update(other.document, [row], dict(row.signatures)))
 
 
+@pytest.fixture(scope="module")
+def two_pairs() -> Deployed:
+    return Deployed(make_network(4, pairs=("BTC-USD", "ETH-USD")))
+
+
 @examples(150)
-@given(st.data())
-def test_rejects_calldata_with_any_bit_flipped(data: st.DataObject) -> None:
-    network = make_network(4, pairs=("BTC-USD", "ETH-USD"))
-    deployed = Deployed(network)
+@given(data=st.data())
+def test_rejects_calldata_with_any_bit_flipped(two_pairs: Deployed, data: st.DataObject) -> None:
+    network = two_pairs.network
     rows = network.rows(network.signed())
     call = bytearray(encode_update(network.document, rows, dict(rows[0].signatures)))
     bit = data.draw(st.integers(32, 8 * len(call) - 1))
     call[bit // 8] ^= 1 << bit % 8
     with pytest.raises(RevertedError):
-        deployed.chain.send(deployed.address, bytes(call))
-
-
-# --- epochs -------------------------------------------------------------------------------------
-
-
-def test_follows_handovers_and_expires_old_epochs() -> None:
-    first = make_network(4)
-    second = first.follow(start_index=10, seed="b")
-    third = second.follow(start_index=10, seed="c")
-    deployed = Deployed(first)
-    with pytest.raises(RevertedError, match="EpochNotInForce"):
-        deployed.update(*second.rows(second.signed()), network=second)
-    with pytest.raises(RevertedError, match="TooFewSigners"):
-        deployed.follow(first, second, 0, 1)
-    deployed.follow(first, second, 0, 1, 3)
-    deployed.update(*second.rows(second.signed(0)), network=second)
-    # The previous epoch's quorum remains valid until the epoch after its successor starts.
-    deployed.update(*first.rows(first.signed(11)))
-    with pytest.raises(RevertedError, match="EpochNotInForce"):
-        deployed.follow(first, third, 0, 1, 2)
-    deployed.follow(second, third, 1, 2, 3)
-    deployed.update(*first.rows(first.signed(19)))
-    with pytest.raises(RevertedError, match="EpochNotInForce"):
-        deployed.update(*first.rows(first.signed(20)))
-    deployed.update(*third.rows(third.signed(1)), network=third)
-
-
-def test_rejects_round_before_epoch_start() -> None:
-    first = make_network(4)
-    second = first.follow(start_index=10, seed="b")
-    deployed = Deployed(first)
-    deployed.follow(first, second, 0, 1, 2)
-    with pytest.raises(RevertedError, match="EpochNotInForce"):
-        deployed.update(*second.rows(second.signed(-1)), network=second)
+        two_pairs.chain.run(two_pairs.address, bytes(call))
 
 
 # --- compiled output ----------------------------------------------------------------------------

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -43,11 +44,28 @@ async def launch_chromium() -> AsyncIterator[Browser]:
             await browser.close()
 
 
+def make_clock_script(now_ms: float) -> str:
+    """Return a script that sets a page's wall clock. Its timers keep running in real time."""
+    return f"""{{
+      const now = Date.now;
+      globalThis.clockOffsetMs = {round(now_ms - 1000 * time.time())};
+      Date.now = () => now() + clockOffsetMs;
+    }}"""
+
+
+def _is_missing_price(message: ConsoleMessage) -> bool:
+    """Return whether Chromium logged the API's regular response for a pair without a price."""
+    return "status of 404" in message.text and "/prices/latest?" in message.location["url"]
+
+
 @asynccontextmanager
-async def open_pages(browser: Browser, console_errors: list[str]) -> AsyncIterator[OpenPage]:
+async def open_pages(
+    browser: Browser, console_errors: list[str], now_ms: Callable[[], float] | None = None
+) -> AsyncIterator[OpenPage]:
     """Yield a function that opens a URL in a new browser context with Playwright's options.
 
     Console errors, console warnings and uncaught exceptions are appended to `console_errors`.
+    `now_ms` sets the pages' clock, which is otherwise the host's.
     """
     contexts = []
     interrupted = []
@@ -55,7 +73,7 @@ async def open_pages(browser: Browser, console_errors: list[str]) -> AsyncIterat
     def on_console(message: ConsoleMessage) -> None:
         if INTERRUPTED in message.text:
             interrupted.append(message.text)
-        elif message.type in ("error", "warning"):
+        elif message.type in ("error", "warning") and not _is_missing_price(message):
             console_errors.append(f"{message.type}: {message.text}")
 
     async def open_url(url: str, **options: Any) -> Page:
@@ -64,6 +82,8 @@ async def open_pages(browser: Browser, console_errors: list[str]) -> AsyncIterat
         )
         contexts.append(context)
         context.set_default_timeout(TIMEOUT_MS)
+        if now_ms is not None:
+            await context.add_init_script(make_clock_script(now_ms()))
         page = await context.new_page()
         page.on("console", on_console)
         page.on("pageerror", lambda error: console_errors.append(f"uncaught: {error}"))

@@ -51,10 +51,22 @@ def expected_errors() -> list[str]:
 
 @pytest_asyncio.fixture(loop_scope="session")
 async def open_page(
-    browser: Browser, console_errors: list[str], expected_errors: list[str]
+    browser: Browser,
+    console_errors: list[str],
+    expected_errors: list[str],
+    request: pytest.FixtureRequest,
 ) -> AsyncIterator[OpenPage]:
-    """Open a URL in a new browser context, and check for console errors after the test."""
-    async with open_pages(browser, console_errors) as open_page:
+    """Open a URL in a new browser context, and check for console errors after the test.
+
+    If the test has a fake node, the browser's clock is set to the node's.
+    """
+
+    def now_ms() -> float:
+        node: FakeNode = request.getfixturevalue("node")
+        return node.now_ms()
+
+    clock = now_ms if "node" in request.fixturenames else None
+    async with open_pages(browser, console_errors, clock) as open_page:
         yield open_page
     assert [
         text

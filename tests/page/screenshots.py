@@ -18,7 +18,7 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / 
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
-from page.chromium import launch_chromium
+from page.chromium import launch_chromium, make_clock_script
 from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode
 
 WIDE = {"width": 1200, "height": 1530}
@@ -37,12 +37,11 @@ async def begin_round(node: FakeNode, page: Page) -> None:
 
 
 async def reach_quorum(node: FakeNode, page: Page) -> None:
-    """Advance a round to its quorum and verify the latest price."""
+    """Advance a round to its quorum, which makes its price the latest."""
     await begin_round(node, page)
     node.sign(node.rounds[0], 0)
     await expect(page.locator("#now-stage")).to_contain_text("Quorum")
-    await page.get_by_role("button", name="Verify in your browser").click()
-    await expect(page.locator("#newest-verdict")).to_contain_text("Proven")
+    await expect(page.locator("#price-facts")).to_contain_text("17:20:00")
 
 
 async def silence_member(node: FakeNode, page: Page) -> None:
@@ -54,6 +53,9 @@ async def silence_member(node: FakeNode, page: Page) -> None:
         ]
         for report in missed["reports"]:
             report["signers"].remove(gone)
+    for price in node.proven:
+        price["observed"] = [one for one in price["observed"] if one["member"] != gone]
+        price["signatures"] = [one for one in price["signatures"] if one["signer"] != gone]
     node.silence(3, UNSETTLED * 1000 * INTERVAL_S + INTO_ROUND_MS)
     await page.reload()
     await expect(page.locator("[data-verify]")).to_have_count(12)
@@ -109,10 +111,12 @@ async def capture(browser: Browser, shot: Screenshot, directory: Path) -> None:
     await node.start()
     options: dict[str, Any] = {"viewport": shot.size, "color_scheme": shot.theme}
     context = await browser.new_context(reduced_motion="reduce", **options)
+    await context.add_init_script(make_clock_script(node.now_ms()))
     page = await context.new_page()
     await page.goto(node.url + shot.query)
     await expect(page.locator("[data-verify]")).to_have_count(12)
     await shot.prepare(node, page)
+    await expect(page.locator("#newest-verdict")).to_contain_text("Verified")
     await expect(page.locator("#chart canvas")).to_be_visible()
     await page.evaluate("scrollTo(0, 0), document.fonts.ready")
     target = page if shot.selector is None else page.locator(shot.selector)

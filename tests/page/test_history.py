@@ -46,7 +46,7 @@ async def test_each_range_loads_candles_and_only_the_listed_proofs(
         await expect(page.locator("[aria-pressed=true]")).to_have_accessible_name(
             f"1{'M' if name == 'month' else name[0]}: last {name}"
         )
-        await expect_text(page, "#chart-summary", "Last 2,935.84")
+        await expect_text(page, "#chart-summary", "Last 2,934.55")
         query = node.history.requests[-1]
         from_s = int(datetime.fromisoformat(query["from"]).timestamp())
         excess_s = node.now_ms() / 1000 - from_s - days * DAY_S
@@ -54,10 +54,11 @@ async def test_each_range_loads_candles_and_only_the_listed_proofs(
         candles = node.history.describe_candles(node.pair, query["resolution"], from_s)["candles"]
         assert len(candles) <= 500, "the default limit would cut off the start of the range"
         low = min(float(one["low"]) for one in candles)
+        low = min(low, float(node.proven[0]["price"]))
         await expect_text(page, "#chart-summary", f"Low {low:,.2f}")
         await expect(page.locator("#chart-coverage")).to_be_empty()
     await expect(page.locator("[data-verify]")).to_have_count(12)
-    proofs = [parse_qs(urlsplit(url).query)["limit"] for url in urls if "/v1/prices" in url]
+    proofs = [parse_qs(urlsplit(url).query)["limit"] for url in urls if "/v1/prices?" in url]
     assert proofs == [["12"]]
 
 
@@ -80,7 +81,7 @@ async def test_shows_gaps_and_incomplete_history(node: FakeNode, open_page: Open
     node.history.complete = True
     node.history.gaps = [(8 * DAY_S, -1)]
     await choose_range(page, "week")
-    await expect_text(page, "#chart-empty", "No prices in the last week")
+    await expect_text(page, "#chart-empty", "No settled prices in the last week")
     await expect(page.locator("#chart canvas")).to_have_count(0)
     await expect(page.locator("#chart-problem")).to_be_empty()
     await choose_range(page, "year")
@@ -124,7 +125,7 @@ async def test_never_shows_a_response_for_a_previous_selection(
     # A response can arrive before the abort takes effect, so the test must not rely on aborting.
     await page.add_init_script("AbortController.prototype.abort = () => {}")
     await page.goto(node.url)
-    await expect_text(page, "#chart-summary", "Last 2,935.84")
+    await expect_text(page, "#chart-summary", "Last 2,934.55")
     await choose_range(page, "year")
     await expect_text(page, "#chart-empty", "Loading…")
     await expect(page.locator("#chart canvas")).to_have_count(0)

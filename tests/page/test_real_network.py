@@ -49,7 +49,11 @@ async def test_dashboard_follows_real_network_through_failures(
     await expect(bootstrap.locator("#notices")).to_contain_text("This is the bootstrap node.")
     page = await open_page(f"http://127.0.0.1:{network.port + 1}/")
 
-    # A price arrives without a reload, and the browser verifies it.
+    # The headline shows a verified price before it settles.
+    await expect(page.locator("#price-facts")).to_contain_text("proven, not yet settled")
+    await expect(page.locator("#newest-verdict")).to_contain_text("Verified in your browser")
+
+    # A stored price arrives without a reload, and the browser verifies it.
     await asyncio.to_thread(network.wait_for_event, "stored")
     newest, *_ = await asyncio.to_thread(network.list_prices, 1, 1)
     row = page.locator(f"[data-verify='{newest}']")
@@ -84,4 +88,5 @@ async def test_dashboard_follows_real_network_through_failures(
     await expect(page.locator("#link")).to_contain_text("Disconnected")
     await expect(page.locator("#link")).to_contain_text("Live")
     await expect_another_price(page)
+    await expect(page.locator("#newest-verdict")).to_contain_text("Verified in your browser")
     expected_errors.append("net::ERR_")

@@ -14,6 +14,7 @@ import random
 import time
 from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import UTC, datetime
+from functools import cache
 from types import MappingProxyType
 from typing import Any, Final, Self
 
@@ -23,9 +24,11 @@ from starlette.routing import BaseRoute, Route
 
 from gossip_price.api import AppServer, make_app
 from gossip_price.api.dashboard import make_page_routes
+from gossip_price.core.handovers import Handover
 from gossip_price.core.proof import format_price
-from gossip_price.core.types import SignedReport, pack_prices
+from gossip_price.core.types import SignedReport, StoredRow, pack_prices
 from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from support.api.fake_history import FakeHistory, make_pairs, make_problem
 from support.protocol.networks import START, SampleNetwork, make_network
@@ -44,6 +47,7 @@ HEARTBEAT_MS: Final = 5_000
 INTO_ROUND_MS: Final = 4_000
 #: Observations have four decimal places.
 _TICK: Final = 10**14
+_get_page_routes: Final = cache(make_page_routes)
 
 
 def format_ms(ms: float) -> str:
@@ -77,7 +81,10 @@ class FakeNode:
         )
         self.deviations = deviations
         self.simulated = False
+        #: Settled prices, and those that are only proven. Both lists are newest first.
         self.prices: list[Json] = []
+        self.proven: list[Json] = []
+        self.epochs: dict[Document, Handover | None] = {self.document: None}
         self.rounds: list[Json] = []
         self.silent: dict[int, int] = {}
         self.isolated: list[int] = []
@@ -86,6 +93,8 @@ class FakeNode:
         self.problems: dict[str, str] = {}
         self.database = True
         self.older_problem: str | None = None
+        #: Responses that replace those of "latest" or "epochs".
+        self.responses: dict[str, Response] = {}
         self.unproven = 0
         self.disagreement: Json | None = None
         #: This node's source results for the pair. See `add_source_result`.
@@ -111,6 +120,10 @@ class FakeNode:
         """Return the node's wall clock: the fixed start time plus the elapsed time."""
         return self._base_ms + 1000 * (time.monotonic() - self._started)
 
+    def advance(self, seconds: float) -> None:
+        """Move the node's clock forward."""
+        self._base_ms += 1000 * seconds
+
     @property
     def round_index(self) -> int:
         """The index of the round in progress when the test starts."""
@@ -124,7 +137,7 @@ class FakeNode:
         """Add the price for round `index` as the latest price, and return it.
 
         `stored` selects its state: True is stored, False is settled, and None is proven. A price
-        that is only proven appears in the round list but not in the price list.
+        that is only proven is missing from the price list.
         """
         count = len(self.addresses)
         self._move_market()
@@ -133,7 +146,9 @@ class FakeNode:
         members = [(index + step) % count for step in range(count)]
         members = members[: signers or (count - 1 if missing else count)]
         price = self.make_price(index, observations, members, stored=stored is True)
-        if stored is not None:
+        if stored is None:
+            self.proven.insert(0, price | {"state": "proven"})
+        else:
             self.prices.insert(0, price)
         record = self._make_round(index)
         record["state"] = {True: "stored", False: "settled", None: "proven"}[stored]
@@ -146,23 +161,18 @@ class FakeNode:
         self, index: int, observations: dict[int, int], members: list[int], *, stored: bool = True
     ) -> Json:
         """Return the API's JSON for the median of `observations`, signed by `members`."""
-        network, prices = self.network, (_find_median(observations.values()),)
-        report = network.report(index, prices=prices)
-        signed = SignedReport(
-            report,
-            pack_prices(prices),
-            tuple(network.sign(report, member) for member in members),
-            tuple(
-                network.observation(member, index, price) for member, price in observations.items()
-            ),
-        )
-        (row,) = network.rows(signed)
+        row = _make_row(self.network, index, tuple(observations.items()), tuple(members))
+        report = row.report
         settled_ms = 1000 * (report.round + 2 + SETTLE_S)
         return make_price(row, self.document) | {
             "observedAt": format_ms(1000 * report.round),
             "storedAt": format_ms(settled_ms + 200) if stored else None,
             "state": "stored" if stored else "settled",
         }
+
+    def forget_prices(self) -> None:
+        """Remove all prices and rounds."""
+        self.prices, self.proven, self.rounds = [], [], []
 
     def begin_round(self, index: int) -> Json:
         """Start a round with no observations."""
@@ -192,6 +202,8 @@ class FakeNode:
         """Add a member's signature, and mark the report as proven when it reaches the quorum."""
         report = record["reports"][0]
         report["signers"].append(self.addresses[member])
+        if len(report["signers"]) >= record["needed"]:
+            self.proven.insert(0, self._sign_round(record) | {"state": "proven", "storedAt": None})
         self._emit_report_event(record, "signature", member)
         if len(report["signers"]) == record["needed"]:
             now = self.now_ms()
@@ -203,8 +215,7 @@ class FakeNode:
     def store(self, record: Json) -> Json:
         """Settle and store the round's report, and return the price."""
         report = record["reports"][0]
-        members = [self.addresses.index(address) for address in report["signers"]]
-        price = self.make_price(self._find_index(record), self._observations, members)
+        price = self._sign_round(record)
         self.prices.insert(0, price)
         report["settledAt"] = report["storedAt"] = format_ms(self.now_ms())
         record["state"] = "stored"
@@ -242,7 +253,7 @@ class FakeNode:
 
     async def start(self, address: str = "127.0.0.1:0") -> Self:
         """Start serving on `address`. Port 0 selects a free port."""
-        self._server = AppServer(address, make_app([*make_page_routes(), *self.make_routes()]))
+        self._server = AppServer(address, make_app([*_get_page_routes(), *self.make_routes()]))
         await self._server.start()
         return self
 
@@ -281,6 +292,15 @@ class FakeNode:
                 body["unproven"] = self.unproven
             return JSONResponse(body)
 
+        async def latest(request: Request) -> Response:
+            query = request.query_params
+            known = self.prices + (self.proven if query.get("state") == "proven" else [])
+            known = [one for one in known if one["pair"] == query["pair"]]
+            if not known:
+                return self.responses.get("latest") or make_problem(404, "no price yet")
+            newest = max(known, key=lambda one: one["report"]["round"])
+            return self.responses.get("latest") or JSONResponse({"prices": [newest]})
+
         async def network(_request: Request) -> Response:
             return JSONResponse(self.describe_network())
 
@@ -293,7 +313,7 @@ class FakeNode:
             return JSONResponse(self.describe_sources())
 
         async def epochs(_request: Request) -> Response:
-            return JSONResponse(make_epochs({self.document: None}))
+            return self.responses.get("epochs") or JSONResponse(make_epochs(self.epochs))
 
         async def events(_request: Request) -> Response:
             headers = {"cache-control": "no-store"}
@@ -303,6 +323,7 @@ class FakeNode:
 
         return [
             Route("/api/v1/prices", prices),
+            Route("/api/v1/prices/latest", latest),
             Route("/api/v1/network", network),
             Route("/api/v1/rounds", rounds),
             Route("/api/v1/sources", sources),
@@ -451,6 +472,10 @@ class FakeNode:
             "storedAt": format_ms(settled_ms + 200) if state == "stored" else None,
         }
 
+    def _sign_round(self, record: Json) -> Json:
+        members = [self.addresses.index(address) for address in record["reports"][0]["signers"]]
+        return self.make_price(self._find_index(record), self._observations, members)
+
     def _find_index(self, record: Json) -> int:
         index: int = (record["round"] - self.document.start) // INTERVAL_S
         return index
@@ -477,6 +502,25 @@ class FakeNode:
         """Return the market price plus random noise and the member's configured deviation."""
         value = self._value * (1 + self._rng.gauss(0, 0.00013) + self.deviations.get(member, 0))
         return int(value * 10**18) // _TICK * _TICK
+
+
+@cache  # every test signs the same history
+def _make_row(
+    network: SampleNetwork,
+    index: int,
+    observations: tuple[tuple[int, int], ...],
+    members: tuple[int, ...],
+) -> StoredRow:
+    prices = (_find_median(price for _, price in observations),)
+    report = network.report(index, prices=prices)
+    signed = SignedReport(
+        report,
+        pack_prices(prices),
+        tuple(network.sign(report, member) for member in members),
+        tuple(network.observation(member, index, price) for member, price in observations),
+    )
+    (row,) = network.rows(signed)
+    return row
 
 
 def _find_median(prices: Iterable[int]) -> int:

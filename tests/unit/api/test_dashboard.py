@@ -106,16 +106,17 @@ async def test_allows_head_and_rejects_post(client: httpx.AsyncClient) -> None:
 
 
 def test_first_visit_stays_within_size_budget() -> None:
-    """The budget covers compressed sizes and excludes the verifier, which loads on demand."""
+    """The budgets cover compressed sizes. The verifier loads after the first price is shown."""
     assets = read_assets()
-    on_demand = ("vendor/noble", "verify.js")
-    first = {
-        path: asset
+    sizes = {
+        path: len(asset.packed or asset.content)
         for path, asset in assets.items()
-        if not path.startswith(on_demand) and not path.endswith(("LICENSE", "manifest.json"))
+        if not path.startswith("client") and not path.endswith(("LICENSE", "manifest.json"))
     }
-    bytes_first = sum(len(asset.packed or asset.content) for asset in first.values())
-    assert bytes_first < 145_000
+    later = ("vendor/noble", "verify", "current.js")
+    verifier = sum(size for path, size in sizes.items() if path.startswith(later))
+    assert sum(sizes.values()) - verifier < 145_000
+    assert verifier < 130_000
     assert all(
         gzip.decompress(asset.packed) == asset.content for asset in assets.values() if asset.packed
     )
@@ -172,7 +173,7 @@ def test_fake_node_responses_match_api_schemas() -> None:
             history_responses.CandleList,
             node.history.describe_candles(node.pair, "1m", node.document.start),
         ),
-        (price_responses.PriceList, {"prices": node.prices, "next": None}),
+        (price_responses.PriceList, {"prices": node.proven + node.prices, "next": None}),
         *((price_responses.Event, event) for event in node.events),
     ]
     for schema, fake in responses:

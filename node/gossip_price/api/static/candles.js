@@ -33,10 +33,10 @@ export function syncHistory(state) {
     state.history = {
       pair: state.pair,
       range,
-      loaded: null, // the latest response: {candles, isComplete, detail, fromS, toS}
+      loaded: null, // the latest response: {candles, isComplete, detail, fromS, toS, newestRound}
       problem: null, // why the latest request failed
       request: null, // the AbortController of the request in progress
-      newestRound: 0, // the round of the latest price when the latest request was sent
+      newestRound: 0, // the round of the latest settled price when the latest request was sent
       dueMs: 0,
       freshUntilMs: 0,
     };
@@ -55,13 +55,14 @@ async function load(state, history) {
   const from = new Date(1000 * fromS).toISOString().replace(".000", "");
   const query = new URLSearchParams({ pair, resolution: range.resolution, from });
   history.request = new AbortController();
-  history.newestRound = state.prices[0]?.report.round ?? 0;
+  const newestRound = state.prices[0]?.report.round ?? 0;
+  history.newestRound = newestRound;
   let waitMs;
   try {
     const { signal } = history.request;
-    const { candles, complete, detail } = await fetchJson(`candles?${query}`, signal);
+    const { candles, complete, detail } = await fetchJson(`candles?${query}`, { signal });
     const parsed = candles.map((one) => ({ ...one, startS: Date.parse(one.time) / 1000 }));
-    history.loaded = { candles: parsed, isComplete: complete, detail, fromS, toS };
+    history.loaded = { candles: parsed, isComplete: complete, detail, fromS, toS, newestRound };
     history.problem = null;
     waitMs = complete ? IDLE_MS : INCOMPLETE_MS;
   } catch (error) {
@@ -74,6 +75,17 @@ async function load(state, history) {
   history.dueMs = performance.now() + waitMs;
   history.freshUntilMs = history.problem === null ? performance.now() + freshMs : history.dueMs;
   state.redraw();
+}
+
+/**
+ * Return the latest price as {timeS, price} if the candles lack it, otherwise null.
+ *
+ * Candles cover only settled prices, so without this point the chart would lag the headline.
+ */
+export function findTip({ candles, newestRound }, latest) {
+  const timeS = latest?.report.round;
+  const isNewer = timeS > newestRound && timeS >= candles.at(-1)?.startS;
+  return isNewer ? { timeS, price: latest.price } : null;
 }
 
 /**

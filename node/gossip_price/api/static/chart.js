@@ -1,8 +1,9 @@
 // Plots candles as a line of closing prices, with a band from low to high and shaded gaps.
+// A dashed line leads on to the latest price if no candle has it yet.
 
 import uPlot from "./vendor/uplot/dist/uPlot.esm.js";
 import { find, setText } from "./dom.js";
-import { formatMinute, formatShortPrice } from "./format.js";
+import { formatMinute, formatShortPrice, formatTime } from "./format.js";
 
 const DAY_S = 86_400;
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
@@ -23,28 +24,34 @@ function readColour(name) {
   return colour;
 }
 
-/** Plot the loaded candles with their {runs, gaps, stepS}, or remove the chart if `series` is null. */
+/** Plot the candles with their {runs, gaps, stepS, tip}, or remove the chart if `series` is null. */
 export function drawChart(series) {
   shown = series;
   if (series === null) {
     removePlot();
     return;
   }
-  const { runs, stepS, toS } = series;
+  const { runs, gaps, stepS, toS, newestRound, tip } = series;
+  const endS = tip === null ? toS : Math.min(newestRound, toS);
   points = runs.flatMap((run) => [
     { timeS: run[0].startS - 1 },
     { timeS: run[0].startS, price: run[0].open, candle: run[0] },
     ...run.map((candle) => {
-      const timeS = Math.max(candle.startS + 1, Math.min(candle.startS + stepS, toS));
+      const timeS = Math.max(candle.startS + 1, Math.min(candle.startS + stepS, endS));
       return { timeS, price: candle.close, candle };
     }),
   ]);
+  const last = points.at(-1);
+  if (tip !== null) points.push({ timeS: Math.max(tip.timeS, last.timeS + 1), price: tip.price });
+  const isJoined = tip !== null && !gaps.some(([from]) => from >= last.timeS);
+  const isDashed = (point) => (point === last ? isJoined : !point.candle && point.price);
   const column = (read) => points.map((point) => (point.candle ? Number(read(point)) : null));
   const data = [
     points.map(({ timeS }) => timeS),
     column(({ price }) => price),
     column(({ candle }) => candle.low),
     column(({ candle }) => candle.high),
+    points.map((point) => (isDashed(point) ? Number(point.price) : null)),
   ];
   if (plot === null) plot = makePlot(data);
   else plot.setData(data);
@@ -65,6 +72,8 @@ function makePlot(data) {
     ticks: { show: false },
     border: { show: false },
   };
+  const dot = { show: true, size: 6, fill: line, stroke: line };
+  const filterEnd = (hasTip) => () => ((shown?.tip !== null) === hasTip ? [points.length - 1] : []);
   return new uPlot(
     {
       ...measure(box),
@@ -97,14 +106,10 @@ function makePlot(data) {
       ],
       series: [
         {},
-        {
-          stroke: line,
-          width: 1.75,
-          cap: "round",
-          points: { show: true, filter: () => [points.length - 1], size: 6, fill: line, stroke: line },
-        },
+        { stroke: line, width: 1.75, cap: "round", points: { ...dot, filter: filterEnd(false) } },
         { stroke: "transparent", points: { show: false } },
         { stroke: "transparent", points: { show: false } },
+        { stroke: line, width: 1.5, dash: [3, 3], points: { ...dot, filter: filterEnd(true) } },
       ],
       bands: [{ series: [3, 2], fill: band }],
       hooks: { setCursor: [showReadout], drawClear: [(chart) => shadeGaps(chart, gap)] },
@@ -116,7 +121,8 @@ function makePlot(data) {
 
 /** The time axis ends now. It covers the whole range unless the history is known to be shorter. */
 function findTimeRange() {
-  const { candles, isComplete, fromS, toS } = shown;
+  const { candles, isComplete, fromS } = shown;
+  const toS = Math.max(shown.toS, points.at(-1).timeS);
   if (!isComplete) return [fromS, toS];
   return [Math.min(candles[0].startS, toS - RANGE_SHARE_MIN * (toS - fromS)), toS];
 }
@@ -165,7 +171,10 @@ function showReadout(chart) {
   const { idx, left } = chart.cursor;
   const point = points[idx ?? -1];
   let text = "";
-  if (point !== undefined) {
+  if (shown?.tip && point === points.at(-1)) {
+    const time = formatTime(1000 * shown.tip.timeS, 1000 * shown.toS);
+    text = `${time} · Latest price ${formatShortPrice(point.price)}`;
+  } else if (point !== undefined) {
     const timeS = chart.posToVal(left, "x");
     const candle = shown.candles.findLast(({ startS }) => startS <= timeS);
     const isInGap = shown.gaps.some(([from, to]) => from <= timeS && timeS < to);

@@ -25,9 +25,9 @@ export class ApiProblem extends Error {
  *
  * Throws ApiProblem for an error status or an unreadable body, and the error from fetch() if the
  * node is unreachable, times out or `signal` aborts. After a 429, requests to the same route fail
- * without being sent until the Retry-After delay has passed.
+ * without being sent until the Retry-After delay has passed. `cache` is the option of fetch().
  */
-export async function fetchJson(path, signal = null) {
+export async function fetchJson(path, { signal = null, cache = "no-store" } = {}) {
   const [route] = path.split("?");
   const limit = rateLimits.get(route);
   const leftMs = (limit?.untilMs ?? 0) - performance.now();
@@ -35,7 +35,7 @@ export async function fetchJson(path, signal = null) {
   const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await fetch(`api/v1/${path}`, {
     headers: { accept: "application/json" },
-    cache: "no-store",
+    cache,
     signal: signal === null ? timeout : AbortSignal.any([timeout, signal]),
   });
   const body = await response.json().catch(() => null);

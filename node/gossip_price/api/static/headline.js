@@ -1,22 +1,26 @@
-// The page header, the alert banners, and the latest price with its age and signers.
+// The page header, and the latest price with its age, signers and verdict.
 
 import { drawIfChanged, find, make, makeIcon, setText } from "./dom.js";
-import {
-  formatAgo,
-  formatPrice,
-  formatRatio,
-  formatDuration,
-  formatTime,
-  shorten,
-  splitPrice,
-} from "./format.js";
-import { findNotices, getNow, getVerdict, analyzeObservations } from "./model.js";
-import { describeOutcome } from "./prices.js";
+import { formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
+import { getNow, analyzeObservations } from "./model.js";
+
+/** The icon and colour of each kind of verdict; see current.js. Only a current price is green. */
+const VERDICTS = {
+  current: { icon: "yes", good: "true" },
+  checking: { icon: "unknown", good: "" },
+  waiting: { icon: "unknown", good: "" },
+  unchecked: { icon: "unknown", good: "null" },
+  undecided: { icon: "unknown", good: "null" },
+  clock: { icon: "unknown", good: "null" },
+  old: { icon: "no", good: "null" },
+  retired: { icon: "no", good: "null" },
+  refused: { icon: "no", good: "false" },
+};
 
 export function drawHeadline(state) {
-  const newest = state.prices[0] ?? null;
-  const unloaded = state.pricesProblem === null ? "Loading…" : "Price unavailable";
-  const waiting = state.hasLoadedPrices ? "No price yet" : unloaded;
+  const { price: newest, verdict, hasLoaded, problem } = state.latest;
+  const unloaded = problem === null ? "Loading…" : "Price unavailable";
+  const waiting = hasLoaded ? "No price yet" : unloaded;
   drawIfChanged(find("price"), newest ? [newest.id, newest.price] : waiting, () => {
     if (newest === null) return [make("span", { class: "waiting" }, waiting)];
     const { head, tail } = splitPrice(newest.price);
@@ -26,7 +30,7 @@ export function drawHeadline(state) {
       make("span", { class: "unit" }, quote),
     ];
   });
-  drawVerification(newest, newest && getVerdict(state, newest));
+  drawVerdict(verdict);
   if (newest === null) {
     document.title = "gossip-price";
     setText(find("next"), "");
@@ -35,22 +39,28 @@ export function drawHeadline(state) {
     drawIfChanged(find("price-signers"), null, () => []);
     return;
   }
-  document.title = `${splitPrice(newest.price).head} ${newest.pair} · gossip-price`;
+  // A tab's title has no room for a warning.
+  const title = verdict.kind === "current" ? `${splitPrice(newest.price).head} ` : "";
+  document.title = `${title}${newest.pair} · gossip-price`;
   const now = getNow(state);
-  const age = formatDuration(now - Date.parse(newest.time));
-  const shown = [newest.pair, age, newest.state, newest.time];
+  const ageMs = now - Date.parse(newest.time);
+  const age = ageMs < -1000 ? `${formatDuration(-ageMs)} ahead` : `${formatDuration(ageMs)} ago`;
+  const isRefused = verdict.kind === "refused";
+  const stage = newest.state === "proven" ? "proven, not yet settled" : newest.state;
+  const shown = [newest.pair, age, isRefused ? "refused" : stage, newest.time];
   setText(find("next"), describeNext(state, now));
   drawIfChanged(find("price-facts"), shown, () => [
     make("strong", {}, shown[0]),
-    `, ${shown[1]} ago, round `,
+    `, ${age}, round `,
     make("time", { datetime: newest.time }, formatTime(Date.parse(newest.time), now)),
-    ` UTC, ${newest.state}`,
+    ` UTC, ${shown[2]}`,
   ]);
   const members = state.network?.members ?? [];
   const signers = newest.signatures.map((one) => one.signer);
   const { document: epoch, observed = [], price } = newest;
   const addresses = members.map((one) => one.address);
-  drawIfChanged(find("price-signers"), [signers, observed, addresses], () => {
+  drawIfChanged(find("price-signers"), [signers, observed, addresses, isRefused], () => {
+    if (isRefused) return [];
     const { byMember } = analyzeObservations(observed, epoch?.maxDeviation ?? 10_000, price);
     const count = [...byMember.values()].filter((one) => one.price !== null).length;
     const median = count === 0 ? "" : `Median of ${count} observations. `;
@@ -80,57 +90,26 @@ function drawSigner(address, members, observation) {
   );
 }
 
-/** Return the countdown to the next price, which is the earliest pending settlement. */
-function describeNext({ rounds }, now) {
-  const due = rounds
-    .filter((one) => one.state === "proven")
-    .flatMap((one) => one.reports.map((report) => Date.parse(report.settlesAt ?? "") - now))
-    .filter((leftMs) => leftMs > 0);
-  return due.length === 0 ? "" : `Next in ${formatDuration(Math.min(...due))}`;
+function describeNext({ network, connection }, now) {
+  if (connection.status !== "live") return "";
+  const intervalMs = 1000 * network.interval;
+  return `Next round in ${formatDuration(1000 * Math.ceil((intervalMs - (now % intervalMs)) / 1000))}`;
 }
 
-function describeFirstPrice({ network, hasLoadedPrices, pricesProblem }) {
-  if (!hasLoadedPrices) return pricesProblem ?? "";
-  return `The first price appears after ${network.quorum.needed} members have signed it and it has settled (${formatDuration(1000 * network.settle)}).`;
+function describeFirstPrice({ network, latest }) {
+  if (!latest.hasLoaded) return latest.problem ?? "";
+  return `The first price appears after ${network.quorum.needed} members have signed it.`;
 }
 
-export function drawNotices(state) {
-  const notices = findNotices(state, getNow(state), {
-    formatAgo,
-    formatRatio,
-    formatDuration,
-    formatTime,
-    shorten,
-  });
-  const shown = find("notices");
-  const kept = new Map([...shown.children].map((element) => [element.dataset.key, element]));
-  notices.forEach(({ kind, key, title, text, updatesOften }, at) => {
-    let element = kept.get(key);
-    kept.delete(key);
-    if (element === undefined) {
-      const body = make("span", updatesOften ? { "aria-live": "off" } : {});
-      element = make("p", {}, make("strong"), " ", body);
-      element.dataset.key = key;
-    }
-    element.className = `notice ${kind}`;
-    setText(element.querySelector("strong"), title);
-    setText(element.querySelector("span"), text);
-    if (shown.children[at] !== element) shown.insertBefore(element, shown.children[at] ?? null);
-  });
-  for (const obsolete of kept.values()) obsolete.remove();
-}
-
-/** Show a one-line verification result for the latest price. The price table has the details. */
-function drawVerification(newest, verdict) {
-  find("price-check").hidden = newest === null;
+/** The text is the same for every current price, so screen readers announce only real changes. */
+function drawVerdict(verdict) {
+  find("headline").dataset.verdict = verdict?.kind ?? "";
   const result = find("newest-verdict");
-  const text = !verdict
-    ? ""
-    : verdict.proven
-      ? `Proven: ${verdict.signers.length} valid signatures, ${verdict.needed} required`
-      : `${describeOutcome(verdict).title}: ${verdict.detail}`;
-  result.dataset.good = verdict ? describeOutcome(verdict).good : "";
-  setText(result, text);
+  const { icon, good = "" } = VERDICTS[verdict?.kind] ?? {};
+  result.dataset.good = good;
+  drawIfChanged(result, verdict?.text ?? null, () =>
+    verdict === null ? [] : [makeIcon(icon), make("span", {}, verdict.text)],
+  );
 }
 
 export function drawNetworkInfo({ connection, network, clock }) {

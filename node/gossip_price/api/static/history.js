@@ -1,9 +1,10 @@
 // The price history panel: the range buttons, the chart, its summary and its load status.
 
-import { findRuns, RANGES, syncHistory } from "./candles.js";
+import { findRuns, findTip, RANGES, syncHistory } from "./candles.js";
 import { importWithRetry } from "./connection.js";
 import { find, make, setText } from "./dom.js";
 import { formatDuration, formatMinute, formatRatio, formatShortPrice } from "./format.js";
+import { findQuotable } from "./model.js";
 
 /** The chart library is large, so it loads separately and does not delay the first price. */
 let chart = null;
@@ -36,14 +37,17 @@ export function drawHistory(state) {
   setText(find("chart-empty"), describeEmpty(state.history));
   setText(find("chart-problem"), describeProblem(state.history));
   find("chart").setAttribute("aria-busy", String(loaded === null && problem === null));
-  if (drawn?.loaded === loaded && drawn.chart === chart) return;
-  drawn = { loaded, chart };
+  const tip = loaded && findTip(loaded, findQuotable(state, pair));
+  const tipKey = JSON.stringify(tip);
+  if (drawn?.loaded === loaded && drawn.chart === chart && drawn.tipKey === tipKey) return;
+  drawn = { loaded, chart, tipKey };
   const series = loaded?.candles.length > 0 ? findRuns(loaded, range, state.network) : null;
-  const summary = series ? summarize(loaded.candles) : "";
+  const summary = series ? summarize(loaded.candles, tip) : "";
   setText(find("chart-summary"), summary);
   setText(find("chart-coverage"), series ? describeCoverage(loaded, range, series.gaps) : "");
   find("chart-gaps").hidden = !series?.gaps.length;
-  chart?.drawChart(series && { ...series, ...loaded, stepS: range.stepS });
+  find("chart-tip").hidden = tip === null;
+  chart?.drawChart(series && { ...series, ...loaded, stepS: range.stepS, tip });
 }
 
 /** Return the text that takes the place of the chart, or "" if there is a chart. */
@@ -51,7 +55,7 @@ function describeEmpty({ range, loaded, problem }) {
   if (hasChartFailed) return "The chart failed to load. Reload the page.";
   if (loaded === null) return problem === null ? "Loading…" : "History is unavailable";
   if (loaded.candles.length > 0) return "";
-  return loaded.isComplete ? `No prices in the last ${range.name}` : "History is unavailable";
+  return loaded.isComplete ? `No settled prices in the last ${range.name}` : "History is unavailable";
 }
 
 function describeProblem({ loaded, problem }) {
@@ -63,7 +67,8 @@ function describeProblem({ loaded, problem }) {
   return `History is incomplete: ${loaded.detail ?? "the node could not read all prices"}.`;
 }
 
-function summarize(candles) {
+function summarize(settled, tip) {
+  const candles = tip ? [...settled, { low: tip.price, high: tip.price, close: tip.price }] : settled;
   const sortBy = (field) => candles.map((one) => one[field]).sort((a, b) => a - b);
   const [low, high] = [sortBy("low")[0], sortBy("high").at(-1)].map(formatShortPrice);
   const change = formatRatio(candles.at(-1).close / candles[0].open - 1);

@@ -3,11 +3,22 @@
 
 import { ApiProblem, fetchJson, subscribe } from "./connection.js";
 import { find, setText } from "./dom.js";
-import { drawHeadline, drawNetworkInfo, drawNotices } from "./headline.js";
+import { drawHeadline, drawNetworkInfo } from "./headline.js";
 import { drawHistory, setUpHistory } from "./history.js";
+import { checkLatest, refreshLatest } from "./latest.js";
 import { drawMatrix } from "./matrix.js";
 import { drawMembers } from "./members.js";
-import { addNewest, addPrices, applyEvent, makeState, setClock, setRounds } from "./model.js";
+import {
+  addNewest,
+  addPrices,
+  applyEvent,
+  findQuotable,
+  makeLatest,
+  makeState,
+  setClock,
+  setRounds,
+} from "./model.js";
+import { drawNotices } from "./notices.js";
 import { drawRounds } from "./now.js";
 import { drawPairs, setUpPairs } from "./pairs.js";
 import {
@@ -17,9 +28,9 @@ import {
   INITIAL_ROWS,
   verifyAll,
   verifyChanged,
-  verifyQuietly,
 } from "./prices.js";
 import { drawSources } from "./sources.js";
+import { refreshEpochs } from "./trust.js";
 import { readView, writeView } from "./view.js";
 
 const ROUNDS = 12;
@@ -64,6 +75,7 @@ state.redraw = () => {
 };
 
 function draw() {
+  checkLatest(state);
   verifyChanged(state, shownCount);
   drawNetworkInfo(state);
   drawPairs(state);
@@ -111,9 +123,14 @@ function schedule(key, request, waitMs = COALESCE_MS) {
 async function refreshNetwork() {
   const network = await fetchJson("network");
   setClock(state, network.now);
+  const isNewEpoch = state.network !== null && state.network.epoch.hash !== network.epoch.hash;
   state.network = network;
   selectPair();
+  if (isNewEpoch && network.role !== "bootstrap") attempt("epochs", loadEpochs);
 }
+
+const loadEpochs = () => refreshEpochs(state);
+const loadLatest = () => refreshLatest(state);
 
 async function refreshQuotes() {
   const askedMs = performance.now();
@@ -150,10 +167,7 @@ async function refreshSources() {
 async function refreshPrices() {
   const { pair } = state;
   if (pair === null) return;
-  const response = await fetchJson(makePairPath("prices", INITIAL_ROWS)).catch((error) => {
-    if (pair === state.pair && error instanceof ApiProblem) state.pricesProblem = error.message;
-    throw error;
-  });
+  const response = await fetchJson(makePairPath("prices", INITIAL_ROWS));
   if (pair !== state.pair || addNewest(state, response)) return;
   // Prices may be missing between this page and the known ones, so start the list again.
   state.prices = [];
@@ -201,7 +215,7 @@ function selectPair() {
   const pair = pairs.find((one) => one.toUpperCase() === requested) ?? pairs[0] ?? null;
   if (pair === state.pair) return;
   Object.assign(state, { pair, rounds: [], prices: [], sources: null, next: null, unproven: 0 });
-  Object.assign(state, { hasLoadedPrices: false, pricesProblem: null });
+  state.latest = makeLatest();
   shownCount = INITIAL_ROWS;
   setText(find("older-problem"), "");
   clearVerdicts(state);
@@ -210,6 +224,8 @@ function selectPair() {
 
 /** Reload all data, to cover events that were missed while the stream was closed. */
 function refreshAll() {
+  attempt("latest", loadLatest);
+  attempt("epochs", loadEpochs);
   attempt("network", refreshNetwork);
   attempt("rounds", refreshRounds);
   attempt("sources", refreshSources);
@@ -251,11 +267,19 @@ function onEvent(name, data) {
   // This node's own observation means that its sources have new results.
   if (name === "observation" && data.member === state.network?.me)
     schedule("sources", refreshSources);
+  if (name === "proven") attempt("latest", loadLatest);
+  else if (changesLatest(name, data)) schedule("latest", loadLatest);
   if (name === "settled" || name === "stored") {
     schedule("prices", refreshPrices);
     scheduleQuotes();
   }
   state.redraw();
+}
+
+/** Whether an event adds a signer to the headline's price or a newer one, or changes its state. */
+function changesLatest(name, { round, signers, needed }) {
+  const isChange = name === "signature" ? signers > needed : name === "settled" || name === "stored";
+  return isChange && round >= (findQuotable(state, state.pair)?.report.round ?? 0);
 }
 
 setUpPairs(state, changeView);
@@ -266,13 +290,16 @@ setInterval(() => {
   if (document.hidden) return;
   attempt("network", refreshNetwork);
   scheduleQuotes(); // other pairs may have new prices while the selected one has no events
+  if (state.pair === null || state.network.role === "bootstrap") return;
+  // Handovers have no event, and the price must also advance if the event stream is refused.
+  attempt("epochs", loadEpochs);
+  attempt("latest", loadLatest);
 }, POLL_MS);
 setInterval(() => {
   if (!document.hidden) state.redraw();
 }, 500);
 
 find("older").addEventListener("click", () => attempt("older", loadOlderPrices));
-find("verify-newest").addEventListener("click", () => verifyQuietly(state, state.prices[0].id));
 find("verify-all").addEventListener("click", () => verifyAll(state, shownCount));
 find("trusted").addEventListener("input", () => onTrustedHashInput(state));
 onTrustedHashInput(state); // the browser may have restored the field's value

@@ -1,13 +1,9 @@
 // The dashboard's state. API responses are authoritative, and events update it between responses.
 
-import { formatBasisPoints, formatPrice, formatSpread, formatUnits, parseUnits } from "./format.js";
+import { formatUnits, parseUnits } from "./format.js";
 
 const ROUNDS_KEPT = 100;
 const PRICES_KEPT = 3000;
-/** Consecutive outlier rounds before a warning. A single one may be a sudden market move. */
-const OUTLIER_ROUNDS = 3;
-/** A price jump is shown as an alert while it is among this many latest prices. */
-const JUMP_ALERT_PRICES = 12;
 
 export function makeState(view) {
   return {
@@ -18,9 +14,11 @@ export function makeState(view) {
     quotesProblem: null, // why the latest /pairs request failed
     history: null, // the chart's data; see candles.js
     rounds: [], // newest first; rounds and prices are of the chosen pair
-    prices: [],
-    hasLoadedPrices: false,
-    pricesProblem: null, // why they failed to load
+    latest: makeLatest(),
+    signed: new Map(), // pair → its newest price whose signatures this browser has verified
+    epochs: [], // the latest /epochs response
+    epochsProblem: null, // why the latest /epochs request failed
+    prices: [], // settled prices
     sources: null, // this node's latest source results for the pair
     next: null, // pagination cursor for older prices
     unproven: 0, // number of invalid database rows that the node omitted from the latest page
@@ -28,6 +26,19 @@ export function makeState(view) {
     clock: null, // the node's latest timestamp, and the local monotonic time at which it arrived
     verdicts: new Map(), // price id → verification result, with the `json` that was verified
   };
+}
+
+/** Return the headline's initial state for a pair. See latest.js, and current.js for `verdict`. */
+export const makeLatest = () => ({ price: null, verdict: null, hasLoaded: false, problem: null });
+
+/**
+ * Return a pair's newest price for panels that show no verdict, or null.
+ *
+ * This is the headline's price, unless verification has cast doubt on it.
+ */
+export function findQuotable({ latest: { price, verdict }, signed }, pair) {
+  const isQuotable = verdict?.isSigned || ["checking", "unchecked"].includes(verdict?.kind);
+  return isQuotable && price.pair === pair ? price : (signed.get(pair) ?? null);
 }
 
 /** Record the node's time, so that displayed ages do not depend on the browser's clock. */
@@ -101,7 +112,6 @@ export function addNewest(state, { prices, next, unproven }) {
   const oldest = state.prices.at(-1)?.report.round ?? Infinity;
   if (prices.length === 0 || prices.at(-1).report.round <= oldest) state.next = next;
   state.unproven = unproven ?? 0;
-  state.hasLoadedPrices = true;
   addPrices(state, prices);
   return true;
 }
@@ -186,8 +196,21 @@ export function findJump({ network }, price, before) {
   return Math.abs(ratio) > (network?.jumpRatio ?? Infinity) ? ratio : null;
 }
 
-/** Return the age above which the latest price is stale. */
-export const getStaleAgeMs = ({ interval, settle }) => 2000 * interval + 4000 * settle;
+/** Whether a pair's price from `timeMs` is stale. A price without a verdict may be a settled one. */
+export function isPriceStale(state, pair, timeMs) {
+  const { latest, network } = state;
+  if (pair === state.pair && latest.verdict?.kind === "old") return true;
+  if (pair === state.pair && latest.verdict?.kind === "current") return false;
+  return timeMs !== null && getNow(state) - timeMs > 2000 * network.interval + 4000 * network.settle;
+}
+
+/** Return the selected pair's proven and settled prices as {price, time}, newest first. */
+export function listRecentPrices({ rounds, prices }) {
+  const unsettled = rounds
+    .filter(({ round, state }) => state === "proven" && round > (prices[0]?.report.round ?? 0))
+    .map((round) => ({ price: findLeadingReport(round)?.price, time: round.time }));
+  return [...unsettled.filter(({ price }) => price), ...prices.slice(0, ROUNDS_KEPT)];
+}
 
 /** Whether a member has stopped sending heartbeats or has never been seen by this node. */
 export const isOffline = (member) => member?.state === "silent" || member?.state === "never";
@@ -195,172 +218,4 @@ export const isOffline = (member) => member?.state === "silent" || member?.state
 /** Return the milliseconds since this node last saw a member, or null if it never has. */
 export function computeLastSeenAgeMs(member, nowMs) {
   return member.lastSeen ? nowMs - Date.parse(member.lastSeen) : null;
-}
-
-/**
- * Return the alert banners in display order, as {kind, key, title, text, updatesOften}.
- *
- * `updatesOften` marks text with a running age or count, which screen readers should not announce
- * on every change.
- */
-export function findNotices(
-  state,
-  nowMs,
-  { formatAgo, formatRatio, formatDuration, formatTime, shorten },
-) {
-  const notices = [];
-  const add = (kind, key, title, text, updatesOften = false) =>
-    notices.push({ kind, key, title, text, updatesOften });
-  const { network, connection } = state;
-  if (connection.status === "lost") {
-    const asOf = state.clock
-      ? ` Showing data from ${formatTime(state.clock.wallMs)} UTC.`
-      : "";
-    add("bad", "connection", "Connection to this node lost.", `Reconnecting.${asOf}`);
-  }
-  if (network === null) return notices;
-  if (network.role === "bootstrap") {
-    add(
-      "note",
-      "bootstrap",
-      "This is the bootstrap node.",
-      "It provides peer discovery and has no prices. Open a member’s dashboard to see them.",
-    );
-  }
-  const { quorum, members, connections, isolated = [], deaf = [] } = network;
-  const name = (address) => {
-    const member = members.find((one) => one.address === address);
-    return member ? `${member.index} (${shorten(address)})` : shorten(address);
-  };
-  if (quorum.alive === null) {
-    // A bootstrap node receives no heartbeats, so it cannot assess the quorum.
-  } else if (quorum.margin < 0) {
-    add(
-      "bad",
-      "quorum",
-      "Quorum lost.",
-      `This node sees ${quorum.alive} of ${members.length} members online, but ${quorum.needed} must sign. No price can be proven until more members reconnect.`,
-    );
-  } else if (quorum.margin === 0 && members.length > quorum.needed) {
-    add(
-      "warn",
-      "margin",
-      "Quorum at risk.",
-      `Only the required ${quorum.needed} members are online. If one more fails, no price can be proven.`,
-    );
-  }
-  if (connections && connections.peers === 0) {
-    add(
-      "bad",
-      "alone",
-      "This node has no peer connections.",
-      "Its data may be out of date.",
-    );
-  }
-  const silent = members.filter(isOffline);
-  for (const member of silent.slice(0, 3)) {
-    const ageMs = computeLastSeenAgeMs(member, nowMs);
-    const [status, since] =
-      ageMs === null
-        ? ["has not been seen since this node started", ""]
-        : ["is silent", `Last seen ${formatAgo(ageMs)}.`];
-    add("warn", `silent-${member.address}`, `Member ${name(member.address)} ${status}.`, since, true);
-  }
-  if (silent.length > 3)
-    add("warn", "silent-more", `Other silent members: ${silent.length - 3}.`, "");
-  const listed = new Set(silent.map((one) => one.address));
-  for (const address of isolated.filter((one) => !listed.has(one)).slice(0, 3)) {
-    add(
-      "warn",
-      `isolated-${address}`,
-      `Member ${name(address)} is isolated.`,
-      "Most other members report receiving nothing from it.",
-    );
-  }
-  for (const address of deaf.filter((one) => !listed.has(one)).slice(0, 3)) {
-    add(
-      "warn",
-      `deaf-${address}`,
-      `Member ${name(address)} is not receiving messages.`,
-      "Its inbound traffic from some or all members has stopped.",
-    );
-  }
-  for (const { address, deviation } of members) {
-    if (!deviation || deviation.roundsOff < OUTLIER_ROUNDS) continue;
-    add(
-      "warn",
-      `off-${address}`,
-      `Member ${name(address)} reports outlier prices.`,
-      `${deviation.pair} deviates by ${formatRatio(deviation.ratio)}. The member has exceeded the deviation limit for ${deviation.roundsOff} consecutive rounds.`,
-      true,
-    );
-  }
-  if (network.disagreement) {
-    const { round, maxDeviation, needed, count, pairs } = network.disagreement;
-    const one = pairs.find(({ pair }) => pair === state.pair) ?? pairs[0];
-    const others = count > 1 ? ` and ${count - 1} more ${count === 2 ? "pair" : "pairs"}` : "";
-    add(
-      "bad",
-      "disagreement",
-      `Members disagree on ${one.pair}${others}.`,
-      `The ${formatTime(1000 * round, nowMs)} UTC round has no ${one.pair} price: ${one.observations} observations range from ${formatPrice(one.low)} to ${formatPrice(one.high)} (spread ${formatSpread(one.spread)}), with ${one.agreeing} of the required ${needed} within maxDeviation (${formatBasisPoints(maxDeviation)}) of the median. Run “gossip-price sources” on each member and correct the sources that differ, or raise maxDeviation.`,
-      true,
-    );
-  }
-  const me = members.find((one) => one.me);
-  if (me?.database === false) {
-    add(
-      "warn",
-      "database",
-      "This node cannot reach its database.",
-      "New prices are kept in its journal. Older prices are unavailable from this node.",
-    );
-  }
-  for (const [problem, text] of Object.entries(network.problems ?? {})) {
-    add("warn", `problem-${problem}`, `${problem}:`, text);
-  }
-  if (state.unproven > 0) {
-    add(
-      "bad",
-      "unproven",
-      "The database contains invalid rows.",
-      `${state.unproven} of the latest rows failed verification and are hidden. They may have been modified or inserted outside the network.`,
-    );
-  }
-  const jumps = state.prices
-    .slice(0, JUMP_ALERT_PRICES)
-    .map(({ price, time }, at) => ({ time, ratio: findJump(state, price, state.prices[at + 1]?.price) }))
-    .filter(({ ratio }) => ratio !== null);
-  if (jumps.length > 0) {
-    const [{ time, ratio }] = jumps;
-    add(
-      "warn",
-      "jump",
-      `${state.pair} price jump: ${formatRatio(ratio)}.`,
-      `Detected in the ${formatTime(Date.parse(time), nowMs)} UTC round. Check whether the market moved or a source is faulty.`,
-    );
-  }
-  const newest = state.prices[0];
-  const lateMs = getStaleAgeMs(network);
-  if (newest && connection.status === "live" && nowMs - Date.parse(newest.time) > lateMs) {
-    add(
-      "warn",
-      "late",
-      "Price is stale.",
-      `The latest price is from ${formatTime(Date.parse(newest.time), nowMs)} UTC, but a new one is expected every ${formatDuration(1000 * network.interval)}.`,
-    );
-  }
-  const requested = state.view.pair;
-  if (requested !== "" && state.pair !== null && requested.toUpperCase() !== state.pair.toUpperCase()) {
-    add(
-      "note",
-      "unknown-pair",
-      "Unknown pair.",
-      `This network has no pair “${requested}”. Showing ${state.pair} instead.`,
-    );
-  }
-  if (network.simulated) {
-    add("note", "simulated", "Simulated prices.", "They are a random walk, not market data.");
-  }
-  return notices;
 }

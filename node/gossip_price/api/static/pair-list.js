@@ -1,5 +1,7 @@
 // The contents of the table of pairs: one entry per pair, searched and sorted.
 
+import { findQuotable } from "./model.js";
+
 const DAY_MS = 86_400_000;
 /** A change counts as a 24-hour change if its period is this close to a day. */
 const DAY_TOLERANCE_MS = 3_600_000;
@@ -16,12 +18,13 @@ export const ORDERS = new Map([
 /**
  * Return a pair's entry. Unknown values are null.
  *
- * The selected pair's own prices arrive sooner than the list of all pairs, so the newer one is used.
+ * The list of all pairs has settled prices, so a newer price from the headline replaces its entry.
  */
-export function describePair({ quotes, prices: [newest] }, pair) {
-  const quote = quotes?.get(pair) ?? {};
-  const isNewer = newest?.pair === pair && !(Date.parse(quote.time) > Date.parse(newest.time));
-  const { price = null, time = null } = isNewer ? newest : quote;
+export function describePair(state, pair) {
+  const quote = state.quotes?.get(pair) ?? {};
+  const latest = findQuotable(state, pair);
+  const isNewer = latest !== null && !(Date.parse(quote.time) > Date.parse(latest.time));
+  const { price = null, time = null } = isNewer ? latest : quote;
   const timeMs = time === null ? null : Date.parse(time);
   const periodMs = timeMs - Date.parse(quote.previousTime);
   const hasChange = price !== null && periodMs > 0;

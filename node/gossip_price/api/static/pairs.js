@@ -3,7 +3,7 @@
 
 import { find, make, setText } from "./dom.js";
 import { formatDuration, formatRatio, formatShortPrice } from "./format.js";
-import { getNow, getStaleAgeMs } from "./model.js";
+import { getNow, isPriceStale } from "./model.js";
 import { describePair, listPairs, ORDERS } from "./pair-list.js";
 import { formatViewUrl } from "./view.js";
 
@@ -170,7 +170,7 @@ function updateRow(state, row, index) {
   const entry = describePair(state, row.dataset.pair);
   const { pair, price, timeMs, change, otherPeriodMs, sources } = entry;
   const ageMs = timeMs === null ? null : getNow(state) - timeMs;
-  const isStale = ageMs > getStaleAgeMs(state.network);
+  const isStale = isPriceStale(state, pair, timeMs);
   // Only the largest unit fits.
   const age = ageMs === null ? UNKNOWN : formatDuration(ageMs).split(" ")[0];
   const missing = state.quotes === null ? UNKNOWN : "no price";

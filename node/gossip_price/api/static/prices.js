@@ -1,16 +1,14 @@
-// The price table and in-browser verification. The verifier is loaded on first use, because most
-// visitors never need it.
+// The table of settled prices, which the user can verify as history: age does not matter here.
 
-import { fetchJson, importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
 import { formatPrice, formatTime, shorten } from "./format.js";
 import { findJump, getNow, getVerdict } from "./model.js";
+import { hasEpoch, loadVerifier, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 
 const COLUMNS = ["Round", "Price", "Signatures", "State", "ID", "Proof"];
 const INITIAL_ROWS = 12;
 /** The reason given when verification could not run. The price may still be valid. */
 const NOT_CHECKED = "not_checked";
-const HASH = /^0x[0-9a-f]{64}$/;
 
 /** The display of each result. `good` is "null" if the price is neither proven nor disproven. */
 const OUTCOMES = {
@@ -20,34 +18,13 @@ const OUTCOMES = {
   unchecked: { label: "Not checked", title: "Not checked", icon: "unknown", good: "null" },
 };
 
-export function describeOutcome({ proven, reason, isUndecided }) {
+function describeOutcome({ proven, reason, isUndecided }) {
   if (proven) return OUTCOMES.proven;
   if (reason === NOT_CHECKED) return OUTCOMES.unchecked;
   return isUndecided ? OUTCOMES.undecided : OUTCOMES.unproven;
 }
 
-let verifier = null;
-let epochs = [];
 let body = null;
-
-function loadVerifier() {
-  verifier ??= importWithRetry(() => import("./verify.js"));
-  verifier.catch(() => {
-    verifier = null;
-  });
-  return verifier;
-}
-
-/**
- * Return the trusted hashes: an empty list if the field is empty, or null if it is malformed.
- *
- * Callers must not treat null as an empty list, or a mistyped hash would let prices pass without
- * the check that the user requested.
- */
-function readTrusted() {
-  const hashes = find("trusted").value.toLowerCase().split(/[\s,]+/).filter(Boolean);
-  return hashes.every((one) => HASH.test(one)) ? hashes : null;
-}
 
 /** Validate the trusted hash field and discard the results that relied on its previous value. */
 export function onTrustedHashInput(state) {
@@ -141,11 +118,6 @@ export function verifyOne(state, id) {
   return verify(state, id, () => !open);
 }
 
-/** Verify a price and show the details only if it fails. */
-export function verifyQuietly(state, id) {
-  return verify(state, id, (verdict) => !verdict.proven);
-}
-
 /** Verify again any verified price whose JSON has changed, for example from settled to stored. */
 export function verifyChanged(state, count) {
   for (const price of state.prices.slice(0, count)) {
@@ -170,51 +142,30 @@ async function checkDisplayedPrice(state, id) {
     const shown = state.prices.find((one) => one.id === id);
     if (shown === undefined) return null;
     const json = JSON.stringify(shown);
-    const verdict = await checkPrice(shown);
+    const verdict = await checkPrice(state, shown);
     if (JSON.stringify(state.prices.find((one) => one.id === id)) === json)
       return { id, ...verdict, json };
   }
 }
 
-/**
- * Return the epochs and handovers needed to link a trusted hash to the report's epoch and to detect
- * an expired epoch. The list is cached until a report names an epoch that it lacks.
- */
-async function findEpochs({ report }, trusted) {
-  if (trusted.length === 0) return [];
-  if (!epochs.some(({ hash }) => hash === report.epoch)) ({ epochs } = await fetchJson("epochs"));
-  return epochs;
-}
-
-async function checkPrice(price) {
+async function checkPrice(state, price) {
+  const skip = (detail) => ({ proven: false, reason: NOT_CHECKED, detail });
   let verifyPrice, Undecided;
   try {
     ({ verifyPrice, Undecided } = await loadVerifier());
   } catch {
-    return {
-      proven: false,
-      reason: NOT_CHECKED,
-      detail: "the verifier failed to load; reload the page",
-    };
+    return skip(OBSTACLES.verifier);
   }
   const trusted = readTrusted();
-  if (trusted === null) {
-    return {
-      proven: false,
-      reason: NOT_CHECKED,
-      detail: "the trusted epoch hash is not 0x and 64 hex digits; correct it or clear the field",
-    };
-  }
-  let known;
+  if (trusted === null) return skip(OBSTACLES.hash);
   try {
-    known = await findEpochs(price, trusted);
+    if (trusted.length > 0 && !hasEpoch(state, price.report.epoch)) await refreshEpochs(state);
   } catch (error) {
-    const detail = `cannot load the epoch list: ${error.message}`;
-    return { proven: false, reason: NOT_CHECKED, detail };
+    return skip(OBSTACLES.epochs(error.message));
   }
   try {
     const isDirectlyTrusted = trusted.includes(price.report.epoch);
-    return { proven: true, isDirectlyTrusted, ...verifyPrice(price, trusted, known) };
+    return { proven: true, isDirectlyTrusted, ...verifyPrice(price, trusted, state.epochs) };
   } catch (error) {
     const isUndecided = error instanceof Undecided;
     return { proven: false, isUndecided, reason: error.reason, detail: error.message };

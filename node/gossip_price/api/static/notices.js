@@ -1,0 +1,212 @@
+// The alert banners.
+
+import { find, make, setText } from "./dom.js";
+import {
+  formatAgo,
+  formatBasisPoints,
+  formatDuration,
+  formatPrice,
+  formatRatio,
+  formatSpread,
+  formatTime,
+  shorten,
+} from "./format.js";
+import {
+  computeLastSeenAgeMs,
+  findJump,
+  findQuotable,
+  getNow,
+  isOffline,
+  isPriceStale,
+  listRecentPrices,
+} from "./model.js";
+
+/** Consecutive outlier rounds before a warning. A single one may be a sudden market move. */
+const OUTLIER_ROUNDS = 3;
+/** A price jump is shown as an alert while it is among this many latest prices. */
+const JUMP_ALERT_PRICES = 12;
+
+export function drawNotices(state) {
+  const notices = findNotices(state, getNow(state));
+  const shown = find("notices");
+  const kept = new Map([...shown.children].map((element) => [element.dataset.key, element]));
+  notices.forEach(({ kind, key, title, text, updatesOften }, at) => {
+    let element = kept.get(key);
+    kept.delete(key);
+    if (element === undefined) {
+      const body = make("span", updatesOften ? { "aria-live": "off" } : {});
+      element = make("p", {}, make("strong"), " ", body);
+      element.dataset.key = key;
+    }
+    element.className = `notice ${kind}`;
+    setText(element.querySelector("strong"), title);
+    setText(element.querySelector("span"), text);
+    if (shown.children[at] !== element) shown.insertBefore(element, shown.children[at] ?? null);
+  });
+  for (const obsolete of kept.values()) obsolete.remove();
+}
+
+/**
+ * Return the alert banners in display order, as {kind, key, title, text, updatesOften}.
+ *
+ * `updatesOften` marks text with a running age or count, which screen readers should not announce
+ * on every change.
+ */
+function findNotices(state, nowMs) {
+  const notices = [];
+  const add = (kind, key, title, text, updatesOften = false) =>
+    notices.push({ kind, key, title, text, updatesOften });
+  const { network, connection } = state;
+  if (connection.status === "lost") {
+    const asOf = state.clock
+      ? ` Showing data from ${formatTime(state.clock.wallMs)} UTC.`
+      : "";
+    add("bad", "connection", "Connection to this node lost.", `Reconnecting.${asOf}`);
+  }
+  if (network === null) return notices;
+  if (network.role === "bootstrap") {
+    add(
+      "note",
+      "bootstrap",
+      "This is the bootstrap node.",
+      "It provides peer discovery and has no prices. Open a member’s dashboard to see them.",
+    );
+  }
+  const { quorum, members, connections, isolated = [], deaf = [] } = network;
+  const name = (address) => {
+    const member = members.find((one) => one.address === address);
+    return member ? `${member.index} (${shorten(address)})` : shorten(address);
+  };
+  if (quorum.alive === null) {
+    // A bootstrap node receives no heartbeats, so it cannot assess the quorum.
+  } else if (quorum.margin < 0) {
+    add(
+      "bad",
+      "quorum",
+      "Quorum lost.",
+      `This node sees ${quorum.alive} of ${members.length} members online, but ${quorum.needed} must sign. No price can be proven until more members reconnect.`,
+    );
+  } else if (quorum.margin === 0 && members.length > quorum.needed) {
+    add(
+      "warn",
+      "margin",
+      "Quorum at risk.",
+      `Only the required ${quorum.needed} members are online. If one more fails, no price can be proven.`,
+    );
+  }
+  if (connections && connections.peers === 0) {
+    add(
+      "bad",
+      "alone",
+      "This node has no peer connections.",
+      "Its data may be out of date.",
+    );
+  }
+  const silent = members.filter(isOffline);
+  for (const member of silent.slice(0, 3)) {
+    const ageMs = computeLastSeenAgeMs(member, nowMs);
+    const [status, since] =
+      ageMs === null
+        ? ["has not been seen since this node started", ""]
+        : ["is silent", `Last seen ${formatAgo(ageMs)}.`];
+    add("warn", `silent-${member.address}`, `Member ${name(member.address)} ${status}.`, since, true);
+  }
+  if (silent.length > 3)
+    add("warn", "silent-more", `Other silent members: ${silent.length - 3}.`, "");
+  const listed = new Set(silent.map((one) => one.address));
+  for (const address of isolated.filter((one) => !listed.has(one)).slice(0, 3)) {
+    add(
+      "warn",
+      `isolated-${address}`,
+      `Member ${name(address)} is isolated.`,
+      "Most other members report receiving nothing from it.",
+    );
+  }
+  for (const address of deaf.filter((one) => !listed.has(one)).slice(0, 3)) {
+    add(
+      "warn",
+      `deaf-${address}`,
+      `Member ${name(address)} is not receiving messages.`,
+      "Its inbound traffic from some or all members has stopped.",
+    );
+  }
+  for (const { address, deviation } of members) {
+    if (!deviation || deviation.roundsOff < OUTLIER_ROUNDS) continue;
+    add(
+      "warn",
+      `off-${address}`,
+      `Member ${name(address)} reports outlier prices.`,
+      `${deviation.pair} deviates by ${formatRatio(deviation.ratio)}. The member has exceeded the deviation limit for ${deviation.roundsOff} consecutive rounds.`,
+      true,
+    );
+  }
+  if (network.disagreement) {
+    const { round, maxDeviation, needed, count, pairs } = network.disagreement;
+    const one = pairs.find(({ pair }) => pair === state.pair) ?? pairs[0];
+    const others = count > 1 ? ` and ${count - 1} more ${count === 2 ? "pair" : "pairs"}` : "";
+    add(
+      "bad",
+      "disagreement",
+      `Members disagree on ${one.pair}${others}.`,
+      `The ${formatTime(1000 * round, nowMs)} UTC round has no ${one.pair} price: ${one.observations} observations range from ${formatPrice(one.low)} to ${formatPrice(one.high)} (spread ${formatSpread(one.spread)}), with ${one.agreeing} of the required ${needed} within maxDeviation (${formatBasisPoints(maxDeviation)}) of the median. Run “gossip-price sources” on each member and correct the sources that differ, or raise maxDeviation.`,
+      true,
+    );
+  }
+  const me = members.find((one) => one.me);
+  if (me?.database === false) {
+    add(
+      "warn",
+      "database",
+      "This node cannot reach its database.",
+      "New prices are kept in its journal. Older prices are unavailable from this node.",
+    );
+  }
+  for (const [problem, text] of Object.entries(network.problems ?? {})) {
+    add("warn", `problem-${problem}`, `${problem}:`, text);
+  }
+  if (state.unproven > 0) {
+    add(
+      "bad",
+      "unproven",
+      "The database contains invalid rows.",
+      `${state.unproven} of the latest rows failed verification and are hidden. They may have been modified or inserted outside the network.`,
+    );
+  }
+  const recent = listRecentPrices(state);
+  const jumps = recent
+    .slice(0, JUMP_ALERT_PRICES)
+    .map(({ price, time }, at) => ({ time, ratio: findJump(state, price, recent[at + 1]?.price) }))
+    .filter(({ ratio }) => ratio !== null);
+  if (jumps.length > 0) {
+    const [{ time, ratio }] = jumps;
+    add(
+      "warn",
+      "jump",
+      `${state.pair} price jump: ${formatRatio(ratio)}.`,
+      `Detected in the ${formatTime(Date.parse(time), nowMs)} UTC round. Check whether the market moved or a source is faulty.`,
+    );
+  }
+  const newest = findQuotable(state, state.pair);
+  const isLive = connection.status === "live" && state.latest.hasLoaded;
+  if (newest && isLive && isPriceStale(state, state.pair, Date.parse(newest.time))) {
+    add(
+      "warn",
+      "late",
+      "Price is stale.",
+      `The latest price is from ${formatTime(Date.parse(newest.time), nowMs)} UTC, but a new one is expected every ${formatDuration(1000 * network.interval)}.`,
+    );
+  }
+  const requested = state.view.pair;
+  if (requested !== "" && state.pair !== null && requested.toUpperCase() !== state.pair.toUpperCase()) {
+    add(
+      "note",
+      "unknown-pair",
+      "Unknown pair.",
+      `This network has no pair “${requested}”. Showing ${state.pair} instead.`,
+    );
+  }
+  if (network.simulated) {
+    add("note", "simulated", "Simulated prices.", "They are a random walk, not market data.");
+  }
+  return notices;
+}

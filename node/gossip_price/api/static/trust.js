@@ -1,0 +1,48 @@
+// What verification in the browser needs: the verifier, the user's trusted hashes and the epochs.
+
+import { fetchJson, importWithRetry } from "./connection.js";
+import { find } from "./dom.js";
+
+const HASH = /^0x[0-9a-f]{64}$/;
+/** Why verification cannot run. */
+export const OBSTACLES = {
+  verifier: "the verifier failed to load; reload the page",
+  hash: "the trusted epoch hash is not 0x and 64 hex digits; correct it or clear the field",
+  epochs: (problem) => `cannot load the epoch list: ${problem}`,
+};
+
+let verifier = null;
+
+/** Import verify.js. It is large, so it loads after the first price is shown. */
+export function loadVerifier() {
+  verifier ??= importWithRetry(() => import("./verify.js"));
+  verifier.catch(() => {
+    verifier = null;
+  });
+  return verifier;
+}
+
+/**
+ * Return the trusted hashes: an empty list if the field is empty, or null if it is malformed.
+ *
+ * Callers must not treat null as an empty list, or a mistyped hash would let prices pass without
+ * the check that the user requested.
+ */
+export function readTrusted() {
+  const hashes = find("trusted").value.toLowerCase().split(/[\s,]+/).filter(Boolean);
+  return hashes.every((one) => HASH.test(one)) ? hashes : null;
+}
+
+export const hasEpoch = ({ epochs }, hash) => epochs.some((one) => one.hash === hash);
+
+/** Reload `state.epochs`. The verifier caches its work per list, so an unchanged list is kept. */
+export async function refreshEpochs(state) {
+  try {
+    const { epochs } = await fetchJson("epochs", { cache: "no-cache" });
+    if (JSON.stringify(epochs) !== JSON.stringify(state.epochs)) state.epochs = epochs;
+    state.epochsProblem = null;
+  } catch (error) {
+    state.epochsProblem = error.message;
+    throw error;
+  }
+}

@@ -1,0 +1,184 @@
+"""Tests the latest price: when it appears, its verdict, and its agreement with the other panels."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import Page, expect
+
+from gossip_price import crypto
+from gossip_price.core.handovers import Handover, compute_handover_digest
+from page.checks import MARKUP, expect_no_overflow, expect_text
+from page.chromium import OpenPage
+from support.api.fake_history import make_problem
+from support.api.fake_node import INTERVAL_S, FakeNode, Json
+from support.protocol.networks import SampleNetwork
+
+pytestmark = pytest.mark.asyncio(loop_scope="session")
+
+VERDICT = "#newest-verdict"
+ROW_PRICE = "[data-pair='ETH-USD'] td >> nth=0"
+#: Records each kind of verdict that the headline shows, however briefly.
+RECORD_VERDICTS = """() => {
+  const headline = document.getElementById("headline");
+  globalThis.verdicts = [];
+  new MutationObserver(() => verdicts.push(headline.dataset.verdict))
+    .observe(headline, { attributeFilter: ["data-verdict"] });
+}"""
+
+
+async def expect_price(page: Page, price: Json, verdict: str = "Verified in your browser") -> None:
+    await expect(page.locator("#price data")).to_have_attribute("value", price["price"])
+    await expect_text(page, VERDICT, verdict)
+    is_green = await page.locator(VERDICT).get_attribute("data-good") == "true"
+    assert is_green == verdict.startswith("Verified")
+
+
+async def announce(node: FakeNode, page: Page) -> None:
+    """Make the page request the latest price, and wait for the response."""
+    async with page.expect_request_finished(lambda one: "/prices/latest" in one.url):
+        node.emit("proven", {})
+
+
+async def advance(node: FakeNode, page: Page, seconds: float) -> None:
+    """Move the clocks of the node and the browser forward."""
+    node.advance(seconds)
+    node.emit("gap", {})
+    await page.evaluate(f"clockOffsetMs += {1000 * seconds}")
+
+
+def sign_handover(old: SampleNetwork, new: SampleNetwork) -> Handover:
+    digest = compute_handover_digest(old.document, new.document)
+    return tuple((crypto.get_address(key), crypto.sign(key, digest)) for key in old.signing_secrets)
+
+
+async def test_follows_a_price_from_proven_to_stored(node: FakeNode, open_page: OpenPage) -> None:
+    page = await open_page("about:blank")
+    streams: list[str] = []
+    page.on("request", lambda one: one.resource_type == "eventsource" and streams.append(one.url))
+    await page.goto(node.url)
+    await expect_price(page, node.proven[0], "Verified in your browser as current, against this")
+    await expect_text(page, "#price-facts", "ago, round 17:19:45 UTC, proven, not yet settled")
+    await expect(page.locator("#notices > *")).to_have_count(0)
+    await page.evaluate(RECORD_VERDICTS)
+
+    record = node.begin_round(node.round_index)
+    for member in range(4):
+        node.observe(record, member)
+    node.propose(record, 0)
+    for member in (1, 2):
+        node.sign(record, member)
+    price = node.proven[0]
+    await expect_price(page, price)
+    signers = "Median of 4 observations. Signed by 3 of 4 members (3 required)."
+    await expect_text(page, "#price-signers", signers)
+    await expect(page.locator(ROW_PRICE)).to_have_attribute("title", price["price"])
+    await expect_text(page, "#chart-summary", f"Last {float(price['price']):,.2f}")
+    await expect_text(page, "#prices tbody tr >> nth=0", "17:19:15")
+    assert price["price"].startswith((await page.title()).split(" ")[0].replace(",", ""))
+    node.sign(record, 3)
+    await expect(page.locator("#price-signers li")).to_have_count(4)
+    node.store(record)
+    await expect_text(page, "#price-facts", "round 17:20:00 UTC, stored")
+    assert set(await page.evaluate("verdicts")) == {"current"}
+    assert len(streams) == 1, "browsers allow only six connections per origin for all tabs"
+
+
+@pytest.mark.parametrize("node", [{"pairs": 2}], indirect=True)
+async def test_never_moves_back_and_recovers_from_a_forgery(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    honest = node.proven[0]
+    page = await open_page(node.url)
+    await expect_price(page, honest)
+    node.proven.clear()  # as after a restart
+    await announce(node, page)
+    await page.get_by_role("link", name="BTC-USD").press("Enter")
+    await expect_text(page, "#price", "No price yet")
+    await expect_text(page, "#price-facts", "after 3 members have signed")
+    await expect(page.locator(VERDICT)).to_be_empty()
+    await expect(page.locator(ROW_PRICE)).to_have_attribute("title", honest["price"])
+    await page.go_back()
+    await expect_price(page, honest)
+
+    future = node.add_price(node.round_index + 1000, stored=None)
+    node.rounds.pop(0)
+    for forged, reason in ((future, "from_future"), (future | {"price": "1"}, "wrong_root")):
+        node.proven = [forged | {"state": "proven"}]
+        await announce(node, page)
+        await expect_price(page, forged, f"Refused ({reason})")
+        await expect_text(page, "#price-facts", "UTC, refused")
+        await expect(page.locator("#price-signers")).to_be_empty()
+        await expect(page.locator(ROW_PRICE)).to_have_attribute("title", honest["price"])
+        await expect_text(page, "#chart-summary", f"Last {float(honest['price']):,.2f}")
+        await expect(page).to_have_title("ETH-USD · gossip-price")
+    node.proven.clear()
+    price = node.add_price(node.round_index, stored=None)
+    await announce(node, page)
+    await expect_price(page, price)
+
+
+async def test_tells_a_wrong_clock_from_an_old_price(node: FakeNode, open_page: OpenPage) -> None:
+    price = node.proven[0]
+    page = await open_page(node.url)
+    await expect_price(page, price)
+    for hours, side in ((3, "ahead of"), (-6, "behind")):
+        await page.evaluate(f"clockOffsetMs += {hours} * 3_600_000")
+        await expect_price(page, price, f"{side} the node\N{RIGHT SINGLE QUOTATION MARK}s. Check")
+        await expect(page.locator("#notices > *")).to_have_count(0)
+    await expect_no_overflow(page)
+    # The price is old by the node's clock, and the slow device must not hide that.
+    await advance(node, page, 80)
+    await expect_price(page, price, "Too old")
+    await expect_text(page, "#notices", "Price is stale.")
+    await expect(page.get_by_title("Stale price")).to_have_count(1)
+
+
+@pytest.mark.parametrize("is_trusted", [False, True], ids=["node's list", "trusted hash"])
+async def test_epoch_change_raises_no_alarm_but_retired_keys_do(
+    node: FakeNode, open_page: OpenPage, is_trusted: bool
+) -> None:
+    old, last = node.network, node.proven[0]
+    new = old.follow(start_index=node.round_index + 1, members=5)
+    forged = node.make_price(node.round_index + 4, dict.fromkeys(range(4), 10**18), [0, 1, 2])
+    page = await open_page(node.url)
+    if is_trusted:
+        await page.locator("#trusted").fill("0x" + old.document.hash.hex())
+    await expect_price(page, last)
+    await page.evaluate(RECORD_VERDICTS)
+
+    node.network, node.document = new, new.document
+    node.epochs[new.document] = None
+    await advance(node, page, INTERVAL_S)
+    if not is_trusted:
+        await expect_price(page, last, "Epoch 2 has started. Waiting for its first price")
+    first = node.add_price(0, stored=None)
+    await announce(node, page)
+    if is_trusted:
+        await expect_price(page, first, "waiting for the handover to epoch 2")
+        node.epochs[old.document] = sign_handover(old, new)
+        node.emit("gap", {})
+    await expect_price(page, first)
+    assert set(await page.evaluate("verdicts")) <= {"current", "waiting"}
+
+    node.proven = [forged | {"state": "proven"}]
+    await announce(node, page)
+    await expect_price(page, forged, "Retired epoch: epoch 1 signed this price")
+    await expect(page.locator(ROW_PRICE)).to_have_attribute("title", first["price"])
+
+
+async def test_database_outage_does_not_stop_verification(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("503")
+    node.responses = dict.fromkeys(("latest", "epochs"), make_problem(503, MARKUP, "1"))
+    page = await open_page(node.url)
+    await expect_text(page, "#price", "Price unavailable")
+    await expect_text(page, "#price-facts", MARKUP)
+    del node.responses["latest"]
+    await announce(node, page)
+    await expect_price(page, node.proven[0])
+    # Only the epoch list can show whether a trusted hash is still current.
+    await page.locator("#trusted").fill("0x" + node.document.hash.hex())
+    await expect_price(page, node.proven[0], f"Not checked: cannot load the epoch list: {MARKUP}")
+    node.responses.clear()
+    await expect_text(page, VERDICT, "as current, against your trusted epoch hash")

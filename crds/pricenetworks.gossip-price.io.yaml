@@ -2188,6 +2188,486 @@ spec:
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                 default: {}
+              pushers:
+                type: array
+                description: Processes that submit prices to contracts on EVM chains, each in its own
+                  Deployment. Only the operator starts them.
+                maxItems: 16
+                items:
+                  type: object
+                  description: A process that submits the network's prices to one contract on an EVM chain.
+                  properties:
+                    resources:
+                      type: object
+                      description: Resource requests and limits, in the format of a container's `resources`.
+                      properties:
+                        requests:
+                          type: object
+                          maxProperties: 16
+                          properties:
+                            cpu:
+                              x-kubernetes-preserve-unknown-fields: true
+                              pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                              minimum: 0
+                            memory:
+                              x-kubernetes-int-or-string: true
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              maxLength: 32
+                              x-kubernetes-validations:
+                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                              - rule: type(self) == int || !self.endsWith('m')
+                                message: the suffix m means thousandths of a byte; use a memory quantity
+                                  such as 384Mi
+                            ephemeral-storage:
+                              x-kubernetes-int-or-string: true
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              maxLength: 32
+                              x-kubernetes-validations:
+                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                          x-kubernetes-preserve-unknown-fields: true
+                        limits:
+                          type: object
+                          maxProperties: 16
+                          properties:
+                            cpu:
+                              x-kubernetes-preserve-unknown-fields: true
+                              pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                              minimum: 0
+                            memory:
+                              x-kubernetes-int-or-string: true
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              maxLength: 32
+                              x-kubernetes-validations:
+                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                              - rule: type(self) == int || !self.endsWith('m')
+                                message: the suffix m means thousandths of a byte; use a memory quantity
+                                  such as 384Mi
+                            ephemeral-storage:
+                              x-kubernetes-int-or-string: true
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              maxLength: 32
+                              x-kubernetes-validations:
+                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                          x-kubernetes-preserve-unknown-fields: true
+                        claims:
+                          type: array
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                    affinity:
+                      type: object
+                      description: Affinity rules, in the format of a Pod's `spec.affinity`.
+                      properties:
+                        nodeAffinity:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        podAffinity:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        podAntiAffinity:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                    tolerations:
+                      type: array
+                      description: Tolerations, in the format of a Pod's `spec.tolerations`.
+                      maxItems: 64
+                      items:
+                        type: object
+                        description: A pod's toleration of a node taint.
+                        properties:
+                          key:
+                            type: string
+                          operator:
+                            type: string
+                            enum:
+                            - Exists
+                            - Equal
+                          value:
+                            type: string
+                          effect:
+                            type: string
+                            enum:
+                            - NoSchedule
+                            - PreferNoSchedule
+                            - NoExecute
+                          tolerationSeconds:
+                            type: integer
+                    priorityClassName:
+                      type: string
+                      description: Name of the pods' PriorityClass.
+                      minLength: 1
+                      maxLength: 1024
+                    podTemplate:
+                      type: object
+                      description: Pod `metadata` and `spec` to merge into the generated pod template.
+                      properties:
+                        metadata:
+                          type: object
+                          properties:
+                            labels:
+                              type: object
+                              additionalProperties:
+                                type: string
+                            annotations:
+                              type: object
+                              additionalProperties:
+                                type: string
+                            finalizers:
+                              type: array
+                              items:
+                                type: string
+                        spec:
+                          type: object
+                          description: The fields of a PodSpec that a workload's pod template may set.
+                          properties:
+                            affinity:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            automountServiceAccountToken:
+                              type: boolean
+                            containers:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            dnsConfig:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            dnsPolicy:
+                              type: string
+                            enableServiceLinks:
+                              type: boolean
+                            hostAliases:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            hostIPC:
+                              type: boolean
+                            hostNetwork:
+                              type: boolean
+                            hostPID:
+                              type: boolean
+                            hostUsers:
+                              type: boolean
+                            hostname:
+                              type: string
+                            imagePullSecrets:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            initContainers:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            nodeName:
+                              type: string
+                            nodeSelector:
+                              type: object
+                              additionalProperties:
+                                type: string
+                            os:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            overhead:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            preemptionPolicy:
+                              type: string
+                            priority:
+                              type: integer
+                            priorityClassName:
+                              type: string
+                            readinessGates:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            resourceClaims:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            resources:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            restartPolicy:
+                              type: string
+                            runtimeClassName:
+                              type: string
+                            schedulerName:
+                              type: string
+                            schedulingGates:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            securityContext:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            serviceAccount:
+                              type: string
+                            serviceAccountName:
+                              type: string
+                            setHostnameAsFQDN:
+                              type: boolean
+                            shareProcessNamespace:
+                              type: boolean
+                            subdomain:
+                              type: string
+                            terminationGracePeriodSeconds:
+                              type: integer
+                            tolerations:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            topologySpreadConstraints:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            volumes:
+                              type: array
+                              items:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                    name:
+                      type: string
+                      description: Name of the pusher, such as `base`, without the words `pusher`, `node`
+                        and `allow`. Its Deployment is called `<network>-pusher-<name>`.
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      minLength: 1
+                      maxLength: 30
+                      x-kubernetes-validations:
+                      - rule: '!self.matches(''(^|-)(pusher|node|allow)(-|$)'')'
+                        message: must not contain the word pusher, node or allow, because its objects'
+                          names could collide with another network's; use the chain's name, such as base
+                          or base-standby
+                    contract:
+                      type: string
+                      description: Address of the PriceNetwork contract that `gossip-price deploy` printed.
+                        Quote it, because some YAML tools read it as a number.
+                      maxLength: 100
+                      x-kubernetes-validations:
+                      - rule: self.matches('^0x[0-9a-fA-F]{40}$')
+                        message: 'must be an address in quotes: 0x and 40 hexadecimal digits'
+                    chainId:
+                      type: integer
+                      description: ID of the chain. If set, the pusher sends nothing to an endpoint of
+                        another chain. Required for pushers that share a wallet.
+                      minimum: 1
+                      maximum: 9007199254740991
+                    rpcUrlSecret:
+                      type: object
+                      description: Secret key that contains the chain's JSON-RPC URL (`http` or `https`).
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the Secret, in the PriceNetwork's namespace.
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          minLength: 1
+                          maxLength: 63
+                        key:
+                          type: string
+                          description: Key within the Secret.
+                          minLength: 1
+                          maxLength: 1024
+                      required:
+                      - name
+                      - key
+                    walletSecret:
+                      type: object
+                      description: Secret key that contains the paying wallet's private key, as 64 hexadecimal
+                        digits. Nothing else may use this wallet on the same chain.
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the Secret, in the PriceNetwork's namespace.
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          minLength: 1
+                          maxLength: 63
+                        key:
+                          type: string
+                          description: Key within the Secret.
+                          minLength: 1
+                          maxLength: 1024
+                      required:
+                      - name
+                      - key
+                    pairs:
+                      type: array
+                      description: Pairs to update. Defaults to all pairs of the network.
+                      maxItems: 1024
+                      items:
+                        type: string
+                        description: A pair name such as ETH-USD, spelled the same for all members and
+                          sources.
+                        pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
+                        maxLength: 25
+                    deviation:
+                      type: string
+                      description: A price is updated when it differs from the contract's by this percentage.
+                      maxLength: 100
+                      default: 0.5%
+                      x-kubernetes-validations:
+                      - rule: self.matches('^(100|[0-9]{1,2}([.][0-9]{1,2})?)%$')
+                        message: must be a percentage from 0% to 100% with at most two decimals, such
+                          as 0.5%
+                    heartbeat:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: A price is updated when it is this much newer than the contract's,
+                        from 1s to 24h.
+                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      minimum: 1
+                      maximum: 86400
+                      minLength: 1
+                      maxLength: 21
+                      default: 1h
+                      x-kubernetes-validations:
+                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
+                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
+                          duration(''24h''))'
+                        message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
+                          whole seconds
+                    standby:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Delay of each due price update, so that a backup pusher pays only when
+                        the primary fails. By default, there is no delay.
+                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      minimum: 1
+                      maximum: 86400
+                      minLength: 1
+                      maxLength: 21
+                      x-kubernetes-validations:
+                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
+                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
+                          duration(''24h''))'
+                        message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
+                          whole seconds
+                    pollInterval:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: How often the pusher reads the contract, from 1s to 24h.
+                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      minimum: 1
+                      maximum: 86400
+                      minLength: 1
+                      maxLength: 21
+                      default: 5s
+                      x-kubernetes-validations:
+                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
+                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
+                          duration(''24h''))'
+                        message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
+                          whole seconds
+                    maxFee:
+                      type: string
+                      description: Maximum fee per gas, such as `100gwei` or `0.05gwei`.
+                      maxLength: 100
+                      default: 100gwei
+                      x-kubernetes-validations:
+                      - rule: self.matches('^([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.]0{0,8}[1-9][0-9]{0,8})
+                          ?gwei$')
+                        message: must be a positive amount with the unit gwei, such as 100gwei or 0.05gwei
+                    image:
+                      type: string
+                      description: Container image. Defaults to the node image configured in the operator
+                        (`GPO_NODE_IMAGE`).
+                      minLength: 1
+                      maxLength: 1024
+                    extraEgress:
+                      type: array
+                      description: Additional NetworkPolicy egress rules for this pusher. The nodes, DNS
+                        and the JSON-RPC endpoint are already allowed.
+                      maxItems: 32
+                      items:
+                        type: object
+                        description: A NetworkPolicy egress rule, which allows the listed ports at the
+                          listed destinations.
+                        properties:
+                          ports:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                port:
+                                  x-kubernetes-int-or-string: true
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  pattern: '[a-z]'
+                                  minimum: 1
+                                  maximum: 65535
+                                endPort:
+                                  type: integer
+                                protocol:
+                                  type: string
+                                  enum:
+                                  - TCP
+                                  - UDP
+                                  - SCTP
+                          to:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                ipBlock:
+                                  type: object
+                                  properties:
+                                    cidr:
+                                      type: string
+                                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                    except:
+                                      type: array
+                                      items:
+                                        type: string
+                                        pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                  required:
+                                  - cidr
+                                namespaceSelector:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                podSelector:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                  required:
+                  - name
+                  - contract
+                  - rpcUrlSecret
+                  - walletSecret
+                x-kubernetes-validations:
+                - rule: self.all(a, self.all(b, a.name == b.name || a.walletSecret.name != b.walletSecret.name
+                    || a.walletSecret.key != b.walletSecret.key || (has(a.chainId) && has(b.chainId) &&
+                    a.chainId != b.chainId)))
+                  message: 'a walletSecret is used twice: two pushers on one chain would replace each
+                    other''s transactions; give each its own wallet, or set a different chainId on each
+                    if they serve different chains'
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - name
               access:
                 type: object
                 description: Which peers may connect, and which additional destinations nodes may reach.
@@ -2328,7 +2808,7 @@ spec:
                 properties:
                   podMonitor:
                     type: boolean
-                    description: Whether to create a PodMonitor that scrapes every node.
+                    description: Whether to create PodMonitors that scrape every node and pusher.
                     default: false
                   rules:
                     type: boolean
@@ -2402,7 +2882,8 @@ spec:
                 type: array
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,
                   BootstrapReady, NodesReady, PeersConnected, PricesFlowing and Degraded give detail.
-                  StorageSufficient warns of volumes that will fill.
+                  StorageSufficient warns of volumes that will fill. PushersReady summarises `pushers`
+                  and does not affect Ready.
                 maxItems: 32
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
@@ -2502,6 +2983,46 @@ spec:
                     type: string
                     format: date-time
                     description: When the price was observed.
+              pushers:
+                type: array
+                description: The state of each entry of `spec.pushers`.
+                maxItems: 16
+                items:
+                  type: object
+                  description: The state of one pusher.
+                  required:
+                  - name
+                  - ready
+                  - reason
+                  - message
+                  properties:
+                    name:
+                      type: string
+                      description: The pusher's name in the spec.
+                    ready:
+                      type: string
+                      description: Whether it runs with the current spec and reports no problem.
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                    reason:
+                      type: string
+                      description: A CamelCase identifier for the cause of `ready`.
+                    message:
+                      type: string
+                      description: Its problems or warnings, with the fix.
+                    wallet:
+                      type: string
+                      description: The address of the wallet that pays for its transactions.
+                    chainId:
+                      type: integer
+                      format: int64
+                      description: The chain ID that its JSON-RPC endpoint reports.
+                    contractVersion:
+                      type: integer
+                      format: int64
+                      description: The version of its contract.
         x-kubernetes-validations:
         - rule: size(self.metadata.name) <= 63 && self.metadata.name.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
           message: metadata.name must be at most 63 characters of a-z, 0-9 and inner dashes, because it

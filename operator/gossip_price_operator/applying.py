@@ -12,6 +12,7 @@ import asyncio
 import logging
 import re
 from collections.abc import Awaitable, Callable, Iterator, Mapping
+from copy import copy
 from dataclasses import dataclass, field
 from decimal import Decimal, InvalidOperation
 from functools import partial
@@ -93,6 +94,12 @@ class Writer:
         self._end_s = _get_time() + _WRITE_BUDGET_S
         self.waits: list[Wait] = []
         self.recheck_s: float | None = None
+
+    def fork(self) -> Writer:
+        """Return a writer that shares this one's time budget but collects its own `waits`."""
+        other = copy(self)
+        other.waits, other.recheck_s = [], None
+        return other
 
     async def apply(self, rendered: Manifest) -> bool:
         """Apply an object if it differs, and return whether it is up to date. Raises KubeError."""

@@ -65,6 +65,11 @@ def shorten(text: str, length_max: int = PROBLEM_LENGTH_MAX) -> str:
     return text if len(text) <= length_max else text[: length_max - 1] + "…"
 
 
+def make_printable(text: str) -> str:
+    """Return untrusted text as one line, without control characters."""
+    return " ".join("".join(one if one.isprintable() else " " for one in text).split())
+
+
 def format_time(unix_s: int) -> str:
     """Format Unix seconds as a Kubernetes timestamp, such as `2026-01-31T12:00:00Z`."""
     return datetime.fromtimestamp(unix_s, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

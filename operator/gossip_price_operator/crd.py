@@ -33,6 +33,7 @@ from gossip_price.network.source_mapping import SourceSpec, format_source
 from gossip_price.network.sources import Source
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price_operator import names
+from gossip_price_operator.crd_pushers import PUSHER_RULES
 from gossip_price_operator.crd_unions import (
     Schema,
     make_pair_entry,
@@ -46,7 +47,7 @@ from gossip_price_operator.status_schema import PRINTER_COLUMNS, make_status_sch
 _DOCUMENT_FIELDS: Final = ("pairs", "price.interval", "price.maxDeviation", "consensus")
 _INT_OR_STRING: Final = "x-kubernetes-int-or-string"
 _ANY_FIELDS: Final = "x-kubernetes-preserve-unknown-fields"
-_LIST_MAPS: Final[Mapping[str, str]] = {"keys.existing": "node"}
+_LIST_MAPS: Final[Mapping[str, str]] = {"keys.existing": "node", "pushers": "name"}
 #: Lists whose entries are names or mappings. CEL rules reach them only through `dyn(self)`.
 _ENTRY_SCHEMAS: Final = {"pairs": make_pair_entry, "price.sources": make_source_entry}
 #: Mappings that take exactly one of their fields.
@@ -75,7 +76,7 @@ _MEMORY_RULE: Final = _rule(
     "the suffix m means thousandths of a byte; use a memory quantity such as 384Mi",
 )
 #: Spec sections that share the same pod fields.
-_POD_PARTS: Final = ("nodes", "bootstrap", "postgres.managed", "migration")
+_POD_PARTS: Final = ("nodes", "bootstrap", "postgres.managed", "migration", "pushers[]")
 _DURATION_RULE: Final = _rule(
     "type(self) == int || (self.matches('^[0-9]{1,9}$') ?"
     " int(self) >= 1 && int(self) <= 86400 :"
@@ -223,6 +224,8 @@ _RULES: Final[Mapping[str, list[Schema]]] = {
     ],
     "history.compactAfter": [_make_age_rule(COMPACT_AFTER_MIN_S, "6h")],
     "history.retention": [_make_age_rule(RETENTION_MIN_S, "365d")],
+    **PUSHER_RULES,
+    **{f"pushers[].{name}": [_DURATION_RULE] for name in ("heartbeat", "standby", "pollInterval")},
 }
 _NAME_RULE: Final = _rule(
     "size(self.metadata.name) <= 63 &&"

@@ -14,6 +14,7 @@ from typing import Any, Final
 from gossip_price.network.deprecations import find_deprecations
 from gossip_price.network.spec import SpecError, find_unpriced, parse_network
 from gossip_price_operator import names
+from gossip_price_operator.pusher_status import PUSHERS_READY
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.storage_status import STORAGE_SUFFICIENT
 from gossip_price_operator.values import Manifest
@@ -26,6 +27,7 @@ _HEALTHY_STATUS: Final[Mapping[str, str]] = {
     "PostgresReady": "True",
     "PricesFlowing": "True",
     "Degraded": "False",
+    PUSHERS_READY: "True",
 }
 #: Conditions that are healthy when False.
 _FALSE_IS_GOOD: Final = frozenset({"Stalled", "Degraded"})
@@ -68,9 +70,9 @@ def _find_events(
         is_first = old is None or (old["status"] == "Unknown" and item["type"] in _FALSE_IS_GOOD)
         if is_first and is_good and item["type"] != "Ready":
             continue  # a condition that starts out healthy needs no event
-        # Stalled also produces an event when only its reason changes, since the user must act.
+        # Two conditions also produce an event when only the reason changes, as the user must act.
         has_transitioned = old is None or old["status"] != item["status"]
-        is_other = item["type"] == "Stalled" and not is_good and old is not None
+        is_other = item["type"] in ("Stalled", PUSHERS_READY) and not is_good and old is not None
         if has_transitioned or (is_other and old is not None and old["reason"] != item["reason"]):
             # Use the previous transition time, which stays the same if this write is retried.
             since = f"{item['type']} {item['status']} {(old or {}).get('lastTransitionTime')}"
@@ -136,13 +138,15 @@ def _is_expected(
     """Return whether an unhealthy condition is normal for a new or updating network."""
     if item["type"] in _FALSE_IS_GOOD:
         return False
+    if item["type"] == PUSHERS_READY:
+        return item["reason"] in _PROGRESS_REASONS
     if old is None or item["reason"] in _PROGRESS_REASONS:
         return True
     # If only Ready is False, the operator is still carrying out a requested change.
     is_bad = any(
         other["status"] == ("True" if other["type"] in _FALSE_IS_GOOD else "False")
         for other in conditions
-        if other["type"] not in ("Ready", "Reconciling", STORAGE_SUFFICIENT)
+        if other["type"] not in ("Ready", "Reconciling", STORAGE_SUFFICIENT, PUSHERS_READY)
     )
     return item["type"] == "Ready" and not is_bad
 

@@ -1,4 +1,4 @@
-"""Polls the nodes' `/api/v1/status` endpoints, with limits on time, size and concurrency.
+"""Polls the nodes' `/api/v1/status` and the pushers' `/status`, with limits on time and size.
 
 A response is rejected if a required field is missing or invalid. Unknown fields are ignored,
 because they may come from a newer release. A node without a valid response is omitted from the
@@ -21,12 +21,14 @@ from gossip_price.network.status_response import (
     PROBLEM_CHARS_MAX,
     make_status_decoder,
 )
-from gossip_price_operator.values import HTTP_PORT, LastPrice, NodeHealth
+from gossip_price_operator.pusher_health import parse_pusher_health
+from gossip_price_operator.values import HTTP_PORT, LastPrice, NodeHealth, PusherHealth
 
 #: A healthy node responds from memory within milliseconds.
 REQUEST_TIMEOUT_S: Final = 3.0
 #: The status of a four-member network with the maximum of 12,500 pairs is 2 MB.
 RESPONSE_BYTES_MAX: Final = 4 * 1024 * 1024
+PUSHER_BYTES_MAX: Final = 1024 * 1024
 #: Maximum concurrent requests, across all networks.
 CONCURRENT_REQUESTS_MAX: Final = 64
 
@@ -122,7 +124,7 @@ def parse_health(raw: bytes) -> NodeHealth:
 
 
 class HealthReader:
-    """Fetches the status of many nodes concurrently. The caller must close `session`."""
+    """Fetches the status of many pods concurrently. The caller must close `session`."""
 
     def __init__(self, session: aiohttp.ClientSession) -> None:
         self._session = session
@@ -142,21 +144,39 @@ class HealthReader:
             if health is not None
         }
 
+    async def fetch_pushers(self, addresses: Mapping[str, str]) -> dict[str, PusherHealth]:
+        """Fetch the health of pushers by name, omitting those without a valid response."""
+        bodies = await asyncio.gather(
+            *(self._get(address, "/status", PUSHER_BYTES_MAX) for address in addresses.values())
+        )
+        return {
+            name: health
+            for name, raw in zip(addresses, bodies, strict=True)
+            if raw is not None and (health := parse_pusher_health(raw)) is not None
+        }
+
     async def _fetch_one(self, address: str) -> NodeHealth | None:
+        raw = await self._get(address, "/api/v1/status", RESPONSE_BYTES_MAX)
+        try:
+            return None if raw is None else parse_health(raw)
+        except HealthError:
+            return None
+
+    async def _get(self, address: str, path: str, limit: int) -> bytes | None:
         host = f"[{address}]" if ":" in address else address
         try:
             async with (
                 self._slots,
                 asyncio.timeout(REQUEST_TIMEOUT_S),
                 self._session.get(
-                    f"http://{host}:{HTTP_PORT}/api/v1/status", allow_redirects=False
+                    f"http://{host}:{HTTP_PORT}{path}", allow_redirects=False
                 ) as response,
             ):
                 if response.status != 200:
                     return None
-                raw = await response.content.read(RESPONSE_BYTES_MAX + 1)
-                while len(raw) <= RESPONSE_BYTES_MAX and not response.content.at_eof():
-                    raw += await response.content.read(RESPONSE_BYTES_MAX + 1 - len(raw))
-            return parse_health(raw) if len(raw) <= RESPONSE_BYTES_MAX else None
-        except (aiohttp.ClientError, TimeoutError, OSError, HealthError):
+                raw = await response.content.read(limit + 1)
+                while len(raw) <= limit and not response.content.at_eof():
+                    raw += await response.content.read(limit + 1 - len(raw))
+            return raw if len(raw) <= limit else None
+        except (aiohttp.ClientError, TimeoutError, OSError):
             return None

@@ -31,6 +31,10 @@ MANAGED_BY: Final = "app.kubernetes.io/managed-by"
 PART_OF: Final = "app.kubernetes.io/part-of"
 #: Label with the node's number, on every object that belongs to one node.
 NODE_LABEL: Final = f"{GROUP}/node"
+#: Pod label with the pusher's name.
+PUSHER_LABEL: Final = f"{GROUP}/pusher"
+#: Pusher pod annotation with a hash of its URL and key, so that a change restarts the pod.
+SECRETS_HASH: Final = f"{GROUP}/secrets-hash"
 #: Workload annotation with the hash of its rendered pod template. A new hash means a rollout.
 TEMPLATE_HASH: Final = f"{GROUP}/template-hash"
 #: Annotation with the ID of the network that an object belongs to.
@@ -53,6 +57,7 @@ NODE: Final = "node"
 BOOTSTRAP: Final = "bootstrap"
 POSTGRES: Final = "postgres"
 MIGRATION: Final = "migration"
+PUSHER: Final = "pusher"
 #: The `component` label value of objects that belong to the whole network.
 NETWORK: Final = "network"
 
@@ -112,6 +117,24 @@ def network_policy(network: str, purpose: str) -> str:
     return make_name(network, f"allow-{purpose}")
 
 
+def pusher(network: str, name: str) -> str:
+    """Return the name of a pusher's Deployment and NetworkPolicy.
+
+    The spec rejects the names that would end with another suffix of these two kinds.
+    """
+    return make_name(network, f"pusher-{name}")
+
+
+def pushers(network: str) -> str:
+    """Return the name of the pushers' ServiceAccount and PodMonitor."""
+    return make_name(network, "pushers")
+
+
+def member_api(network: str, index: int) -> str:
+    """Return the name of a Service through which pushers read a single member."""
+    return make_name(network, f"api-{index}")
+
+
 def make_labels(network: str, component: str, number: int | None = None) -> dict[str, str]:
     """Return an object's labels. Pass `number` if the object belongs to one node."""
     labels = {
@@ -132,6 +155,11 @@ def make_selector(
     if number is not None:
         selector[NODE_LABEL] = str(number)
     return selector
+
+
+def make_pusher_selector(network: str, name: str) -> dict[str, str]:
+    """Return the labels that select one pusher's pods."""
+    return {**make_selector(network, PUSHER), PUSHER_LABEL: name}
 
 
 def format_selector(selector: dict[str, str]) -> str:

@@ -41,7 +41,7 @@ NETWORKS: Final = (
         "",
         ("secrets", "persistentvolumeclaims"),
         (*_READ, *_APPLY),
-        "Create keys, passwords and volumes, and read database URLs.",
+        "Create keys, passwords and volumes, and read the Secrets that a spec references.",
     ),
     Permission("", ("configmaps",), (*_READ, *_APPLY), "Store epoch documents."),
     Permission(
@@ -54,7 +54,7 @@ NETWORKS: Final = (
         "apps",
         ("deployments", "statefulsets"),
         (*_READ, *_APPLY, "delete"),
-        "Run nodes, bootstraps and managed Postgres.",
+        "Run nodes, bootstraps, pushers and managed Postgres.",
     ),
     Permission("batch", ("jobs",), (*_READ, "create", "delete"), "Run database migrations."),
     Permission(

@@ -14,7 +14,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -45,6 +45,8 @@ from gossip_price_operator.kube import (
     UnreachableError,
 )
 from gossip_price_operator.plan import Desired, make_plan
+from gossip_price_operator.pusher_status import PUSHERS_READY, ObservedPusher
+from gossip_price_operator.pushers import Pushers, find_pusher_addresses, is_pusher_object
 from gossip_price_operator.resources import render
 from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
 from gossip_price_operator.resources.expose import find_multiaddresses
@@ -81,6 +83,7 @@ from gossip_price_operator.workloads import (
     get_labels,
     get_number,
     has_failed,
+    is_owned,
     read_job,
     read_workload,
 )
@@ -122,6 +125,7 @@ class _Context:
     health: Mapping[int, NodeHealth] = field(default_factory=dict)
     #: Pod creation errors by the UID of the owning StatefulSet or Job.
     pod_errors: Mapping[str, str] = field(default_factory=dict)
+    pushers: Sequence[ObservedPusher] = ()
 
     @property
     def may_write(self) -> bool:
@@ -183,7 +187,10 @@ class Reconciler:
         ctx = await self._gather(resource, network, memory)
         await self._ensure_secrets(ctx)
         async with slot.lend():  # an unresponsive node must not delay other networks
-            ctx.health = await self._health.fetch(find_addresses(ctx.gathered.pods))
+            ctx.health, pusher_health = await asyncio.gather(
+                self._health.fetch(find_addresses(ctx.gathered.pods)),
+                self._health.fetch_pushers(find_pusher_addresses(ctx.gathered.pods)),
+            )
         services = ctx.gathered.find(k.SERVICE)
         addresses = find_multiaddresses(ctx.inputs, services, ctx.gathered.pods)
         ctx.inputs = replace(ctx.inputs, addresses=addresses)
@@ -212,13 +219,19 @@ class Reconciler:
             await self._remind(ctx, plan, mounted)
             # Observe again, because workloads that were just changed are no longer ready.
             observed = _observe(ctx)
+        # A Deployment without an epoch record would look like a network that has lost its record.
+        may_write = ctx.may_write and ctx.file is not None
+        pushers = Pushers(self._kube, ctx.inputs, ctx.gathered, ctx.writer, may_write)
+        ctx.pushers = await pushers.reconcile(pusher_health)
         # Report the result.
         waits = (*ctx.waits, *plan.waits, *ctx.writer.waits)
         status = await self._report(ctx, observed, replace(plan, waits=waits))
         rechecks = [at for at in (plan.recheck_s, ctx.writer.recheck_s) if at is not None]
+        # Users' Secrets are not watched, so a failing pusher is rechecked sooner.
+        are_pushers_ready = not ctx.pushers or _is_true(status, PUSHERS_READY)
         return Outcome(
             exists=True,
-            is_settled=plan.is_done and _is_true(status, "Ready"),
+            is_settled=plan.is_done and _is_true(status, "Ready") and are_pushers_ready,
             recheck_s=min(rechecks, default=None),
             is_ready=_is_true(status, "Ready"),
             is_stalled=_is_true(status, "Stalled"),
@@ -355,10 +368,11 @@ class Reconciler:
                 ctx.file = file
         keys = set(map(get_key, wanted))
         for key, live in list(ctx.gathered.objects.items()):
-            # Node Deployments are deleted by `_delete`, and Jobs by `_migrate`.
+            # Node Deployments are deleted by `_delete`, Jobs by `_migrate`, and pushers' objects
+            # by `Pushers`.
             is_node = key[0] == k.DEPLOYMENT and get_number(live) is not None
-            is_kept = is_node or key[0] in (*_KEPT_KINDS, k.JOB)
-            if key not in keys and not is_kept and _is_owned(ctx, live):
+            is_kept = is_node or key[0] in (*_KEPT_KINDS, k.JOB) or is_pusher_object(live)
+            if key not in keys and not is_kept and is_owned(live, ctx.inputs.uid):
                 await ctx.writer.delete(live, "the spec no longer requires it")
 
     async def _remind(self, ctx: _Context, plan: Plan, mounted: Manifest | None) -> None:
@@ -402,7 +416,7 @@ class Reconciler:
         elif _has_lost_schema(ctx, job, self._wall_s()):
             await ctx.writer.delete(job, "nodes find no schema, so the migration will be rerun")
         for other in ctx.gathered.find(k.JOB):
-            if other["metadata"]["name"] != name and _is_owned(ctx, other):
+            if other["metadata"]["name"] != name and is_owned(other, ctx.inputs.uid):
                 await ctx.writer.delete(other, "it was for another image or database")
 
     async def _delete(self, ctx: _Context, plan: Plan) -> None:
@@ -411,7 +425,7 @@ class Reconciler:
         The keys and journals of removed nodes are kept.
         """
         for live in ctx.gathered.find(k.DEPLOYMENT):
-            if get_number(live) in plan.remove and _is_owned(ctx, live):
+            if get_number(live) in plan.remove and is_owned(live, ctx.inputs.uid):
                 await ctx.writer.delete(live, "the node has left the network")
         for pod in _find_blocking_pods(ctx.gathered):
             await ctx.writer.delete(pod, "it is unready and blocks its StatefulSet's update")
@@ -429,6 +443,7 @@ class Reconciler:
             observed=observed,
             plan=plan,
             identities=ctx.inputs.nodes,
+            pushers=ctx.pushers,
         )
         return await self._write_status(ctx.resource, view)
 
@@ -622,11 +637,6 @@ def _make_failure_blocker(error: Exception) -> Blocker:
     detail = f"{type(error).__name__}: {error}"
     remedy = "remedy: check the operator's log and report a bug"
     return Blocker("LookFailed", f"internal operator error: {detail}; {remedy}")
-
-
-def _is_owned(ctx: _Context, live: Manifest) -> bool:
-    owners = live["metadata"].get("ownerReferences") or ()
-    return any(owner.get("uid") == ctx.inputs.uid for owner in owners)
 
 
 def _list_nodes(gathered: Gathered) -> Iterator[tuple[int, Manifest]]:

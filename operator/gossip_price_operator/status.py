@@ -30,6 +30,13 @@ from gossip_price_operator.conditions import (
     shorten,
     write_conditions,
 )
+from gossip_price_operator.pusher_status import (
+    PUSHERS_READY,
+    ObservedPusher,
+    describe_pushers,
+    mark_unchecked,
+    summarize_pushers,
+)
 from gossip_price_operator.storage_status import STORAGE_SUFFICIENT, check_storage
 from gossip_price_operator.values import (
     Blocker,
@@ -90,6 +97,7 @@ class View:
     plan: Plan | None
     blockers: tuple[Blocker, ...] = ()
     identities: Mapping[int, Identity] = field(default_factory=lambda: MappingProxyType({}))
+    pushers: Sequence[ObservedPusher] = ()
 
 
 def compute_status(
@@ -109,6 +117,8 @@ def compute_status(
     domain = _compute_conditions(view, spec, document, price, now)
     overdue = _find_overdue(view, domain, now, previous)
     conditions = [*_summarize(plan, domain, overdue), *domain, check_storage(spec, observed.file)]
+    pushers = describe_pushers(view.pushers)
+    conditions += summarize_pushers(pushers)
     status: dict[str, Any] = {
         "observedGeneration": view.generation,
         "conditions": write_conditions(
@@ -129,13 +139,15 @@ def compute_status(
         status["networkId"] = document.network_id
     if price is not None:
         status["lastPrice"] = price
+    if pushers:
+        status["pushers"] = pushers
     return status
 
 
 def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -> dict[str, Any]:
     """Return a Stalled status for an invalid spec or a failing reconciliation.
 
-    Fields other than the conditions and observedGeneration keep their previous values.
+    Fields other than the conditions, the pushers' states and observedGeneration keep their values.
     """
     detail = "; ".join(problem.message for problem in view.blockers)
     reason = view.blockers[0].reason if view.blockers else "InvalidSpec"
@@ -149,8 +161,12 @@ def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -
             for name in (*_DOMAIN, STORAGE_SUFFICIENT)
         ),
     ]
+    pushers = mark_unchecked(previous.get("pushers") or (), reason)
+    if pushers:
+        conditions.append(Condition(PUSHERS_READY, Truth.UNKNOWN, reason, "not checked"))
     return {
         **previous,
+        **({"pushers": pushers} if pushers else {}),
         "observedGeneration": view.generation,
         "conditions": write_conditions(
             conditions, view.generation, now, previous.get("conditions")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from gossip_price.network.spec_pushers import PUSHERS_MAX
+
 Schema = dict[str, Any]
 
 
@@ -42,7 +44,8 @@ def make_status_schema() -> Schema:
                 "type": "array",
                 "description": "Ready, Reconciling and Stalled follow the kstatus convention."
                 " PostgresReady, BootstrapReady, NodesReady, PeersConnected, PricesFlowing and"
-                " Degraded give detail. StorageSufficient warns of volumes that will fill.",
+                " Degraded give detail. StorageSufficient warns of volumes that will fill."
+                " PushersReady summarises `pushers` and does not affect Ready.",
                 "maxItems": 32,
                 "x-kubernetes-list-type": "map",
                 "x-kubernetes-list-map-keys": ["type"],
@@ -91,6 +94,32 @@ def make_status_schema() -> Schema:
                     "signers": _integer("The number of signers when the operator read the price."),
                     "time": _time("When the price was observed."),
                 },
+            },
+            "pushers": _make_pushers_schema(),
+        },
+    }
+
+
+def _make_pushers_schema() -> Schema:
+    return {
+        "type": "array",
+        "description": "The state of each entry of `spec.pushers`.",
+        "maxItems": PUSHERS_MAX,
+        "items": {
+            "type": "object",
+            "description": "The state of one pusher.",
+            "required": ["name", "ready", "reason", "message"],
+            "properties": {
+                "name": _text("The pusher's name in the spec."),
+                "ready": {
+                    **_text("Whether it runs with the current spec and reports no problem."),
+                    "enum": ["True", "False", "Unknown"],
+                },
+                "reason": _text("A CamelCase identifier for the cause of `ready`."),
+                "message": _text("Its problems or warnings, with the fix."),
+                "wallet": _text("The address of the wallet that pays for its transactions."),
+                "chainId": _integer("The chain ID that its JSON-RPC endpoint reports."),
+                "contractVersion": _integer("The version of its contract."),
             },
         },
     }

@@ -95,6 +95,20 @@ class Database:
 
 
 @dataclass(frozen=True)
+class PusherAccess:
+    """The non-secret details of a pusher's wallet key and JSON-RPC URL.
+
+    `wallet` is the key's address. `rpc_namespace` is set if the URL names a Service in the cluster.
+    `fingerprint` changes with the key or the URL without revealing them.
+    """
+
+    wallet: str
+    rpc_port: int
+    rpc_namespace: str | None
+    fingerprint: str
+
+
+@dataclass(frozen=True)
 class Inputs:
     """Everything needed to render a network's Kubernetes objects.
 
@@ -233,6 +247,16 @@ class Blocker:
 
     reason: str
     message: str
+
+
+@dataclass(frozen=True)
+class PusherHealth:
+    """A pusher's response to the operator's status request. Warnings do not stop its updates."""
+
+    problems: tuple[Blocker, ...] = ()
+    warnings: tuple[Blocker, ...] = ()
+    chain_id: int | None = None
+    contract_version: int | None = None
 
 
 @dataclass(frozen=True)

@@ -22,6 +22,11 @@ def get_labels(live: Mapping[str, Any]) -> Mapping[str, str]:
     return labels
 
 
+def is_owned(live: Mapping[str, Any], uid: str) -> bool:
+    """Return whether the object with this UID is one of an object's owners."""
+    return any(owner.get("uid") == uid for owner in live["metadata"].get("ownerReferences") or ())
+
+
 def get_number(live: Mapping[str, Any]) -> int | None:
     """Return the node number in an object's labels, or None if it is missing or invalid."""
     text = get_labels(live).get(names.NODE_LABEL, "")

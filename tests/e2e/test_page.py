@@ -37,7 +37,8 @@ async def test_dashboard_shows_live_prices_and_verifies_one(main_network: Networ
         # The next price arrives without a reload, is stored, and verifies in the browser.
         before = await read_round(page)
         await expect(page.locator("#price-facts time")).not_to_have_attribute("datetime", before)
-        await expect(page.locator("#price-facts")).to_contain_text("stored")
+        await expect(page.locator("#newest-verdict")).to_contain_text("Verified in your browser")
+        await expect(page.locator("#prices")).to_contain_text("stored")
         assert await read_round(page) > before
         newest = await page.locator("[data-verify]").first.get_attribute("data-verify")
         button = page.locator(f"[data-verify='{newest}']")  # stable when newer prices arrive

@@ -7,7 +7,7 @@
 - apiGroups: [gossip-price.io]
   resources: [pricenetworks/status]
   verbs: [patch]
-# Create keys, passwords and volumes, and read database URLs.
+# Create keys, passwords and volumes, and read the Secrets that a spec references.
 - apiGroups: ['']
   resources: [secrets, persistentvolumeclaims]
   verbs: [get, list, watch, create, patch]
@@ -19,7 +19,7 @@
 - apiGroups: ['']
   resources: [services, serviceaccounts]
   verbs: [get, list, watch, create, patch, delete]
-# Run nodes, bootstraps and managed Postgres.
+# Run nodes, bootstraps, pushers and managed Postgres.
 - apiGroups: [apps]
   resources: [deployments, statefulsets]
   verbs: [get, list, watch, create, patch, delete]

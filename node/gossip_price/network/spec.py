@@ -43,6 +43,7 @@ from gossip_price.network.spec_parts import (
     PricePart,
     Weights,
 )
+from gossip_price.network.spec_pushers import find_pusher_problems
 from gossip_price.network.spec_values import Part
 from gossip_price.network.strict_yaml import load_resource
 
@@ -94,6 +95,7 @@ def parse_network(raw: object) -> PriceNetwork:
         # With documentRef the pairs are not known here, so the nodes check them.
         pairs = spec.pairs if spec.document_ref is None else ()
         problems += _check_sources(pairs, spec.price)
+        problems += find_pusher_problems(spec.pushers)
         if (bounded := len(spec.price_bounds)) > BOUNDED_PAIRS_MAX:
             allowed = f"minPrice or maxPrice on at most {BOUNDED_PAIRS_MAX} pairs"
             problems.append(Problem("spec.pairs", f"{bounded} pairs with bounds", allowed))

@@ -31,20 +31,14 @@ from gossip_price.network.document import (
     compute_minimum_signers,
 )
 from gossip_price.network.multiaddrs import FULL_PATTERN, HOST_PATTERN, check_full, check_host
-from gossip_price.network.pod_values import (
-    Affinity,
-    EgressRule,
-    PodTemplate,
-    Resources,
-    Spread,
-    Toleration,
-    VolumeSize,
-)
+from gossip_price.network.pod_values import EgressRule, VolumeSize
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import UNBOUNDED, BoundsSpec, PriceBounds
 from gossip_price.network.problems import make_hidden_error
 from gossip_price.network.source_mapping import SOURCES_MAX, SecretKey, SourceValue
 from gossip_price.network.spec_history import HistoryPart
+from gossip_price.network.spec_pods import PodPart, SpreadPart
+from gossip_price.network.spec_pushers import PUSHERS_MAX, PusherPart
 from gossip_price.network.spec_values import (
     DerivedPairs,
     Deviation,
@@ -258,47 +252,6 @@ class Storage(Part):
     )
 
 
-class PodPart(Part):
-    """Resource and scheduling settings that every workload accepts."""
-
-    resources: Resources = Field(
-        default_factory=Resources,
-        description="Resource requests and limits, in the format of a container's `resources`.",
-    )
-    affinity: Affinity = Field(
-        default_factory=Affinity,
-        description="Affinity rules, in the format of a Pod's `spec.affinity`.",
-    )
-    tolerations: Annotated[tuple[Toleration, ...], Listed, Field(max_length=64)] = Field(
-        default=(), description="Tolerations, in the format of a Pod's `spec.tolerations`."
-    )
-    priority_class_name: Text | None = Field(
-        default=None, description="Name of the pods' PriorityClass."
-    )
-    pod_template: PodTemplate = Field(
-        default_factory=PodTemplate,
-        description="Pod `metadata` and `spec` to merge into the generated pod template.",
-    )
-
-
-class SpreadPart(PodPart):
-    """Pod settings for workloads that have several replicas."""
-
-    image: Text | None = Field(
-        default=None,
-        description="Container image. Defaults to the node image configured in the operator"
-        " (`GPO_NODE_IMAGE`).",
-    )
-    topology_spread_constraints: Annotated[tuple[Spread, ...], Listed, Field(max_length=16)] = (
-        Field(
-            default=(),
-            description="Topology spread constraints, in the format of a Pod's"
-            " `spec.topologySpreadConstraints`. An omitted `labelSelector` selects all pods of"
-            " this component.",
-        )
-    )
-
-
 class ExposeType(Enum):
     """The type of Service through which other clusters reach a node."""
 
@@ -490,7 +443,8 @@ class MonitoringPart(Part):
     """Prometheus Operator resources, which are created only if their CRDs are installed."""
 
     pod_monitor: StrictBool = Field(
-        default=False, description="Whether to create a PodMonitor that scrapes every node."
+        default=False,
+        description="Whether to create PodMonitors that scrape every node and pusher.",
     )
     rules: StrictBool = Field(
         default=False, description="Whether to create a PrometheusRule with the alerting rules."
@@ -556,6 +510,11 @@ class NetworkSpec(Part):
         default=PodPart(),
         description="Pod settings for the Job that migrates the database schema. They are merged"
         " into the scheduling settings of `nodes`.",
+    )
+    pushers: Annotated[tuple[PusherPart, ...], Listed, Field(max_length=PUSHERS_MAX)] = Field(
+        default=(),
+        description="Processes that submit prices to contracts on EVM chains, each in its own"
+        " Deployment. Only the operator starts them.",
     )
     access: AccessPart = Field(
         default=AccessPart(),

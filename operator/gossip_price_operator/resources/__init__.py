@@ -2,7 +2,8 @@
 
 `render` returns the manifests that are kept up to date with server-side apply. It omits objects
 that are only created once: the key Secrets (`keys`), the database Secret
-(`postgres.make_postgres_secret`) and the migration Job (`migration`).
+(`postgres.make_postgres_secret`) and the migration Job (`migration`). It also omits the pushers'
+objects (`pusher`), which are reconciled separately.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The PodMonitor and PrometheusRule of a network.
+"""The PodMonitors and PrometheusRule of a network.
 
 They are rendered only if the spec enables them and their CRDs exist. `alerts` defines the rules.
 """
@@ -18,6 +18,7 @@ from gossip_price_operator.resources.alerts import (
     render_alerts,
 )
 from gossip_price_operator.resources.metadata import make_metadata
+from gossip_price_operator.resources.pusher_alerts import PUSHER_ALERTS
 from gossip_price_operator.values import Inputs, Manifest
 
 _SCRAPE_INTERVAL: Final = "30s"
@@ -28,7 +29,7 @@ def make_pod_monitor(inputs: Inputs) -> Manifest:
     return {
         "apiVersion": "monitoring.coreos.com/v1",
         "kind": "PodMonitor",
-        "metadata": _make_metadata(inputs),
+        "metadata": _make_metadata(inputs, names.nodes(inputs.name), names.NODE),
         "spec": {
             "selector": {
                 "matchLabels": names.make_selector(inputs.name),
@@ -48,32 +49,60 @@ def make_pod_monitor(inputs: Inputs) -> Manifest:
     }
 
 
+def make_pusher_monitor(inputs: Inputs) -> Manifest:
+    """Return the PodMonitor of the pushers, whose own job keeps them out of the nodes' queries."""
+    monitor = make_pod_monitor(inputs)
+    return {
+        **monitor,
+        "metadata": _make_metadata(inputs, names.pushers(inputs.name), names.PUSHER),
+        "spec": {
+            **monitor["spec"],
+            "selector": {"matchLabels": names.make_selector(inputs.name, names.PUSHER)},
+            "podTargetLabels": [names.INSTANCE, names.COMPONENT, names.PUSHER_LABEL],
+        },
+    }
+
+
 def make_rules(inputs: Inputs) -> Manifest:
-    """Return the PrometheusRule with one network's alerts."""
+    """Return the PrometheusRule with the alerts of one network and of its pushers."""
+    name = f"gossip-price-{inputs.namespace}-{inputs.name}"
+    groups = [{"name": name, "rules": render_alerts(NETWORK_ALERTS, make_scope(inputs))}]
+    if inputs.spec.pushers:
+        rules = render_alerts(PUSHER_ALERTS, make_pusher_scope(inputs))
+        groups.append({"name": f"{name}-pushers", "rules": rules})
     return {
         "apiVersion": "monitoring.coreos.com/v1",
         "kind": "PrometheusRule",
-        "metadata": _make_metadata(inputs),
-        "spec": {
-            "groups": [
-                {
-                    "name": f"gossip-price-{inputs.namespace}-{inputs.name}",
-                    "rules": render_alerts(NETWORK_ALERTS, make_scope(inputs)),
-                }
-            ]
-        },
+        "metadata": _make_metadata(inputs, names.nodes(inputs.name), names.NODE),
+        "spec": {"groups": groups},
     }
 
 
 def make_scope(inputs: Inputs) -> Scope:
     """Return a Scope that selects a network's nodes by the labels that its PodMonitor adds."""
     return Scope(
-        selector=f'namespace="{inputs.namespace}",app_kubernetes_io_instance="{inputs.name}",'
-        f'app_kubernetes_io_component="{names.NODE}"',
+        selector=_select(inputs, names.NODE),
         by="namespace, app_kubernetes_io_instance",
         node="pod",
         runbooks=inputs.defaults.runbooks,
         database_free=_make_database_free(inputs),
+    )
+
+
+def make_pusher_scope(inputs: Inputs) -> Scope:
+    """Return a Scope that selects a network's pushers, and alerts for each of them separately."""
+    return Scope(
+        selector=_select(inputs, names.PUSHER),
+        by="namespace, app_kubernetes_io_instance, gossip_price_io_pusher",
+        node="gossip_price_io_pusher",
+        runbooks=inputs.defaults.runbooks,
+    )
+
+
+def _select(inputs: Inputs, component: str) -> str:
+    return (
+        f'namespace="{inputs.namespace}",app_kubernetes_io_instance="{inputs.name}",'
+        f'app_kubernetes_io_component="{component}"'
     )
 
 
@@ -100,7 +129,7 @@ def _make_database_free(inputs: Inputs) -> str:
     return f"min by ($by) ({labelled}) or {fallback}"
 
 
-def _make_metadata(inputs: Inputs) -> Manifest:
-    metadata = make_metadata(inputs, names.nodes(inputs.name), names.NODE)
+def _make_metadata(inputs: Inputs, name: str, component: str) -> Manifest:
+    metadata = make_metadata(inputs, name, component)
     metadata["labels"] = {**inputs.spec.monitoring.labels, **metadata["labels"]}
     return metadata

@@ -8,12 +8,14 @@ node pods, for example from a sidecar, must be listed in `access.extraEgress`.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import pairwise
 from typing import Any, Final
 from urllib.parse import urlsplit
 
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.multiaddrs import parse_multiaddr
 from gossip_price.network.spec_parts import Access
+from gossip_price.network.spec_pushers import PusherPart
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.values import (
@@ -22,6 +24,7 @@ from gossip_price_operator.values import (
     POSTGRES_PORT,
     Inputs,
     Manifest,
+    PusherAccess,
 )
 
 _P2P_COMPONENTS = (names.NODE, names.BOOTSTRAP)
@@ -31,7 +34,7 @@ _NODE_PORTS: Final = {"port": 30000, "endPort": 32767, "protocol": "TCP"}
 
 
 def make_network_policies(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
-    """Return all NetworkPolicies of a network."""
+    """Return all NetworkPolicies of a network, except those of its pushers."""
     policies = [
         _make_policy(inputs, "nothing", names.make_selector(inputs.name), ingress=[], egress=[]),
         _make_policy(
@@ -51,8 +54,7 @@ def make_network_policies(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
             inputs,
             "http",
             _select(inputs, _P2P_COMPONENTS),
-            # Open to the whole cluster, for the operator, Prometheus and API clients.
-            ingress=[{"from": [{"namespaceSelector": {}}], "ports": [_port(HTTP_PORT)]}],
+            ingress=[_make_http_ingress()],
         ),
         *_make_database(inputs),
     ]
@@ -67,6 +69,41 @@ def make_network_policies(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
             )
         )
     return policies
+
+
+def make_pusher_policy(inputs: Inputs, part: PusherPart, access: PusherAccess) -> Manifest:
+    """Return the policy that lets a pusher serve HTTP and reach the nodes and its chain."""
+    nodes = {"podSelector": {"matchLabels": names.make_selector(inputs.name, names.NODE)}}
+    egress: list[Manifest] = [
+        {"to": [nodes], "ports": [_port(HTTP_PORT)]},
+        {"ports": [_port(access.rpc_port)]},
+    ]
+    if access.rpc_namespace is not None:
+        # Policies see a Service's target port, which can differ from the URL's port. The operator
+        # may have no permission to read that Service.
+        namespace = {"matchLabels": {"kubernetes.io/metadata.name": access.rpc_namespace}}
+        ports = _list_other_ports({POSTGRES_PORT, *inputs.database.ports})
+        egress.append({"to": [{"namespaceSelector": namespace}], "ports": ports})
+    policy = _make_policy(
+        inputs,
+        names.PUSHER,
+        names.make_pusher_selector(inputs.name, part.name),
+        ingress=[_make_http_ingress()],
+        egress=[*egress, *map(dict, part.extra_egress)],
+    )
+    name = names.pusher(inputs.name, part.name)
+    return {**policy, "metadata": make_metadata(inputs, name, names.PUSHER)}
+
+
+def _make_http_ingress() -> Manifest:
+    """Return a rule that admits the whole cluster: the operator, Prometheus and API clients."""
+    return {"from": [{"namespaceSelector": {}}], "ports": [_port(HTTP_PORT)]}
+
+
+def _list_other_ports(excluded: Iterable[int]) -> list[Manifest]:
+    """Return ranges that cover all TCP ports except the given ones."""
+    gaps = pairwise(sorted({0, *excluded, 65_536}))
+    return [{**_port(low + 1), "endPort": high - 1} for low, high in gaps if high - low > 1]
 
 
 def _make_p2p(inputs: Inputs, file: NetworkFile) -> Manifest:

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from gossip_price.network.spec_parts import PodPart, SpreadPart
+from gossip_price.network.spec_pods import PodPart, SpreadPart
 from gossip_price_operator import names
 from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest
 
@@ -55,7 +55,7 @@ def make_pod_security(inputs: Inputs, user: int = USER) -> Manifest:
 
 
 def make_http_probes() -> Manifest:
-    """Return the startup, liveness and readiness probes of a node or bootstrap.
+    """Return the startup, liveness and readiness probes of a node, bootstrap or pusher.
 
     Startup may take two minutes, to import libp2p on a busy host and read a long journal. After
     that, the container is restarted if its liveness probe fails for a minute.

@@ -1,4 +1,4 @@
-"""The nodes' shared HTTP Service, and the ServiceAccounts of a network's pods."""
+"""The Services of the nodes' HTTP API, and the ServiceAccounts of a network's pods."""
 
 from __future__ import annotations
 
@@ -9,13 +9,20 @@ from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest
 
 def make_nodes_service(inputs: Inputs) -> Manifest:
     """Return the Service that routes API and dashboard requests to any ready node."""
+    return make_http_service(inputs, names.nodes(inputs.name), names.NODE)
+
+
+def make_http_service(
+    inputs: Inputs, name: str, component: str, number: int | None = None
+) -> Manifest:
+    """Return a Service of `component` for the HTTP port of all nodes, or of node `number`."""
     return {
         "apiVersion": "v1",
         "kind": "Service",
-        "metadata": make_metadata(inputs, names.nodes(inputs.name), names.NODE),
+        "metadata": make_metadata(inputs, name, component),
         "spec": {
             "type": "ClusterIP",
-            "selector": names.make_selector(inputs.name, names.NODE),
+            "selector": names.make_selector(inputs.name, names.NODE, number),
             "ports": [{"name": "http", "port": HTTP_PORT, "targetPort": "http", "protocol": "TCP"}],
         },
     }

@@ -39,7 +39,7 @@ rules:
   - apiGroups: [gossip-price.io]
     resources: [pricenetworks/status]
     verbs: [patch]
-  # Create keys, passwords and volumes, and read database URLs.
+  # Create keys, passwords and volumes, and read the Secrets that a spec references.
   - apiGroups: ['']
     resources: [secrets, persistentvolumeclaims]
     verbs: [get, list, watch, create, patch]
@@ -51,7 +51,7 @@ rules:
   - apiGroups: ['']
     resources: [services, serviceaccounts]
     verbs: [get, list, watch, create, patch, delete]
-  # Run nodes, bootstraps and managed Postgres.
+  # Run nodes, bootstraps, pushers and managed Postgres.
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
     verbs: [get, list, watch, create, patch, delete]
@@ -104,7 +104,7 @@ rules:
   - apiGroups: [gossip-price.io]
     resources: [pricenetworks/status]
     verbs: [patch]
-  # Create keys, passwords and volumes, and read database URLs.
+  # Create keys, passwords and volumes, and read the Secrets that a spec references.
   - apiGroups: ['']
     resources: [secrets, persistentvolumeclaims]
     verbs: [get, list, watch, create, patch]
@@ -116,7 +116,7 @@ rules:
   - apiGroups: ['']
     resources: [services, serviceaccounts]
     verbs: [get, list, watch, create, patch, delete]
-  # Run nodes, bootstraps and managed Postgres.
+  # Run nodes, bootstraps, pushers and managed Postgres.
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
     verbs: [get, list, watch, create, patch, delete]

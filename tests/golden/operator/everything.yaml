@@ -3758,6 +3758,450 @@ spec:
         summary: Prices come from a simulated feed, not from a market.
         description: This is expected in a trial. Configure real sources before relying on these prices.
         runbook_url: docs/runbooks/GossipPriceSimulatedFeed.md
+  - name: gossip-price-prices-treasury-pushers
+    rules:
+    - alert: GossipPricePusherPoor
+      expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_updates_left{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+        < 100
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: The pusher's wallet can pay for only {{ $value }} more contract updates.
+        description: Fund the wallet, or the contract's price will become stale. The pusher logs the address.
+        runbook_url: docs/runbooks/GossipPricePusherPoor.md
+    - alert: GossipPriceContractOld
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+        > on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) group_left () max by (namespace,
+        app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: The contract's price for {{ $labels.pair }} is {{ $value | humanizeDuration }} old.
+        description: Check the pusher's log for an unreachable endpoint or the reason no update was sent.
+        runbook_url: docs/runbooks/GossipPriceContractOld.md
+    - alert: GossipPricePusherFailing
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+        == 1
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: The pusher cannot keep its contract up to date.
+        description: The pusher's /status route and its log give the cause and the fix.
+        runbook_url: docs/runbooks/GossipPricePusherFailing.md
+    - alert: GossipPricePusherAbsent
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (max_over_time(gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"}[1d]))
+        unless max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: The pusher has stopped exporting metrics.
+        description: The pusher is down or cannot be scraped, so its other alerts cannot fire.
+        runbook_url: docs/runbooks/GossipPricePusherAbsent.md
+    - alert: GossipPriceContractOutdated
+      expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_contract_version{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+        == 1
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: The contract accepts prices signed by retired keys.
+        description: Deploy a new contract with gossip-price deploy, and move its consumers to it.
+        runbook_url: docs/runbooks/GossipPriceContractOutdated.md
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: treasury-pushers
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: treasury-api-0
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/component: node
+    gossip-price.io/node: '0'
+  ports:
+  - name: http
+    port: 8080
+    targetPort: http
+    protocol: TCP
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: treasury-api-1
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/component: node
+    gossip-price.io/node: '1'
+  ports:
+  - name: http
+    port: 8080
+    targetPort: http
+    protocol: TCP
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: treasury-api-2
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/component: node
+    gossip-price.io/node: '2'
+  ports:
+  - name: http
+    port: 8080
+    targetPort: http
+    protocol: TCP
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: treasury-api-3
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/component: node
+    gossip-price.io/node: '3'
+  ports:
+  - name: http
+    port: 8080
+    targetPort: http
+    protocol: TCP
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: treasury-pushers
+  namespace: prices
+  labels:
+    release: prometheus
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: pusher
+  podTargetLabels:
+  - app.kubernetes.io/instance
+  - app.kubernetes.io/component
+  - gossip-price.io/pusher
+  podMetricsEndpoints:
+  - port: http
+    path: /metrics
+    interval: 30s
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: treasury-pusher-base
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: pusher
+      gossip-price.io/pusher: base
+  policyTypes:
+  - Ingress
+  - Egress
+  ingress:
+  - from:
+    - namespaceSelector: {}
+    ports:
+    - port: 8080
+      protocol: TCP
+  egress:
+  - to:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/name: gossip-price
+          app.kubernetes.io/instance: treasury
+          app.kubernetes.io/component: node
+    ports:
+    - port: 8080
+      protocol: TCP
+  - ports:
+    - port: 8545
+      protocol: TCP
+  - to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: chains
+    ports:
+    - port: 1
+      protocol: TCP
+      endPort: 5431
+    - port: 5433
+      protocol: TCP
+      endPort: 65535
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: treasury-pusher-base
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: pusher
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+  annotations:
+    gossip-price.io/template-hash: 99916fe8c44abd06
+spec:
+  replicas: 1
+  revisionHistoryLimit: 2
+  strategy:
+    type: Recreate
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: pusher
+      gossip-price.io/pusher: base
+  template:
+    metadata:
+      labels:
+        gossip-price.io/pusher: base
+        app.kubernetes.io/name: gossip-price
+        app.kubernetes.io/instance: treasury
+        app.kubernetes.io/component: pusher
+      annotations:
+        gossip-price.io/secrets-hash: f3
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+      - name: pusher
+        image: ghcr.io/gossip-price/node:0.1.0
+        imagePullPolicy: IfNotPresent
+        args:
+        - push
+        - --chain-file=/etc/gossip-price/pusher/rpc-url
+        - --chain-id=8453
+        - --key=/etc/gossip-price/pusher/wallet.key
+        - --contract=0x5FbDB2315678afecb367f032d93F642f64180aa3
+        - --node=http://treasury-api-0.prices.svc:8080
+        - --node=http://treasury-api-1.prices.svc:8080
+        - --node=http://treasury-api-2.prices.svc:8080
+        - --node=http://treasury-api-3.prices.svc:8080
+        - --node=http://treasury-nodes.prices.svc:8080
+        - --pair=BTC-USD
+        - --pair=ETH-USD
+        - --deviation=0.25%
+        - --heartbeat=3600
+        - --standby=120
+        - --every=5
+        - --fee-max=0.5
+        - --metrics=8080
+        - --log-format=json
+        ports:
+        - name: http
+          containerPort: 8080
+          protocol: TCP
+        resources:
+          requests:
+            cpu: 50m
+            memory: 128Mi
+          limits:
+            memory: 256Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - name: secrets
+          mountPath: /etc/gossip-price/pusher
+          readOnly: true
+        startupProbe:
+          httpGet:
+            path: /livez
+            port: http
+          periodSeconds: 2
+          timeoutSeconds: 5
+          failureThreshold: 60
+        livenessProbe:
+          httpGet:
+            path: /livez
+            port: http
+          periodSeconds: 20
+          timeoutSeconds: 5
+          failureThreshold: 3
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: http
+          periodSeconds: 5
+          timeoutSeconds: 5
+          failureThreshold: 2
+      volumes:
+      - name: secrets
+        projected:
+          defaultMode: 288
+          sources:
+          - secret:
+              name: base-pusher
+              items:
+              - key: url
+                path: rpc-url
+          - secret:
+              name: base-pusher
+              items:
+              - key: wallet.key
+                path: wallet.key
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: gossip-price
+                  app.kubernetes.io/instance: treasury
+                  app.kubernetes.io/component: pusher
+          - weight: 50
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: gossip-price
+                  app.kubernetes.io/instance: treasury
+                  app.kubernetes.io/component: pusher
+      serviceAccountName: treasury-pushers
+      terminationGracePeriodSeconds: 30
 ---
 apiVersion: batch/v1
 kind: Job

@@ -18,7 +18,7 @@ from gossip_price_operator.applying import Memory
 from gossip_price_operator.health import HealthReader
 from gossip_price_operator.kube import ConflictError, Kind, Kube, KubeError, get_kind
 from gossip_price_operator.reconcile import Reconciler
-from gossip_price_operator.values import Manifest, NodeHealth, Outcome
+from gossip_price_operator.values import Manifest, NodeHealth, Outcome, PusherHealth
 from gossip_price_operator.work_queue import Slot
 from gossip_price_operator.workloads import get_labels, get_number
 from support.kube.operator_cases import DEFAULTS, START, make_health, make_raw
@@ -128,6 +128,8 @@ class FakeCluster:
         self.memory = Memory()
         self.now_s = START + 100
         self.health: dict[int, NodeHealth] = {}
+        #: Responses by pusher name. None means no response; the default is a healthy one.
+        self.pusher_health: dict[str, PusherHealth | None] = {}
         #: Names of the workloads whose pods never become ready.
         self.down: set[str] = set()
         #: If true, no pod can be scheduled.
@@ -145,6 +147,11 @@ class FakeCluster:
         if self.is_full:
             return {}
         return {number: self.health.get(number, usual) for number in addresses}
+
+    async def fetch_pushers(self, addresses: Mapping[str, str]) -> dict[str, PusherHealth]:
+        """Return the pushers' health, in place of `HealthReader`."""
+        found = {name: self.pusher_health.get(name, PusherHealth()) for name in addresses}
+        return {name: health for name, health in found.items() if health is not None}
 
     @asynccontextmanager
     async def lend(self) -> Any:

@@ -16,6 +16,8 @@ from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
+from starlette.responses import JSONResponse
+from starlette.routing import Route
 
 from gossip_price.api import make_app, make_status_routes
 from gossip_price.api.server import AppServer
@@ -31,6 +33,7 @@ from support.kube.kube_api import Api, Object
 _STEP_S: Final = 0.15
 _ADDRESSES = itertools.count()
 _INSTANCE: Final = "app.kubernetes.io/instance"
+_COMPONENT: Final = "app.kubernetes.io/component"
 _REVISION: Final = "controller-revision-hash"
 
 
@@ -80,6 +83,7 @@ class Kubelet:
     - `isolated`: Deployment names of nodes without peers.
     - `seen`: the prices that sources return.
     - `degraded`: the member problems that nodes report.
+    - `pusher_status`: the response of every pusher to `/status`.
     """
 
     def __init__(self, api: Api) -> None:
@@ -91,6 +95,7 @@ class Kubelet:
         self.isolated: set[str] = set()
         self.seen = [SourcePrice("ETH-USD", 2_000 * 10**18)]
         self.degraded: list[dict[str, str]] = []
+        self.pusher_status: Object = {"problems": [], "warnings": []}
         self.is_paused = False
         self.chains: dict[str, EpochChain] = {}
         self.nodes: dict[str, FakeNode] = {}
@@ -100,6 +105,7 @@ class Kubelet:
         #: (running members, minimum signers, members) of the active epoch, at each step.
         self.active_history: list[tuple[int, int, int]] = []
         self._templates: dict[str, str] = {}
+        self._pushers: dict[str, AppServer] = {}
 
     async def run(self) -> None:
         while True:
@@ -109,19 +115,22 @@ class Kubelet:
 
     async def aclose(self) -> None:
         await asyncio.gather(*(node.server.aclose() for node in self.nodes.values()))
+        await asyncio.gather(*(server.aclose() for server in self._pushers.values()))
         self.nodes.clear()
+        self._pushers.clear()
 
     async def step(self) -> None:
         deployments = await self.api.list("deployments")
         await self._read_networks()
         present = {found["metadata"]["name"] for found in deployments}
-        for name in set(self.nodes) - present:
+        for name in {*self.nodes, *self._pushers} - present:
             await self._stop(name)
         for name in [name for name in self._templates if name not in present]:
             del self._templates[name]
             await self._delete_pods(name)
         for deployment in deployments:
-            await self._run_deployment(deployment)
+            is_pusher = deployment["metadata"]["labels"].get(_COMPONENT) == "pusher"
+            await (self._run_pusher if is_pusher else self._run_deployment)(deployment)
         pods = {pod["metadata"]["name"]: pod for pod in await self.api.list("pods")}
         for workload in await self.api.list("statefulsets"):
             await self._run_stateful_set(workload, pods)
@@ -176,6 +185,23 @@ class Kubelet:
             },
         )
 
+    async def _run_pusher(self, deployment: Object) -> None:
+        name, template = deployment["metadata"]["name"], deployment["spec"]["template"]
+        digest = msgspec.json.encode(template).decode()
+        if self._templates.get(name) != digest:
+            await self._stop(name)
+            await self._delete_pods(name)
+            self._templates[name] = digest
+            self.started.append(name)
+            address = _take_address()
+            route = Route("/status", lambda _: JSONResponse(self.pusher_status))
+            self._pushers[name] = AppServer(f"{address}:8080", make_app([route]))
+            await self._pushers[name].start()
+            await self._make_pod(template, address, owner=name)
+        ready = int(not self.pusher_status["problems"])
+        counts = {"readyReplicas": ready, "availableReplicas": ready}
+        await self._write("deployments", deployment, {"replicas": 1, "updatedReplicas": 1} | counts)
+
     async def _start(self, name: str, network: str, template: Object) -> FakeNode:
         volumes = {volume["name"]: volume for volume in template["spec"]["volumes"]}
         secret = await self.api.get("secrets", volumes["keys"]["secret"]["secretName"])
@@ -186,6 +212,8 @@ class Kubelet:
         return node
 
     async def _stop(self, name: str) -> None:
+        if (pusher := self._pushers.pop(name, None)) is not None:
+            await pusher.aclose()
         node = self.nodes.pop(name, None)
         if node is not None:
             self.stopped.append(name)

@@ -17,6 +17,7 @@ from gossip_price_operator.resources.keys import make_bootstrap_identity, make_n
 from gossip_price_operator.resources.migration import make_migration
 from gossip_price_operator.resources.node import make_node
 from gossip_price_operator.resources.postgres import make_postgres_secret
+from gossip_price_operator.resources.pusher import render_pusher, render_shared
 from gossip_price_operator.values import (
     Capabilities,
     Database,
@@ -24,6 +25,7 @@ from gossip_price_operator.values import (
     Inputs,
     Manifest,
     Observed,
+    PusherAccess,
 )
 from support.kube.operator_cases import (
     DEFAULTS,
@@ -37,6 +39,7 @@ from support.kube.operator_cases import (
 
 EXAMPLES: Final = Path(__file__).parents[3] / "examples"
 PARTNER: Final = "16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq"
+ACCESS: Final = PusherAccess("0x" + "11" * 20, 8545, "chains", "f3")
 
 
 def _load_spec(name: str) -> dict[str, Any]:
@@ -123,7 +126,9 @@ def render_all(inputs: Inputs) -> list[Manifest]:
     if inputs.spec.postgres.managed is not None:
         create_only.append(make_postgres_secret(inputs, dict.fromkeys(ROLES, "p/w")))
     deployments = {number: make_node(inputs, number) for number in plan.keep}
-    return [*create_only, *render(inputs, plan.file, deployments, START), make_migration(inputs)]
+    pushers = [one for part in inputs.spec.pushers for one in render_pusher(inputs, part, ACCESS)]
+    applied = [*render(inputs, plan.file, deployments, START), *render_shared(inputs), *pushers]
+    return [*create_only, *applied, make_migration(inputs)]
 
 
 def list_pods(manifests: list[Manifest]) -> Iterator[tuple[str, Manifest]]:

@@ -19,6 +19,9 @@ def list_names(network: str) -> list[str]:
         names.network_file(network),
         names.epochs_record(network),
         names.migration(network, "0123456789"),
+        names.pushers(network),
+        names.member_api(network, 0),
+        *(names.pusher(network, name) for name in ("base", "0", "a" * 30)),
         *(
             names.network_policy(network, purpose)
             for purpose in ("nothing", "dns", "p2p", "sources", "http", "postgres", "extra")

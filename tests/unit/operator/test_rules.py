@@ -102,7 +102,7 @@ RULES: Mapping[str, Callable[[Manifest], object]] = {
     "has no secret in its environment": lambda pod: (
         not any(
             "secretKeyRef" in str(variable) or variable["name"] == "PASSWORD"
-            for variable in container(pod)["env"]
+            for variable in container(pod).get("env", ())
         )
     ),
 }

@@ -1,0 +1,114 @@
+"""Check each pusher's contract address and Secrets before its Deployment is written.
+
+Only public facts leave this module: the wallet's address, the endpoint's port and namespace, and a
+hash. No message quotes a Secret's content.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import re
+from collections.abc import Mapping
+from typing import Final
+from urllib.parse import urlsplit
+
+from gossip_price.crypto import get_address
+from gossip_price.network.keys import KeyFormatError, format_address, parse_address, parse_secret
+from gossip_price.network.source_mapping import SecretKey
+from gossip_price.network.spec_pushers import SHARED_WALLET_REMEDY, PusherPart
+from gossip_price_operator import kube as k
+from gossip_price_operator.kube import Kube
+from gossip_price_operator.resources.metadata import compute_hash
+from gossip_price_operator.values import Blocker, Inputs, Manifest, PusherAccess
+
+_DEFAULT_PORTS: Final = {"http": 80, "https": 443}
+_LABEL: Final = "[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
+_URL: Final = "the chain's JSON-RPC URL, which starts with http:// or https://"
+_KEY: Final = "the wallet's private key as 64 hexadecimal digits"
+
+
+class _UnusableError(Exception):
+    """A pusher cannot start. The arguments are a condition's reason and message."""
+
+
+async def read_access(kube: Kube, inputs: Inputs) -> dict[str, PusherAccess | Blocker]:
+    """Return what each pusher's Secrets grant, or why it cannot start. Raises KubeError."""
+    parts = inputs.spec.pushers
+    wanted = sorted({one.name for p in parts for one in (p.rpc_url_secret, p.wallet_secret)})
+    found = await asyncio.gather(*(kube.get(k.SECRET, inputs.namespace, name) for name in wanted))
+    secrets = dict(zip(wanted, found, strict=True))
+    results: dict[str, PusherAccess | Blocker] = {}
+    for part in parts:
+        try:
+            results[part.name] = _check(part, secrets, inputs.namespace)
+        except _UnusableError as error:
+            results[part.name] = Blocker(*error.args)
+    # Admission compares only the references, but two Secrets can hold the same key.
+    wallets = {name: one.wallet for name, one in results.items() if isinstance(one, PusherAccess)}
+    usable = [part for part in parts if part.name in wallets]
+    for part in usable:
+        wallet = wallets[part.name]
+        rivals = [
+            other.name
+            for other in usable
+            if other is not part and wallets[other.name] == wallet and part.may_share_chain(other)
+        ]
+        if rivals:
+            detail = f"pusher {rivals[0]} also has wallet {wallet}: {SHARED_WALLET_REMEDY}"
+            results[part.name] = Blocker("WalletShared", detail)
+    return results
+
+
+def _check(
+    part: PusherPart, secrets: Mapping[str, Manifest | None], namespace: str
+) -> PusherAccess:
+    try:
+        parse_address(part.contract)
+    except KeyFormatError as error:
+        raise _UnusableError("ContractInvalid", f"contract: {error}") from None
+    url, key = _read(part.rpc_url_secret, secrets, _URL), _read(part.wallet_secret, secrets, _KEY)
+    try:
+        port, rpc_namespace = _locate(url, namespace)
+    except ValueError:
+        raise _make_invalid_error(part.rpc_url_secret, _URL) from None
+    try:
+        wallet = format_address(get_address(parse_secret(key.lower())))
+    except KeyFormatError:
+        raise _make_invalid_error(part.wallet_secret, _KEY) from None
+    # The private key salts the hash, so that it cannot confirm a guess of the URL's password.
+    return PusherAccess(wallet, port, rpc_namespace, compute_hash(["pusher", key, url]))
+
+
+def _read(reference: SecretKey, secrets: Mapping[str, Manifest | None], content: str) -> str:
+    live = secrets[reference.name]
+    raw = ((live or {}).get("data") or {}).get(reference.key)
+    if raw is None:
+        lack = "does not exist" if live is None else f"has no key {reference.key}"
+        remedy = f"store {content} under the key {reference.key}"
+        raise _UnusableError("SecretMissing", f"Secret {reference.name} {lack}; remedy: {remedy}")
+    try:
+        return base64.b64decode(raw).decode("utf-8-sig").strip()
+    except ValueError:
+        raise _make_invalid_error(reference, content) from None
+
+
+def _make_invalid_error(reference: SecretKey, content: str) -> _UnusableError:
+    place = f"key {reference.key} of Secret {reference.name}"
+    return _UnusableError("SecretInvalid", f"{place} is malformed; remedy: set it to {content}")
+
+
+def _locate(url: str, own_namespace: str) -> tuple[int, str | None]:
+    """Return a URL's port and, if its host names a Service, the namespace. Raises ValueError."""
+    parts = urlsplit(url)
+    host = parts.hostname or ""
+    if parts.scheme not in _DEFAULT_PORTS or not host or parts.port == 0 or re.search(r"\s", url):
+        raise ValueError("not an HTTP URL")
+    port = parts.port or _DEFAULT_PORTS[parts.scheme]
+    if re.fullmatch(_LABEL, host):
+        return port, own_namespace
+    match = re.search(rf"\.({_LABEL})\.svc(\.|$)", host)
+    # `service.namespace` looks like a public domain, but public endpoints use HTTPS.
+    if match is None and parts.scheme == "http":
+        match = re.fullmatch(rf"{_LABEL}\.({_LABEL})", host)
+    return port, None if match is None else match[1]

@@ -1,0 +1,149 @@
+"""Reconcile a network's pushers, after its other objects and independently of them.
+
+Each pusher has its own `Writer`, so that a rejected write is reported for that pusher and not for
+the network. A pusher that cannot be updated, for example because a Secret is missing, keeps its
+existing objects.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+from gossip_price.network.spec_pushers import PusherPart
+from gossip_price_operator import kube as k
+from gossip_price_operator import names
+from gossip_price_operator.applying import Writer, get_key
+from gossip_price_operator.gather import Gathered, gather_named
+from gossip_price_operator.kube import Kube
+from gossip_price_operator.pusher_secrets import read_access
+from gossip_price_operator.pusher_status import ObservedPusher
+from gossip_price_operator.resources.metadata import get_template_hash
+from gossip_price_operator.resources.pusher import render_pusher, render_shared
+from gossip_price_operator.values import Blocker, Inputs, Manifest, PusherAccess, PusherHealth
+from gossip_price_operator.workloads import get_labels, is_owned, read_workload
+
+#: What earlier releases print: their images lack the command, its packages or `--chain-file`.
+_OUTDATED: Final = re.compile(
+    r"invalid choice: 'push'|push: needs the .* extra|unrecognized arguments|required: --chain\b"
+)
+_SUSPENDED: Final = Blocker(
+    "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
+)
+
+
+def is_pusher_object(live: Manifest) -> bool:
+    """Return whether an object or pod exists only for the pushers."""
+    return get_labels(live).get(names.COMPONENT) == names.PUSHER
+
+
+def find_pusher_addresses(pods: Iterable[Manifest]) -> dict[str, str]:
+    """Return the IP address of each pusher's newest running pod, by the pusher's name."""
+    running = [
+        pod
+        for pod in filter(is_pusher_object, pods)
+        if not pod["metadata"].get("deletionTimestamp")
+        and (pod.get("status") or {}).get("phase") == "Running"
+        and pod["status"].get("podIP")
+    ]
+    running.sort(key=lambda pod: str(pod["metadata"].get("creationTimestamp")))
+    return {get_labels(pod).get(names.PUSHER_LABEL, ""): pod["status"]["podIP"] for pod in running}
+
+
+@dataclass(frozen=True)
+class Pushers:
+    """One reconciliation of a network's pushers. Without `may_write`, it only observes them."""
+
+    kube: Kube
+    inputs: Inputs
+    gathered: Gathered
+    writer: Writer
+    may_write: bool
+
+    async def reconcile(self, health: Mapping[str, PusherHealth]) -> list[ObservedPusher]:
+        """Write the pushers' objects and return their state. Raises KubeError."""
+        access = await read_access(self.kube, self.inputs)
+        shared = list(render_shared(self.inputs))
+        if self.may_write:
+            # Delete first, because a renamed pusher has the wallet of the one that it replaces.
+            await self._prune(shared)
+        # Pushers work without some of the shared objects, so a failure there stops none of them.
+        shared_failure = await self._apply(shared, stops_at_failure=False)
+        observed = []
+        for part in self.inputs.spec.pushers:
+            found = access[part.name]
+            if isinstance(found, Blocker):
+                wallet, blocker = None, found
+            else:
+                wallet, blocker = found.wallet, await self._update(part, found)
+            pusher = replace(self._observe(part), wallet=wallet, health=health.get(part.name))
+            observed.append(_add_failures(pusher, blocker, shared_failure))
+        return observed
+
+    async def _update(self, part: PusherPart, access: PusherAccess) -> Blocker | None:
+        *_, deployment = manifests = render_pusher(self.inputs, part, access)
+        if self.may_write:
+            return await self._apply(manifests, stops_at_failure=True)
+        live = self.gathered.get(*get_key(deployment)) or {}
+        return None if get_template_hash(live) == get_template_hash(deployment) else _SUSPENDED
+
+    async def _apply(
+        self, manifests: Sequence[Manifest], *, stops_at_failure: bool
+    ) -> Blocker | None:
+        """Apply the manifests in order, and return the first failure."""
+        if not self.may_write:
+            return None
+        await gather_named(self.kube, self.gathered, map(get_key, manifests))
+        writer = self.writer.fork()
+        for manifest in manifests:
+            if not await writer.apply(manifest) and stops_at_failure:
+                break
+        return next((Blocker(wait.reason, wait.message) for wait in writer.waits), None)
+
+    async def _prune(self, shared: Iterable[Manifest]) -> None:
+        """Delete the objects of removed pushers.
+
+        A failure is reported for the network, because no pusher is left to report it.
+        """
+        kept = set(map(get_key, shared))
+        for part in self.inputs.spec.pushers:
+            name = names.pusher(self.inputs.name, part.name)
+            kept |= {(k.DEPLOYMENT, name), (k.NETWORK_POLICY, name)}
+        for key, live in list(self.gathered.objects.items()):
+            if is_pusher_object(live) and key not in kept and is_owned(live, self.inputs.uid):
+                await self.writer.delete(live, "the spec no longer requires it")
+
+    def _observe(self, part: PusherPart) -> ObservedPusher:
+        name = names.pusher(self.inputs.name, part.name)
+        live = self.gathered.get(k.DEPLOYMENT, name)
+        selector = names.make_pusher_selector(self.inputs.name, part.name).items()
+        pods = [pod for pod in self.gathered.pods if selector <= get_labels(pod).items()]
+        return ObservedPusher(
+            name=part.name,
+            deployment=name,
+            workload=None if live is None else read_workload(live, pods),
+            is_image_outdated=any(map(_has_outdated_image, pods)),
+        )
+
+
+def _add_failures(
+    pusher: ObservedPusher, own: Blocker | None, shared: Blocker | None
+) -> ObservedPusher:
+    """Report a shared object's failure as a warning if the pusher works despite it."""
+    health = pusher.health
+    if shared is not None and health is not None and not health.problems:
+        health, shared = replace(health, warnings=(shared, *health.warnings)), None
+    return replace(pusher, health=health, blocker=own or shared)
+
+
+def _has_outdated_image(pod: Manifest) -> bool:
+    if pod["metadata"].get("deletionTimestamp"):
+        return False
+    ended = (
+        (container.get(state) or {}).get("terminated") or {}
+        for container in (pod.get("status") or {}).get("containerStatuses") or ()
+        for state in ("state", "lastState")
+    )
+    return any(_OUTDATED.search(str(one.get("message"))) for one in ended)

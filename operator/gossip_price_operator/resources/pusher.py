@@ -1,0 +1,127 @@
+"""Manifests for the pushers: a Deployment and a NetworkPolicy each, and the objects they share.
+
+A pusher has one replica and the strategy Recreate, because two processes with one wallet would
+replace each other's transactions. Its pod template depends on no other part of the spec, so
+scaling, epoch changes and member rollouts do not restart it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from gossip_price.network.spec_pushers import PusherPart
+from gossip_price_operator import names
+from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
+from gossip_price_operator.resources.monitoring import make_pusher_monitor
+from gossip_price_operator.resources.network_policy import make_pusher_policy
+from gossip_price_operator.resources.pods import (
+    NODE_GRACE_S,
+    make_container_security,
+    make_http_probes,
+    make_override,
+    make_pod_template,
+    merge,
+)
+from gossip_price_operator.resources.service import make_http_service, make_service_account
+from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest, PusherAccess
+
+SECRETS_PATH: Final = "/etc/gossip-price/pusher"
+DEFAULT_RESOURCES: Final = {
+    "requests": {"cpu": "50m", "memory": "128Mi"},
+    "limits": {"memory": "256Mi"},
+}
+#: Number of members that a pusher reads directly. One honest member is enough, and a Byzantine one
+#: could stay behind the nodes' shared Service for as long as a connection lasts.
+MEMBERS_READ: Final = 4
+_URL_FILE: Final = "rpc-url"
+_KEY_FILE: Final = "wallet.key"
+
+
+def render_shared(inputs: Inputs) -> Iterator[Manifest]:
+    """Yield the objects that exist once if the network has any pusher."""
+    if not inputs.spec.pushers:
+        return
+    yield make_service_account(inputs, names.pushers(inputs.name), names.PUSHER)
+    for index in range(MEMBERS_READ):
+        # With fewer nodes, Services repeat a node, so that the pushers' URLs never change.
+        number = index % inputs.spec.nodes.count
+        yield make_http_service(inputs, names.member_api(inputs.name, index), names.PUSHER, number)
+    if inputs.spec.monitoring.pod_monitor and inputs.capabilities.pod_monitor:
+        yield make_pusher_monitor(inputs)
+
+
+def render_pusher(inputs: Inputs, part: PusherPart, access: PusherAccess) -> list[Manifest]:
+    """Return one pusher's objects in the order in which they must be applied."""
+    return [make_pusher_policy(inputs, part, access), make_pusher(inputs, part, access)]
+
+
+def make_pusher(inputs: Inputs, part: PusherPart, access: PusherAccess) -> Manifest:
+    """Return a pusher's Deployment."""
+    own = {
+        "labels": {names.PUSHER_LABEL: part.name},
+        "annotations": {names.SECRETS_HASH: access.fingerprint},
+    }
+    files = ((part.rpc_url_secret, _URL_FILE), (part.wallet_secret, _KEY_FILE))
+    sources = [
+        {"secret": {"name": secret.name, "items": [{"key": secret.key, "path": path}]}}
+        for secret, path in files
+    ]
+    template = make_pod_template(
+        inputs,
+        merge(make_override(part), {"metadata": own}),
+        component=names.PUSHER,
+        container={
+            "name": "pusher",
+            "image": part.image or inputs.defaults.node_image,
+            "imagePullPolicy": inputs.defaults.image_pull_policy,
+            "args": ["push", *_make_options(inputs, part)],
+            "ports": [{"name": "http", "containerPort": HTTP_PORT, "protocol": "TCP"}],
+            "resources": part.resources or DEFAULT_RESOURCES,
+            "securityContext": make_container_security(),
+            # Lets the status quote the error of a pusher that exits.
+            "terminationMessagePolicy": "FallbackToLogsOnError",
+            "volumeMounts": [{"name": "secrets", "mountPath": SECRETS_PATH, "readOnly": True}],
+            **make_http_probes(),
+        },
+        volumes=[{"name": "secrets", "projected": {"defaultMode": 0o440, "sources": sources}}],
+        spec={
+            "serviceAccountName": names.pushers(inputs.name),
+            "terminationGracePeriodSeconds": NODE_GRACE_S,
+        },
+    )
+    return add_template_hash(
+        {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "metadata": make_metadata(inputs, names.pusher(inputs.name, part.name), names.PUSHER),
+            "spec": {
+                "replicas": 1,
+                "revisionHistoryLimit": 2,
+                "strategy": {"type": "Recreate"},
+                "selector": {"matchLabels": names.make_pusher_selector(inputs.name, part.name)},
+                "template": template,
+            },
+        }
+    )
+
+
+def _make_options(inputs: Inputs, part: PusherPart) -> list[str]:
+    services = [names.member_api(inputs.name, index) for index in range(MEMBERS_READ)]
+    services.append(names.nodes(inputs.name))  # any ready node, in case those members are down
+    options = [
+        ("chain-file", f"{SECRETS_PATH}/{_URL_FILE}"),
+        ("chain-id", part.chain_id),
+        ("key", f"{SECRETS_PATH}/{_KEY_FILE}"),
+        ("contract", part.contract),
+        *(("node", f"http://{name}.{inputs.namespace}.svc:{HTTP_PORT}") for name in services),
+        *(("pair", pair) for pair in sorted(set(part.pairs))),
+        ("deviation", part.deviation),
+        ("heartbeat", part.heartbeat),
+        ("standby", part.standby),
+        ("every", part.poll_interval),
+        ("fee-max", part.max_fee.removesuffix("gwei").strip()),
+        ("metrics", HTTP_PORT),
+        ("log-format", "json"),
+    ]
+    return [f"--{name}={value}" for name, value in options if value is not None]

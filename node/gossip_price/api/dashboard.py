@@ -7,7 +7,6 @@ that from the API of the same node, and its Content Security Policy forbids all 
 from __future__ import annotations
 
 import gzip
-import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from importlib.resources import files
@@ -19,6 +18,8 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
+
+from gossip_price.api.etags import make_etag, matches_etag
 
 #: The directory of dashboard files, relative to this package.
 STATIC_DIRECTORY: Final = "static"
@@ -112,15 +113,14 @@ def _make_asset(path: str, content: bytes) -> Asset:
     packed = None if suffix in _PACKED else gzip.compress(content, 9, mtime=0)
     if packed is not None and len(packed) >= len(content):
         packed = None
-    etag = f'"{hashlib.sha256(content).hexdigest()[:32]}"'
-    return Asset(content, packed, CONTENT_TYPES[suffix], etag)
+    return Asset(content, packed, CONTENT_TYPES[suffix], make_etag(content))
 
 
 def _make_response(request: Request, asset: Asset) -> Response:
     packed = asset.packed if _accepts_gzip(request.headers.get("accept-encoding", "")) else None
     etag = asset.etag if packed is None else f'{asset.etag[:-1]}-gzip"'
     headers = {**HEADERS, "content-type": asset.content_type, "etag": etag}
-    if _matches_etag(request.headers.get("if-none-match", ""), asset.etag[1:-1]):
+    if matches_etag(request, asset.etag):
         return Response(status_code=304, headers=headers)
     if packed is None:
         return Response(asset.content, headers=headers)
@@ -134,9 +134,3 @@ def _accepts_gzip(accepted: str) -> bool:
         if name.strip().lower() == "gzip":
             return weight.replace(" ", "") not in ("q=0", "q=0.0", "q=0.00", "q=0.000")
     return False
-
-
-def _matches_etag(condition: str, tag: str) -> bool:
-    """Return whether If-None-Match matches `tag` in any encoding (RFC 9110, section 13.1.2)."""
-    tags = [part.strip().removeprefix("W/").strip('"') for part in condition.split(",")]
-    return "*" in tags or any(known.removesuffix("-gzip") == tag for known in tags)

@@ -109,7 +109,7 @@ def _show_endpoint(
         if "$ref" in response:
             found = openapi["components"]["responses"][status]
         description = _render_markdown(found["description"])
-        for media_type, content in found["content"].items():
+        for media_type, content in found.get("content", {}).items():
             description += f" <code>{escape(media_type)}</code> {_show_type(content['schema'])}"
         yield f"<tr><td><code>{escape(status)}</code></td><td>{description}</td></tr>"
     yield "</tbody></table></section>"

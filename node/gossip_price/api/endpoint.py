@@ -18,7 +18,7 @@ class Parameter(NamedTuple):
 class Endpoint(NamedTuple):
     """A GET endpoint. `response` is its response type, or the media type of a text response.
 
-    `variant` is an alternative response type that some parameters select. `problems` are the
+    `variants` are alternative response types that some parameters select. `problems` are the
     possible error statuses.
     """
 
@@ -29,4 +29,4 @@ class Endpoint(NamedTuple):
     response: Any
     parameters: tuple[Parameter, ...] = ()
     problems: tuple[int, ...] = (400, 429)
-    variant: type | None = None
+    variants: tuple[type, ...] = ()

@@ -17,15 +17,13 @@ from gossip_price.api import (
     network_responses,
     price_responses,
     rate_limit,
-    routes_prices,
     routes_rounds,
     routes_udf,
 )
 from gossip_price.api.endpoint import Endpoint, Parameter
 from gossip_price.api.openapi_history import HISTORY_ENDPOINTS
-from gossip_price.api.parameters import TIME_FORMAT
+from gossip_price.api.openapi_prices import PAIR, PRICE_ENDPOINTS
 from gossip_price.network.status_response import Status
-from gossip_price.readmodel.archive import PAGE_MAX
 from gossip_price.readmodel.live.board import ALL_PAIRS_MAX
 from gossip_price.readmodel.live.events import EVENTS_MAX, SUBSCRIBERS_MAX
 
@@ -64,116 +62,15 @@ _PROBLEMS: Final = {
     503: "Temporarily unavailable. Retry after `Retry-After` seconds.",
 }
 
-_PAIR: Final = Parameter("pair", "One of the network's pairs. Default: all.", {"type": "string"})
 _ONE_PAIR: Final = Parameter(
     "pair",
     "One of the network's pairs. Default: all. Required if the network has more "
     f"than {ALL_PAIRS_MAX} pairs.",
     {"type": "string"},
 )
-_TIME: Final = {"type": "string", "format": "date-time"}
 
 ENDPOINTS: Final = (
-    Endpoint(
-        "/api/v1/prices",
-        "listPrices",
-        "List settled prices, newest first",
-        "A page has at most `limit` prices. It has fewer in a large network, and may be empty for "
-        "a rarely priced pair; only a null `next` marks the end. "
-        "Pass `next` as `cursor` to get the following page. Prices added between "
-        "requests cause no duplicates or gaps. While the database is unavailable, the "
-        "node still serves recent prices and returns 503 for older ones. Each price "
-        "includes its complete proof.",
-        price_responses.PriceList,
-        (
-            _PAIR,
-            Parameter(
-                "from", f"Only rounds that started at or after this time, as {TIME_FORMAT}.", _TIME
-            ),
-            Parameter(
-                "to",
-                "Only rounds that started before this time. Must not be earlier than `from`.",
-                _TIME,
-            ),
-            Parameter(
-                "limit",
-                "Maximum number of prices per page.",
-                {
-                    "type": "integer",
-                    "minimum": 1,
-                    "maximum": PAGE_MAX,
-                    "default": routes_prices.LIMIT_DEFAULT,
-                },
-            ),
-            Parameter("cursor", "The `next` value from the previous page.", {"type": "string"}),
-        ),
-        (400, 404, 429, 503),
-    ),
-    Endpoint(
-        "/api/v1/prices/latest",
-        "getLatestPrices",
-        "Get the latest settled price of each pair",
-        "Each price includes its complete proof. Pairs without a price are listed in `missing`. "
-        "The request fails only if no pair has one. `/api/v1/pairs` is far smaller, but has no "
-        "proofs.",
-        price_responses.LatestPrices,
-        (
-            Parameter(
-                "pair",
-                "Comma-separated list of pairs. Default: all.",
-                {"type": "string"},
-            ),
-            Parameter(
-                "encoding",
-                "`evm` adds the calldata that submits the prices to a contract "
-                "(docs/contracts.md).",
-                {"type": "string", "enum": ["evm"]},
-            ),
-        ),
-        (400, 404, 429, 502, 503),
-        price_responses.LatestPrice,
-    ),
-    Endpoint(
-        "/api/v1/prices/at",
-        "getPriceAt",
-        "Get the price at a given time",
-        "The newest settled price whose round started at or before `time`, with its complete "
-        "proof. The price's own `time` shows how old it was.",
-        price_responses.Price,
-        (
-            Parameter("pair", "One of the network's pairs.", {"type": "string"}, required=True),
-            Parameter("time", f"The time, as {TIME_FORMAT}.", _TIME, required=True),
-        ),
-        (400, 404, 429, 502, 503),
-    ),
-    Endpoint(
-        "/api/v1/prices/{id}",
-        "getPrice",
-        "Get and verify one price",
-        "The node verifies the price's Merkle proof, checks that each signature is from"
-        " a member of the epoch, and checks that the epoch is in its own chain. To "
-        "verify the price without trusting this node, pass it to `gossip-price verify "
-        "--trust HASH`.",
-        price_responses.CheckedPrice,
-        (
-            Parameter(
-                "id",
-                "The price ID: 0x and 64 hex digits in lower case.",
-                {"type": "string"},
-                "path",
-            ),
-        ),
-        (400, 404, 429, 502, 503),
-    ),
-    Endpoint(
-        "/api/v1/epochs",
-        "listEpochs",
-        "List epochs and their handover signatures",
-        "`gossip-price verify --trust HASH` uses the handovers to extend trust from one"
-        " epoch to later ones.",
-        price_responses.EpochList,
-        problems=(400, 404, 429, 503),
-    ),
+    *PRICE_ENDPOINTS,
     Endpoint(
         "/api/v1/rounds",
         "listRounds",
@@ -196,7 +93,7 @@ ENDPOINTS: Final = (
             ),
         ),
         (400, 404, 429),
-        price_responses.AllPairsRoundList,
+        (price_responses.AllPairsRoundList,),
     ),
     Endpoint(
         "/api/v1/events",
@@ -229,7 +126,7 @@ ENDPOINTS: Final = (
         " round. Other members have their own sources. With `pair`, the response also "
         "includes the pairs used to derive or convert it.",
         price_responses.SourceAnswers,
-        (_PAIR,),
+        (PAIR,),
         (400, 404, 429),
     ),
     Endpoint(
@@ -255,7 +152,7 @@ ENDPOINTS: Final = (
 def make_openapi() -> dict[str, Any]:
     """Return the OpenAPI document as JSON-compatible values."""
     types = [one.response for one in ENDPOINTS if not isinstance(one.response, str)]
-    types += [one.variant for one in ENDPOINTS if one.variant]
+    types += [variant for one in ENDPOINTS for variant in one.variants]
     references, schemas = price_responses.make_components(
         *types, history_responses.UdfError, price_responses.Event, price_responses.Problem
     )
@@ -289,9 +186,14 @@ def _describe(one: Endpoint, by_type: dict[int, dict[str, Any]]) -> dict[str, An
         content: dict[str, Any] = {one.response: {"schema": {"type": "string"}}}
     else:
         schema = by_type[id(one.response)]
-        if one.variant:
-            schema = {"anyOf": [schema, by_type[id(one.variant)]]}
+        if one.variants:
+            schema = {"anyOf": [schema, *(by_type[id(kind)] for kind in one.variants)]}
         content = {"application/json": {"schema": schema}}
+    responses: dict[str, Any] = {"200": {"description": one.title, "content": content}}
+    if any(parameter.name == "If-None-Match" for parameter in one.parameters):
+        etag = {"description": "The response's version.", "schema": {"type": "string"}}
+        responses["200"]["headers"] = {"ETag": etag}
+        responses["304"] = {"description": "Nothing has changed."}
     return {
         "operationId": one.name,
         "summary": one.title,
@@ -307,7 +209,7 @@ def _describe(one: Endpoint, by_type: dict[int, dict[str, Any]]) -> dict[str, An
             for parameter in one.parameters
         ],
         "responses": {
-            "200": {"description": one.title, "content": content},
+            **responses,
             **{str(status): _describe_error(one, status) for status in one.problems},
         },
     }

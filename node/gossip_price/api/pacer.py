@@ -2,6 +2,7 @@
 
 Requests run in short steps. One step runs per loop iteration, within a time budget for its client
 and another for all clients. While a round is being agreed, steps wait unless the load is light.
+Steps that deliver a newly proven price go before all others, for a limited time.
 """
 
 from __future__ import annotations
@@ -49,16 +50,23 @@ class Pacer:
         self._clients = KeyedBuckets(CLIENT_SHARE, CLIENT_BURST_S, CLIENTS_MAX, now_s)
         #: Each waiting step with its client, or with None if it is urgent.
         self._waiting: deque[tuple[asyncio.Future[None], str | None]] = deque()
+        #: Each waiting step that has priority, with its client and the end of its priority.
+        self._preferred: deque[tuple[asyncio.Future[None], str, float]] = deque()
         self._next: asyncio.Handle | None = None
 
-    def request_turn(self, client: str, *, is_urgent: bool = False) -> asyncio.Future[None]:
+    def request_turn(
+        self, client: str, *, is_urgent: bool = False, priority_s: float = 0
+    ) -> asyncio.Future[None]:
         """Return a future that completes when the client's next step may run.
 
-        An urgent step goes first and ignores its client's budget.
+        An urgent step goes first and ignores its client's budget. For the next `priority_s`
+        seconds, a step goes before those too, and ignores all budgets.
         """
         loop = asyncio.get_running_loop()
         turn: asyncio.Future[None] = loop.create_future()
-        if is_urgent:
+        if priority_s > 0:
+            self._preferred.append((turn, client, self.now_s() + priority_s))
+        elif is_urgent:
             self._waiting.appendleft((turn, None))
         else:
             self._waiting.append((turn, client))
@@ -82,7 +90,7 @@ class Pacer:
         if turn is not None and not turn.cancelled():
             turn.set_result(None)
         loop = asyncio.get_running_loop()
-        if not self._waiting:
+        if not self._waiting and not self._preferred:
             self._next = None
         elif turn is None:
             self._next = loop.call_later(_POLL_S, self._grant)
@@ -90,6 +98,11 @@ class Pacer:
             self._next = loop.call_soon(self._grant)
 
     def _take_next(self) -> asyncio.Future[None] | None:
+        while self._preferred:
+            turn, owner, until_s = self._preferred.popleft()
+            if self.now_s() < until_s:
+                return turn
+            self._waiting.append((turn, owner))
         if self._total.get_delay_s(0) or (self._light.get_delay_s(0) and self._is_agreeing()):
             return None
         over_budget: set[str] = set()

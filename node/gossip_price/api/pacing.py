@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import types
-from collections.abc import Awaitable, Generator
+from collections.abc import Awaitable, Callable, Generator
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -38,6 +38,15 @@ _SLOT_POLL_S: Final = 0.05
 _RETRY: Final = {"retry-after": "2"}
 #: These are never refused, and wait only if their own client polls them heavily.
 _MONITORING: Final = frozenset({"/livez", "/readyz", "/metrics", "/api/v1/status"})
+_SCOPE_KEY: Final = "gossip_price.paced_request"
+
+
+def set_priority(scope: Scope, get_priority_s: Callable[[], float]) -> None:
+    """Let a request's steps go first whenever `get_priority_s` returns a positive time.
+
+    That time is how much longer the priority lasts. It must be short, because no budget applies.
+    """
+    scope[_SCOPE_KEY].get_priority_s = get_priority_s
 
 
 @dataclass(eq=False)
@@ -48,7 +57,7 @@ class _Request:
     is_monitoring: bool
     spent_s: float = 0.0
     has_responded: bool = False
-    is_stream: bool = False
+    get_priority_s: Callable[[], float] = float
 
 
 class _Slots:
@@ -86,13 +95,13 @@ class Pacing:
         """Handle one request."""
         client, is_monitoring = find_client(scope), scope["path"] in _MONITORING
         request = _Request(client + scope["path"] if is_monitoring else client, is_monitoring)
+        scope[_SCOPE_KEY] = request
 
         async def send_noting(message: Message) -> None:
             if message["type"] == "http.response.start":
                 request.has_responded = True
                 kind = dict(message.get("headers", ())).get(b"content-type", b"")
                 if kind.startswith(b"text/event-stream"):
-                    request.is_stream = True
                     self._requests.release(request)
             await send(message)
 
@@ -127,7 +136,9 @@ class Pacing:
                     yield awaited
                 # After I/O the handler may hold a database connection that others are waiting for.
                 is_urgent = awaited is not None and not request.has_responded
-                yield from self._pacer.request_turn(request.client, is_urgent=is_urgent)
+                yield from self._pacer.request_turn(
+                    request.client, is_urgent=is_urgent, priority_s=request.get_priority_s()
+                )
             except BaseException as raised:  # noqa: BLE001  # the next step raises it in the handler
                 error = raised
 

@@ -17,6 +17,7 @@ from gossip_price.network.document import INTEGER_MAX
 
 _CURSOR: Final = re.compile(r"([0-9]{1,16})-([0-9a-f]{64})")
 _COUNT: Final = re.compile(r"[0-9]{1,9}")
+_SECONDS: Final = re.compile(r"[0-9]{1,10}(\.[0-9]{1,20})?")
 _PAIRS_SHOWN: Final = 20
 TIME_FORMAT: Final = "RFC 3339 with a time zone, such as 2026-11-25T17:00:00Z (encode + as %2B)"
 
@@ -66,6 +67,14 @@ class Parameters:
         if text is not None and text not in allowed:
             raise _make_error(name, _quote(text), f"expected one of: {', '.join(allowed)}")
         return text
+
+    def get_seconds(self, name: str) -> float | None:
+        """Return a parameter that is a positive number of seconds, or None if it is omitted."""
+        text = self._values.get(name)
+        if text is not None and (_SECONDS.fullmatch(text) is None or not float(text)):
+            fix = "expected a number of seconds above 0 with at most 10 digits, such as 60 or 2.5"
+            raise _make_error(name, _quote(text), fix)
+        return None if text is None else float(text)
 
     def get_time(self, name: str) -> int | None:
         """Return an RFC 3339 parameter in Unix seconds, rounded up, or None if it is omitted."""

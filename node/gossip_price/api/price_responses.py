@@ -65,8 +65,8 @@ class Local(ResponseBody):
     writer: Address | None
 
 
-class Price(ResponseBody):
-    """A price with its complete proof. `gossip-price verify` accepts it unchanged."""
+class BriefPrice(ResponseBody):
+    """A price and its proof. Verifying it needs the epoch document from `/api/v1/epochs`."""
 
     id: Annotated[Hash, Meta(description="Keccak-256 of the report ID and the price's leaf.")]
     pair: Pair
@@ -79,6 +79,22 @@ class Price(ResponseBody):
         list[Hash], Meta(description="Merkle proof from the (pair, price) leaf to `report.prices`.")
     ]
     signatures: Annotated[list[Signature], Meta(min_length=1, max_length=256)]
+    stored_at: Annotated[
+        Time | None, Meta(description="When the price was stored. Null if this node does not know.")
+    ]
+    state: Annotated[
+        Literal["proven", "settled", "stored"],
+        Meta(
+            description="`proven`: a quorum has signed it (only in the stream or with "
+            "`state=proven`). `settled`: the wait for more signatures has ended. `stored`: it is "
+            "also in the database."
+        ),
+    ]
+
+
+class Price(BriefPrice):
+    """A price with its complete proof. `gossip-price verify` accepts it unchanged."""
+
     observed: Annotated[
         list[Observed],
         Meta(
@@ -91,16 +107,6 @@ class Price(ResponseBody):
         Meta(description="The signers' epoch document. Its Keccak-256 hash is `report.epoch`."),
     ]
     local: Local
-    stored_at: Annotated[
-        Time | None, Meta(description="When the price was stored. Null if this node does not know.")
-    ]
-    state: Annotated[
-        Literal["settled", "stored"],
-        Meta(
-            description="`settled`: a quorum signed it and the wait for more signatures has "
-            "ended. `stored`: it is also in the database."
-        ),
-    ]
 
 
 class Epoch(ResponseBody):
@@ -124,6 +130,13 @@ class EpochList(ResponseBody):
     """
 
     epochs: list[Epoch]
+    partial: Annotated[
+        bool,
+        Meta(
+            description="True if the oldest epochs are missing, because the node's network file "
+            "omits them and it could not get them from the database. Omitted otherwise."
+        ),
+    ] = False
 
 
 class CheckedPrice(Price):
@@ -153,28 +166,40 @@ class MissingPrice(ResponseBody):
     reason: Annotated[
         MissingReason,
         Meta(
-            description="`no_price`: none has settled. `unavailable`: the node has none, and the "
+            description="`no_price`: none exists yet. `unavailable`: the node has none, and the "
             "database is unavailable. `invalid`: its latest database rows failed verification. "
-            "`limit`: the request reached a size limit, so request this pair separately."
+            "`limit`: the request reached a size limit, so request this pair separately. "
+            "`too_old`: its price is older than `maxAge`."
         ),
     ]
 
 
+Calldata = Annotated[
+    list[str],
+    Meta(
+        description="With `encoding=evm`, the PriceNetwork contract calls that store these "
+        "prices. A call covers one report and a limited number of its prices."
+    ),
+]
+Missing = Annotated[
+    list[MissingPrice], Meta(description="The other requested pairs. Omitted if there are none.")
+]
+
+
 class LatestPrices(ResponseBody):
-    """The latest settled price of each requested pair that has one."""
+    """The latest price of each requested pair that has one."""
 
     prices: Annotated[list[Price], Meta(min_length=1)]
-    calldata: Annotated[
-        list[str],
-        Meta(
-            description="With `encoding=evm`, the PriceNetwork contract calls that store these "
-            "prices. A call covers one report and a limited number of its prices."
-        ),
-    ] = field(default_factory=list)
-    missing: Annotated[
-        list[MissingPrice],
-        Meta(description="The other requested pairs. Omitted if there are none."),
-    ] = field(default_factory=list)
+    calldata: Calldata = field(default_factory=list)
+    missing: Missing = field(default_factory=list)
+
+
+class BriefPrices(ResponseBody):
+    """The latest prices with `brief=true`."""
+
+    prices: Annotated[list[BriefPrice], Meta(min_length=1)]
+    calldata: Calldata = field(default_factory=list)
+    missing: Missing = field(default_factory=list)
 
 
 class LatestPrice(Price):
@@ -335,6 +360,9 @@ class Problem(ResponseBody):
         str, Meta(description="A readable explanation of the error and how to fix it.")
     ]
     parameter: Annotated[str, Meta(description="The name of the invalid parameter.")] = ""
+    missing: Annotated[
+        list[MissingPrice], Meta(description="The requested pairs, if `maxAge` left no price.")
+    ] = field(default_factory=list)
 
 
 def make_components(*types: Any) -> tuple[list[dict[str, Any]], dict[str, Any]]:

@@ -20,7 +20,10 @@ _HINTS: Final = {
 
 
 class ProblemError(HTTPException):
-    """An HTTP error with a message for the client. `parameter` names the invalid input, if any."""
+    """An HTTP error with a message for the client.
+
+    `parameter` names the invalid input, if any. `fields` are further members of the response.
+    """
 
     def __init__(
         self,
@@ -29,16 +32,19 @@ class ProblemError(HTTPException):
         *,
         parameter: str | None = None,
         headers: Mapping[str, str] | None = None,
+        fields: Mapping[str, object] | None = None,
     ) -> None:
         super().__init__(status, detail, headers)
-        self.parameter = parameter
+        self.fields = dict(fields or {})
+        if parameter is not None:
+            self.fields["parameter"] = parameter
 
 
 def make_problem(
     status: int,
     detail: str,
     *,
-    parameter: str | None = None,
+    fields: Mapping[str, object] | None = None,
     headers: Mapping[str, str] | None = None,
 ) -> Response:
     """Build an `application/problem+json` response."""
@@ -47,9 +53,8 @@ def make_problem(
         "title": HTTPStatus(status).phrase,
         "status": status,
         "detail": detail,
+        **(fields or {}),
     }
-    if parameter is not None:
-        problem["parameter"] = parameter
     return JSONResponse(
         problem,
         status_code=status,
@@ -62,7 +67,7 @@ async def handle_http_error(request: Request, error: Exception) -> Response:
     """Convert an exception from a route or the router to a problem response."""
     if isinstance(error, ProblemError):
         return make_problem(
-            error.status_code, error.detail, parameter=error.parameter, headers=error.headers
+            error.status_code, error.detail, fields=error.fields, headers=error.headers
         )
     status = error.status_code if isinstance(error, HTTPException) else 500
     headers = error.headers if isinstance(error, HTTPException) else None

@@ -98,9 +98,9 @@ def make_app(
             CORSMiddleware,
             allow_origins=cors_origins,
             allow_methods=("GET", "HEAD"),
-            # Event stream clients that are built on fetch() send these.
-            allow_headers=("Last-Event-ID", "Cache-Control"),
-            expose_headers=("Retry-After",),
+            # Event stream clients that are built on fetch() send the first two.
+            allow_headers=("Last-Event-ID", "Cache-Control", "If-None-Match"),
+            expose_headers=("Retry-After", "ETag"),
         )
         # CORS wraps the limits so that cross-origin pages can read 429 responses.
         middleware.insert(0, cors)

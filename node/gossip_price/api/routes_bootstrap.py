@@ -14,6 +14,7 @@ _PATHS: Final = (
     "/api/v1/epochs",
     "/api/v1/prices",
     "/api/v1/prices/latest",
+    "/api/v1/prices/stream",
     "/api/v1/prices/at",
     "/api/v1/prices/{id}",
     "/api/v1/candles",

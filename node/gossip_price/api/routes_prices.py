@@ -1,13 +1,12 @@
-"""Routes for settled prices and for the epochs needed to verify them.
+"""The routes under `/api/v1/prices`: pages, the latest prices, and single prices by time or ID.
 
-`/api/v1/prices` serves pages of prices, the latest prices, and single prices by time or ID.
-`/api/v1/epochs` serves the epoch documents and their handover signatures.
+They serve settled prices, unless `state=proven` also admits those that have not settled yet.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import msgspec
@@ -16,11 +15,16 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.parameters import Parameters, format_cursor, format_pairs, get_id
-from gossip_price.api.price_list import describe_price, make_list_response
+from gossip_price.api.price_list import (
+    PriceOptions,
+    describe_price,
+    iter_updates,
+    make_list_response,
+    read_price_options,
+)
 from gossip_price.api.problems import ProblemError
-from gossip_price.core.types import Report
-from gossip_price.evm.calldata import encode_update
-from gossip_price.formats.price_json import make_epochs
+from gossip_price.api.routes_epochs import make_epochs_route
+from gossip_price.api.routes_price_stream import PriceStream
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive import (
@@ -30,14 +34,13 @@ from gossip_price.readmodel.archive import (
     InvalidRowError,
     LatestSearch,
     OlderUnavailableError,
+    ProvenSearch,
 )
 
 LIMIT_DEFAULT: Final = 50
 #: Maximum total size of the epoch documents in a response, which is enough for the latest prices of
 #: 2,000 pairs with long names.
 DOCUMENT_BYTES_MAX: Final = 128 * 1024 * 1024
-#: Maximum prices in one contract call. A call for many more would not fit in a block.
-CALL_PRICES_MAX: Final = 100
 #: The Retry-After value while the database is unavailable. The node reconnects after a second, but
 #: a database restart takes several.
 RETRY_S: Final = "5"
@@ -63,39 +66,57 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
             rest["unproven"] = page.unproven
         return await make_list_response(page.prices, rest)
 
+    return [
+        make_epochs_route(archive.epochs),
+        Route("/api/v1/prices", prices, methods=["GET"]),
+        _make_latest_route(archive),
+        Route("/api/v1/prices/stream", PriceStream(archive), methods=["GET"]),
+        _make_price_at_route(archive),
+        _make_price_route(archive),
+    ]
+
+
+def _make_latest_route(archive: Archive) -> Route:
     async def latest(request: Request) -> Response:
-        parameters = Parameters(request, ("pair", "encoding"))
+        parameters = Parameters(request, ("pair", "encoding", "state", "maxAge", "brief"))
         pairs = parameters.get_pairs(archive.list_pairs())
-        encoding = parameters.get_choice("encoding", ("evm",))
-        prices, missing = await _find_latest(archive, pairs)
+        options = read_price_options(parameters)
+        is_proven = _asks_for_proven(parameters)
+        prices, missing = await _find_latest(archive, pairs, options, is_proven=is_proven)
         rest: dict[str, Any] = {"missing": missing} if missing else {}
-        if encoding is not None:
-            rest["calldata"] = await _encode_updates(prices)
-        elif len(pairs) == 1:
+        if options.has_calldata:
+            rest["calldata"] = []
+            for call in iter_updates(prices):
+                rest["calldata"].append(call)
+                await asyncio.sleep(0)
+        elif len(pairs) == 1 and not options.is_brief:
             # Clients of release c496f34 read the price at the top level.
             rest |= describe_price(prices[0])
-        return await make_list_response(prices, rest)
+        return await make_list_response(prices, rest, is_brief=options.is_brief)
 
+    return Route("/api/v1/prices/latest", latest, methods=["GET"])
+
+
+def _make_price_route(archive: Archive) -> Route:
     async def price(request: Request) -> Response:
         id_ = get_id(request)
-        Parameters(request, ())
+        is_proven = _asks_for_proven(Parameters(request, ("state",)))
+        found = await archive.proven.find_unsettled(id_) if is_proven else None
         try:
-            found = await archive.find(id_)
+            if found is None or not found.is_proven():
+                found = await archive.find(id_)
         except OlderUnavailableError as error:
             raise _make_unavailable_error(error) from error
         except InvalidRowError as error:
             raise _make_invalid_row_error(error) from error
-        if found is None:
-            raise ProblemError(404, f"no settled price has the id 0x{id_.hex()}")
-        return make_json_response({**describe_price(found), "verified": True})
+        if found is not None:
+            return make_json_response({**describe_price(found), "verified": True})
+        if is_proven:
+            raise ProblemError(404, f"no proven price has the id 0x{id_.hex()}")
+        hint = "for a price that has not settled yet, add state=proven"
+        raise ProblemError(404, f"no settled price has the id 0x{id_.hex()}; {hint}")
 
-    return [
-        _make_epochs_route(archive),
-        Route("/api/v1/prices", prices, methods=["GET"]),
-        Route("/api/v1/prices/latest", latest, methods=["GET"]),
-        _make_price_at_route(archive),
-        Route("/api/v1/prices/{id}", price, methods=["GET"]),
-    ]
+    return Route("/api/v1/prices/{id}", price, methods=["GET"])
 
 
 def _make_price_at_route(archive: Archive) -> Route:
@@ -118,23 +139,15 @@ def _make_price_at_route(archive: Archive) -> Route:
     return Route("/api/v1/prices/at", price_at, methods=["GET"])
 
 
-def _make_epochs_route(archive: Archive) -> Route:
-    async def epochs(request: Request) -> Response:
-        Parameters(request, ())
-        try:
-            found = await archive.read_epochs()
-        except OlderUnavailableError as error:
-            raise _make_unavailable_error(error) from error
-        return make_json_response(make_epochs(found))
-
-    return Route("/api/v1/epochs", epochs, methods=["GET"])
+def _asks_for_proven(parameters: Parameters) -> bool:
+    return parameters.get_choice("state", ("settled", "proven")) == "proven"
 
 
 async def _find_latest(
-    archive: Archive, pairs: Sequence[str]
+    archive: Archive, pairs: Sequence[str], options: PriceOptions, *, is_proven: bool
 ) -> tuple[list[FoundPrice], list[dict[str, str]]]:
     """Return the latest prices and the missing pairs. Raises ProblemError if there is no price."""
-    search = LatestSearch(archive, pairs)
+    search = (ProvenSearch if is_proven else LatestSearch)(archive, pairs)
     await search.run()
     if not search.prices:
         if isinstance(search.error, StoreUnavailableError):
@@ -142,31 +155,25 @@ async def _find_latest(
             raise ProblemError(503, f"{detail}: {search.error}", headers={"retry-after": RETRY_S})
         if search.error is not None:
             raise _make_invalid_row_error(search.error)
-        raise ProblemError(404, f"no price of {format_pairs(pairs)} has settled yet")
-    prices, missing, size = [], [], 0
+        progress = "been proven" if is_proven else "settled"
+        raise ProblemError(404, f"no price of {format_pairs(pairs)} has {progress} yet")
+    prices, missing, size, now_ms = [], [], 0, archive.proven.wall_ms()
     for pair in pairs:
         price = search.prices.get(pair)
-        size += 0 if price is None else len(price.document.canonical)
+        if price is not None and options.is_too_old(price.row.report.round, now_ms):
+            missing.append({"pair": pair, "reason": "too_old"})
+            continue
+        size += 0 if price is None or options.is_brief else len(price.document.canonical)
         if price is not None and size <= DOCUMENT_BYTES_MAX:
             prices.append(price)
         else:
             missing.append({"pair": pair, "reason": search.missing.get(pair, "limit")})
+    if not prices:
+        age_s = now_ms / 1000 - max(price.row.report.round for price in search.prices.values())
+        fix = "raise maxAge" if is_proven else "raise maxAge, or add state=proven"
+        detail = f"the newest price of {format_pairs(pairs)} is {age_s:.1f} s old; {fix}"
+        raise ProblemError(404, detail, fields={"missing": missing})
     return prices, missing
-
-
-async def _encode_updates(prices: Iterable[FoundPrice]) -> list[str]:
-    """Return the hex calldata that stores `prices` in the contract. A call covers one report."""
-    by_report: dict[Report, list[FoundPrice]] = {}
-    for price in prices:
-        by_report.setdefault(price.row.report, []).append(price)
-    calls = []
-    for found in by_report.values():
-        document, signatures = found[0].document, dict(found[0].row.signatures)
-        for first in range(0, len(found), CALL_PRICES_MAX):
-            rows = [price.row for price in found[first : first + CALL_PRICES_MAX]]
-            calls.append("0x" + encode_update(document, rows, signatures).hex())
-            await asyncio.sleep(0)
-    return calls
 
 
 def _make_invalid_row_error(error: InvalidRowError) -> ProblemError:

@@ -29,8 +29,8 @@ from gossip_price.api.routes import (
     make_probe_routes,
 )
 
-#: Maximum open connections. Beyond it, an idle connection is evicted. Event streams can use only
-#: half (`SUBSCRIBERS_MAX`), so other connections are always available to evict.
+#: Maximum open connections. Beyond it, an idle connection is evicted. Streams cannot use all
+#: (`SUBSCRIBERS_MAX`, `STREAMS_MAX`), so other connections are always available to evict.
 CONNECTIONS_MAX: Final = 512
 #: Maximum connections accepted in one batch. It is far below CONNECTIONS_MAX so that a request is
 #: read before a flood of later connections can evict it.

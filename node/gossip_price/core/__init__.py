@@ -49,7 +49,8 @@ Stateless rules:
     audit_rules    classifies database rows as valid, invalid or undecidable
     audit_pages    sizes the audit's statements
     row_digest     hashes the rows of a report, as the database does
-    proof          verifies prices and epoch chains; also used outside the node
+    proof          verifies prices; also used outside the node
+    epoch_book     decides which epochs a verifier trusts
 
 Data types:
 
@@ -60,5 +61,7 @@ Data types:
     days           hourly and daily hashes of the proven reports
     events         the inputs and outputs of the state machine
     wire           the encoding of network messages
+    notation       the text forms of hashes and prices
+    proof_errors   the errors of verification
     types, limits  the protocol's value types, timeouts and size limits
 """

@@ -21,6 +21,7 @@ from typing import Annotated, Any, Final, TypeVar
 import msgspec
 from msgspec import UNSET, Meta
 
+from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.handovers import Handover
 from gossip_price.core.merkle import compute_leaf, compute_root
 from gossip_price.core.proof import (
@@ -159,6 +160,18 @@ def make_price(row: StoredRow, document: Document) -> dict[str, Any]:
     The fields under `local` are null if the row has no `writer` or `last_signed_ms`.
     """
     last_signed = rfc3339.format_ms(row.last_signed_ms) if row.last_signed_ms else None
+    return make_brief_price(row, document) | {
+        "observed": make_observed(row.observed or ()),
+        "document": document.to_mapping(),
+        "local": {
+            "lastSignedAt": last_signed,
+            "writer": format_address(row.writer) if row.writer else None,
+        },
+    }
+
+
+def make_brief_price(row: StoredRow, document: Document) -> dict[str, Any]:
+    """Return the JSON object for a price without its epoch document and unsigned metadata."""
     return {
         "id": _hex(row.id),
         "pair": row.pair,
@@ -172,12 +185,6 @@ def make_price(row: StoredRow, document: Document) -> dict[str, Any]:
         },
         "proof": [_hex(one) for one in row.proof],
         "signatures": _make_signatures(row.signatures),
-        "observed": make_observed(row.observed or ()),
-        "document": document.to_mapping(),
-        "local": {
-            "lastSignedAt": last_signed,
-            "writer": format_address(row.writer) if row.writer else None,
-        },
     }
 
 
@@ -246,7 +253,11 @@ def read_epochs(raw: bytes | str) -> dict[Document, Handover | None]:
             )
             for signed in one.handover or ()
         )
-        epochs[document] = None if one.handover is None else handover
+        merge_epochs(epochs, {document: None if one.handover is None else handover})
+        if len(epochs[document] or ()) > HANDOVER_SIGNATURES_MAX:
+            raise PriceFormatError(
+                f"{place}.handover: the epoch has more than {HANDOVER_SIGNATURES_MAX} signatures"
+            )
     return epochs
 
 

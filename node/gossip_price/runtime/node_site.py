@@ -25,7 +25,7 @@ from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
 from gossip_price.ports import Observer
 from gossip_price.readmodel.agreement import Agreement
-from gossip_price.readmodel.archive import Archive, RecentPrices
+from gossip_price.readmodel.archive import Archive, ProvenPrices, RecentPrices
 from gossip_price.readmodel.live import EventRing, Jumps, LiveBoard, PresenceWatch
 from gossip_price.runtime.history_site import HistorySite
 from gossip_price.runtime.site import NodeContext, gather, make_status, read_wall_ms
@@ -57,6 +57,12 @@ class NodeSite:
             restored,
             get_chain=get_chain,
             find_settled=find_settled,
+            wall_ms=read_wall_ms,
+        )
+        self._proven = ProvenPrices(
+            restored.proven,
+            get_chain=get_chain,
+            find_proven=machine.find_proven,
             wall_ms=read_wall_ms,
         )
         live = LiveBoard(
@@ -100,6 +106,7 @@ class NodeSite:
         )
 
         self.observers: tuple[Observer, ...] = (
+            self._proven.observe,
             status.observe,
             recent.observe,
             live.observe,
@@ -113,6 +120,7 @@ class NodeSite:
             *make_price_routes(
                 Archive(
                     recent,
+                    self._proven,
                     self._history,
                     get_chain=get_chain,
                     get_handover=machine.get_handover,
@@ -136,4 +144,5 @@ class NodeSite:
         """Stop the presence watch, end the event streams and close the database connections."""
         self._watch.close()
         self._events.close()
+        self._proven.close()
         await self._history.aclose()

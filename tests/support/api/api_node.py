@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from functools import cache
 from pathlib import Path
 
 import httpx
@@ -14,6 +16,7 @@ from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.journal import SqliteJournal
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.api import (
+    AppServer,
     make_app,
     make_docs_routes,
     make_event_routes,
@@ -32,9 +35,12 @@ from gossip_price.network.keys import format_address
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.sources import Source
 from gossip_price.ports import Clock, StoreUnavailableError
-from gossip_price.readmodel.archive import Archive, HistoryRow, RecentPrices
+from gossip_price.readmodel.archive import Archive, HistoryRow, ProvenPrices, RecentPrices
 from gossip_price.readmodel.live import EventRing, LiveBoard
 from support.protocol.networks import SampleNetwork
+
+#: Rendering the API reference is slow, and its routes have no state.
+_get_docs_routes = cache(make_docs_routes)
 
 
 class Table:
@@ -80,7 +86,7 @@ class Table:
 
 
 class ApiNode:
-    """A node's API. Set `wall_ms` to move its clock, and call `settle` to add prices."""
+    """A node's API. Set `wall_ms` to move its clock, and call `prove` or `settle` to add prices."""
 
     def __init__(self, network: SampleNetwork, directory: Path, *, chain: EpochChain | None = None):
         self.network = network
@@ -99,9 +105,17 @@ class ApiNode:
             network_id=self.chain.network_id,
             now_ms=self.wall_ms,
         )
+        restored = self.journal.load()
+        self.proven_memory = {record.id: record for record in restored.proven}
+        self.proven = ProvenPrices(
+            restored.proven,
+            get_chain=lambda: self.chain,
+            find_proven=self.find_proven,
+            wall_ms=lambda: self.wall_ms,
+        )
         self.recent = RecentPrices(
             self.journal,
-            self.journal.load(),
+            restored,
             get_chain=lambda: self.chain,
             find_settled=self.find_settled,
             wall_ms=lambda: self.wall_ms,
@@ -116,6 +130,7 @@ class ApiNode:
         )
         self.archive = Archive(
             self.recent,
+            self.proven,
             self.table,
             get_chain=lambda: self.chain,
             get_handover=lambda epoch: self.handovers.get(epoch, ()),
@@ -125,6 +140,10 @@ class ApiNode:
         """Simulate a process restart, which keeps only the journal and the database."""
         self.journal.close()
         self.start()
+
+    def find_proven(self, id_: bytes) -> ProvenRecord | None:
+        """Fake the state machine's lookup of a proven report."""
+        return self.proven_memory.get(id_)
 
     def find_settled(self, id_: bytes) -> ProvenRecord | None:
         """Fake the state machine's lookup of a settled report."""
@@ -137,21 +156,36 @@ class ApiNode:
             *make_round_routes(self.board),
             *make_event_routes(self.ring, self.board.list_pairs),
             *make_source_routes(make_source(PRESETS["coinbase"]), self.board.list_pairs),
-            *make_docs_routes(),
+            *_get_docs_routes(),
         ]
         return make_app(routes, cors_origins=cors_origins)
+
+    @asynccontextmanager
+    async def serve(self, address: str = "127.0.0.1:0") -> AsyncIterator[str]:
+        """Serve the API on a socket, which streams need, and yield its URL."""
+        server = AppServer(address, self.make_app())
+        await server.start()
+        try:
+            yield server.url
+        finally:
+            self.proven.close()
+            self.ring.close()
+            await server.aclose()
 
     def observe(self, *notes: Diagnostic) -> None:
         """Deliver diagnostic events to the node's read models."""
         for note in notes:
+            self.proven.observe(note)
             self.recent.observe(note)
             self.board.observe(note)
 
     def prove(self, *reports: SignedReport) -> None:
-        """Record these reports as proven but not yet settled."""
+        """Record these reports as proven but not yet settled, and send them to price streams."""
         for signed in reports:
             self.wall_ms = max(self.wall_ms, signed.report.round * 1000)
-            self.journal.write([self.network.record(signed)])
+            record = self.network.record(signed)
+            self.proven_memory[record.id] = record
+            self.journal.write([record])
             self.observe(make_diagnostic(DiagnosticKind.PROVEN, self.network, signed))
 
     def settle(self, *reports: SignedReport, stored: bool = False) -> None:

@@ -12,7 +12,7 @@ import httpx
 import pytest
 from prometheus_client import CollectorRegistry
 
-from gossip_price.api import HttpServer, make_event_routes, routes_events
+from gossip_price.api import HttpServer, make_event_routes, streaming
 from gossip_price.readmodel.live import EventRing, TooManySubscribersError
 from gossip_price.readmodel.live.events import SUBSCRIBERS_MAX
 
@@ -185,7 +185,7 @@ async def test_slow_client_is_disconnected_without_blocking_others(
     monkeypatch: pytest.MonkeyPatch,
     caplog: pytest.LogCaptureFixture,
 ) -> None:
-    monkeypatch.setattr(routes_events, "SEND_TIMEOUT_S", 0.3)
+    monkeypatch.setattr(streaming, "SEND_TIMEOUT_S", 0.3)
     stuck = socket.create_connection(("127.0.0.1", server.port))
     stuck.sendall(f"GET {URL} HTTP/1.1\r\nhost: node\r\n\r\n".encode())
     await wait_for_subscribers(ring, 1)
@@ -235,7 +235,7 @@ async def test_each_subscriber_receives_prices_of_its_pair(ring: EventRing) -> N
 async def test_idle_stream_sends_keepalive_comments(
     client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(routes_events, "KEEPALIVE_S", 0.01)
+    monkeypatch.setattr(streaming, "KEEPALIVE_S", 0.01)
     async with client.stream("GET", URL) as response:
         lines = response.aiter_lines()
         async with asyncio.timeout(20):

@@ -48,6 +48,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
     node = ApiNode(NETWORK, tmp_path)
     transport: Any = SimpleNamespace(get_peers=tuple, get_connections=tuple)
     machine: Any = SimpleNamespace(
+        find_proven=node.find_proven,
         find_settled=node.find_settled,
         get_handover=lambda _epoch: (),
         describe_presence=lambda _now: (),
@@ -128,7 +129,10 @@ async def test_generated_client_reads_every_json_route(
         assert (await call("list_prices", 400, limit=0)).parameter == "limit"
         assert (await call("get_udf_symbol", 404, symbol="X")).errmsg
         assert (await call("list_rounds", 200, pair=PAIR)).pair == PAIR
-    assert len(found) == len(document["paths"]) - 1  # All but the event stream.
+        state = importlib.import_module(f"{PACKAGE}.models").GetLatestPricesState.PROVEN
+        brief = await call("get_latest_prices", 200, state=state, brief=True, max_age=1e9)
+        assert type(brief.prices[0]).__name__ == "BriefPrice"
+    assert len(found) == len(document["paths"]) - 2  # All but the streams.
     assert found["get_price"].verified is True
     assert [one.pair for one in found["get_latest_prices"].missing] == ["BTC-USD"]
     assert found["list_candles"].candles[0].close == "2500"

@@ -102,6 +102,10 @@ async def test_price_responses_match_schema(node: ApiNode, where: str) -> None:
         find_response_schema("/api/v1/prices/latest", 200),
         (await client.get("/api/v1/prices/latest")).json(),
     )
+    node.prove(NETWORK.signed(20))
+    for query in ("state=proven", "state=proven&brief=true&encoding=evm", "maxAge=1"):
+        latest = await client.get(f"/api/v1/prices/latest?{query}")
+        check(find_response_schema("/api/v1/prices/latest", latest.status_code), latest.json())
     at = await client.get(
         "/api/v1/prices/at", params={"pair": PAIR, "time": "2028-01-01T00:00:00Z"}
     )
@@ -293,10 +297,13 @@ async def test_endpoints_accept_exactly_the_documented_parameters(node: ApiNode)
         "to": "2027-01-17T00:00:00Z",
         "time": "2027-01-17T00:00:00Z",
         "limit": "1",
+        "state": "proven",
+        "maxAge": "60",
+        "brief": "true",
         "cursor": "1-" + "00" * 32,
     }
     for path, item in OPENAPI["paths"].items():
-        if not re.match("/api/v1/(prices|epochs|rounds|sources)", path):
+        if not re.match("/api/v1/(prices|epochs|rounds|sources)", path) or "stream" in path:
             continue
         url = path.replace("{id}", "0x" + ROWS[0].id.hex())
         names = {

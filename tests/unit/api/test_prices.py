@@ -424,13 +424,14 @@ async def test_epochs_include_handover_signatures(tmp_path: Path) -> None:
     assert await read_signers() == [1, 4, 0]
     # The database supplies signatures that this node lacks.
     node.table.is_up = True
+    node.wall_ms += 30_000
     node.table.epochs = {documents[0]: handovers[0], documents[1]: ()}
     assert await read_signers() == [3, 4, 0]
     # The network file omits the first epoch.
     node.chain = EpochChain(documents[1:])
     assert await read_signers() == [3, 4, 0]
     node.table.is_up = False
-    assert (await client_of(node).get("/api/v1/epochs")).status_code == 503
+    assert await read_signers() == [3, 4, 0]
     node.journal.close()
 
 
@@ -459,7 +460,7 @@ BAD: list[tuple[str, str, str]] = [
     ("/latest?limit=1", "limit", "supported parameters: pair, encoding"),
     ("/0x12", "id", "0x and 64 hex digits"),
     ("/0x" + "AB" * 32, "id", "lower case"),
-    ("/0x" + "ab" * 32 + "?pair=ETH-USD", "pair", "supported parameters: none"),
+    ("/0x" + "ab" * 32 + "?pair=ETH-USD", "pair", "supported parameters: state"),
 ]
 
 
@@ -479,7 +480,7 @@ async def test_invalid_parameter_is_named_in_400_response(
 async def test_an_unknown_id_is_not_found(client: httpx.AsyncClient) -> None:
     response = await client.get(f"{URL}/0x{'ab' * 32}")
     assert response.status_code == 404
-    assert response.json()["detail"] == f"no settled price has the id 0x{'ab' * 32}"
+    assert response.json()["detail"].startswith(f"no settled price has the id 0x{'ab' * 32};")
 
 
 @pytest.mark.parametrize("method", ["POST", "PUT", "DELETE", "PATCH", "OPTIONS"])

@@ -24,6 +24,7 @@ SETTLE_S = NETWORK.document.settle
 def make_site(node: ApiNode) -> NodeSite:
     transport: Any = SimpleNamespace(get_peers=tuple, get_connections=tuple)
     machine: Any = SimpleNamespace(
+        find_proven=node.find_proven,
         find_settled=node.find_settled,
         get_handover=node.handovers.get,
         describe_presence=lambda now: (),

@@ -7,8 +7,15 @@ from gossip_price.readmodel.archive.archive import (
     OlderUnavailableError,
     Page,
 )
+from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
-from gossip_price.readmodel.archive.latest import LatestSearch, MissingReason
+from gossip_price.readmodel.archive.latest import LatestSearch, MissingReason, ProvenSearch
+from gossip_price.readmodel.archive.proven import (
+    ProvenPrices,
+    ProvenReport,
+    Subscription,
+    TooManyStreamsError,
+)
 from gossip_price.readmodel.archive.recent import RecentPrices
 from gossip_price.readmodel.archive.settled import SettledReport
 
@@ -18,10 +25,16 @@ __all__ = [
     "FoundPrice",
     "HistoryRow",
     "InvalidRowError",
+    "KnownEpochs",
     "LatestSearch",
     "MissingReason",
     "OlderUnavailableError",
     "Page",
+    "ProvenPrices",
+    "ProvenReport",
+    "ProvenSearch",
     "RecentPrices",
     "SettledReport",
+    "Subscription",
+    "TooManyStreamsError",
 ]

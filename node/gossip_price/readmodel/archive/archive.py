@@ -14,14 +14,16 @@ from functools import lru_cache
 from typing import Final, NamedTuple, Protocol
 
 from gossip_price.core.handovers import Handover
-from gossip_price.core.proof import EpochBook, UnprovenError, parse_hash
+from gossip_price.core.proof import EpochBook, UnprovenError
 from gossip_price.core.types import Key
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
 from gossip_price.readmodel.archive.older import read_verified_row, try_read_verified_row
+from gossip_price.readmodel.archive.proven import ProvenPrices
 from gossip_price.readmodel.archive.recent import END, RecentPage, RecentPrices
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
@@ -88,6 +90,7 @@ class Archive:
     def __init__(
         self,
         recent: RecentPrices,
+        proven: ProvenPrices,
         history: History,
         *,
         get_chain: Callable[[], EpochChain],
@@ -98,9 +101,14 @@ class Archive:
         self.recent = recent
         self._history = history
         self._get_chain = get_chain
-        self._get_handover = get_handover
-        #: Database epochs that our own chain vouches for. The network file may omit old epochs.
-        self._table_epochs: dict[Document, Handover | None] = {}
+        self.proven = proven
+        self.epochs = KnownEpochs(
+            history.read_epochs,
+            get_chain=get_chain,
+            get_handover=get_handover,
+            first_epoch=first_epoch,
+            wall_ms=proven.wall_ms,
+        )
 
     def list_pairs(self) -> Collection[str]:
         """Return the sorted pairs of all epochs in the network file."""
@@ -152,7 +160,7 @@ class Archive:
         before, limit = END, 1
         for _ in range(1 + _INVALID_PAGES_MAX):
             rows = await self._history.read_page(pair, before, from_round, limit)
-            book = await self._make_book(rows)
+            book = await self.epochs.make_book(rows)
             for row in rows:
                 if (price := try_read_verified_row(row, book)) is not None:
                     return price
@@ -165,7 +173,7 @@ class Archive:
     async def read_stored(self, from_round: int, limit: int) -> Page:
         """Return the newest prices in the database. Raises StoreUnavailableError."""
         rows = await self._history.read_page(None, END, from_round, limit)
-        return await self._merge((), rows, await self._make_book(rows), limit)
+        return await self._merge((), rows, await self.epochs.make_book(rows), limit)
 
     async def _complete(
         self, recent: RecentPage, pair: str | None, before: Key, from_round: int, limit: int
@@ -179,7 +187,7 @@ class Archive:
         begin = min(before, (live_from, b""))
         try:
             rows = await self._history.read_page(pair, begin, from_round, limit - len(live))
-            book = await self._make_book(rows)
+            book = await self.epochs.make_book(rows)
         except StoreUnavailableError as error:
             complete = [price for price in recent.prices if price.key[0] >= complete_from]
             if len(complete) < limit and from_round < complete_from:
@@ -200,7 +208,7 @@ class Archive:
             row = await self._history.find(id_)
             if row is None:
                 return None
-            book = await self._make_book([row])
+            book = await self.epochs.make_book([row])
         except StoreUnavailableError as error:
             raise OlderUnavailableError(
                 f"the price is not among the recent ones, and the database is unavailable: {error}"
@@ -231,61 +239,10 @@ class Archive:
         is_last = len(ordered) < limit
         return Page(prices, None if is_last else ordered[-1][0], len(ordered) - len(prices))
 
-    async def read_epochs(self) -> Mapping[Document, Handover | None]:
-        """Return all epochs of this node's chain with their handover signatures.
-
-        The database supplies epochs that the network file omits and signatures that this node
-        lacks. Raises OlderUnavailableError if an epoch would be missing from the result.
-        """
-        chain = self._get_chain().documents
-        epochs: dict[Document, Handover | None] = {
-            document: self._get_handover(document.hash) for document in chain
-        }
-        is_short = any(
-            len(epochs[document] or ()) < document.minimum_signers for document in chain[:-1]
-        )
-        if chain[0].epoch == self._first_epoch and not is_short:
-            return epochs
-        try:
-            await self._read_table()
-        except StoreUnavailableError as error:
-            if chain[0].epoch > self._first_epoch:
-                raise OlderUnavailableError(
-                    f"cannot read epochs before {chain[0].epoch} from the database: {error}"
-                ) from error
-        for document, handover in self._table_epochs.items():
-            if len(handover or ()) > len(epochs.get(document) or ()):
-                epochs[document] = handover
-            epochs.setdefault(document, handover)
-        return epochs
-
-    async def _make_book(self, rows: Iterable[HistoryRow]) -> EpochBook:
-        """Return the trusted epochs for verifying `rows`: our own chain and its ancestors."""
-        documents = self._get_chain().documents
-        book = EpochBook(self._table_epochs | dict.fromkeys(documents), {documents[-1].hash})
-        if all(_names_epoch_in(row, book) for row in rows):
-            return book
-        return await self._read_table()
-
-    async def _read_table(self) -> EpochBook:
-        """Read the epochs in the database, and cache those that our own chain vouches for."""
-        documents = self._get_chain().documents
-        found: Mapping[Document, Handover | None] = await self._history.read_epochs()
-        book = EpochBook(dict.fromkeys(documents) | dict(found), {documents[-1].hash})
-        self._table_epochs = {one: found[one] for one in book.list_trusted() if one in found}
-        return book
-
 
 @lru_cache(maxsize=1)
 def _list_pairs(documents: tuple[Document, ...]) -> Collection[str]:
     return dict.fromkeys(sorted({pair for one in documents for pair in one.pairs})).keys()
-
-
-def _names_epoch_in(row: HistoryRow, book: EpochBook) -> bool:
-    try:
-        return parse_hash(row.claim.epoch or "") in book
-    except ValueError:
-        return True  # The row is malformed, so loading more epochs would not help.
 
 
 def _make_page(prices: Sequence[FoundPrice], limit: int) -> Page:

@@ -1,4 +1,4 @@
-"""Value types of the price history: a settled price and an unverified database row."""
+"""Value types of the price history: a price with its proof, and an unverified database row."""
 
 from __future__ import annotations
 
@@ -8,14 +8,17 @@ from msgspec import Struct
 
 from gossip_price.core.proof import Price, UnprovenError, verify_price
 from gossip_price.core.types import ClaimedRow, Key, StoredRow
-from gossip_price.formats.price_json import make_price
+from gossip_price.formats.price_json import make_brief_price, make_price
 from gossip_price.formats.rfc3339 import format_ms
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 
+Rank = tuple[int, int]
+"""The start of a price's epoch, and its round. As in the contract, the higher rank is newer."""
+
 
 class FoundPrice(Struct, frozen=True):
-    """A settled price with its epoch document and storage state.
+    """A price with its epoch document and storage state.
 
     `stored_ms` is in Unix milliseconds, or None if unknown. An unknown `row.writer` is empty, and
     an unknown `row.last_signed_ms` is 0.
@@ -25,17 +28,23 @@ class FoundPrice(Struct, frozen=True):
     document: Document
     is_stored: bool
     stored_ms: int | None = None
+    is_settled: bool = True
 
     @property
     def key(self) -> Key:
         """The (round, price ID) key that orders prices for pagination."""
         return self.row.report.round, self.row.id
 
-    def to_mapping(self) -> dict[str, Any]:
+    @property
+    def rank(self) -> Rank:
+        """The order of proven prices, in which an outdated epoch cannot replace a newer one."""
+        return self.document.start, self.row.report.round
+
+    def to_mapping(self, *, is_brief: bool = False) -> dict[str, Any]:
         """Return the price in its exported JSON form, with `storedAt` and `state` added."""
-        return make_price(self.row, self.document) | {
+        return (make_brief_price if is_brief else make_price)(self.row, self.document) | {
             "storedAt": None if self.stored_ms is None else format_ms(self.stored_ms),
-            "state": "stored" if self.is_stored else "settled",
+            "state": "stored" if self.is_stored else "settled" if self.is_settled else "proven",
         }
 
     def is_proven(self) -> bool:

@@ -15,7 +15,7 @@ from gossip_price.readmodel.archive.archive import Archive, InvalidRowError
 from gossip_price.readmodel.archive.found import FoundPrice
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
-MissingReason = Literal["no_price", "unavailable", "invalid", "limit"]
+MissingReason = Literal["no_price", "unavailable", "invalid", "limit", "too_old"]
 
 #: Maximum pairs that one search looks up in the database one by one.
 LOOKUPS_MAX: Final = 100
@@ -97,3 +97,24 @@ class LatestSearch:
     def _add(self, price: FoundPrice) -> None:
         self.prices[price.row.pair] = price
         self.missing.pop(price.row.pair, None)
+
+
+class ProvenSearch(LatestSearch):
+    """A search that includes unsettled prices. A pair with a recent price is served from memory."""
+
+    async def run(self) -> None:
+        """Search the proven reports in memory, and then the settled prices of the other pairs."""
+        proven = self._archive.proven
+        newest = await proven.find_newest(self._pairs)
+        decided = {pair for pair, report in newest.items() if proven.is_conclusive(report)}
+        self._pairs = [pair for pair in self._pairs if pair not in decided]
+        self.missing = dict.fromkeys(self._pairs, "no_price")
+        if self._pairs:
+            await super().run()
+        for pair, report in newest.items():
+            settled = self.prices.get(pair)
+            # After a limit, the search may have omitted a newer price.
+            is_open = settled is None and self.missing.get(pair) != "limit"
+            if is_open or (settled is not None and report.rank >= settled.rank):
+                self._add(report.make_price(pair))
+                await asyncio.sleep(0)

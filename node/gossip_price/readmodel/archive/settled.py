@@ -35,10 +35,7 @@ class SettledReport(NamedTuple):
     def get_price(self, pair: str) -> int:
         """Return the pair's price without building a proof, or 0 if the report has none."""
         place = index_pairs(self.document).get(pair)
-        if place is None:
-            return 0
-        packed = self.record.signed.prices[place * PRICE_BYTES : (place + 1) * PRICE_BYTES]
-        return int.from_bytes(packed, "big")
+        return 0 if place is None else read_packed_price(self.record.signed.prices, place)
 
     def count_prices(self, pair: str | None) -> int:
         """Return the number of prices of `pair`, or of all pairs, without building proofs."""
@@ -55,6 +52,11 @@ class SettledReport(NamedTuple):
             wanted = set(document.pairs if pairs is None else pairs)
             rows = [row for row in make_rows(record, document, b"") if row.pair in wanted]
         return [FoundPrice(row, document, self.is_stored, self.stored_ms) for row in rows]
+
+
+def read_packed_price(prices: bytes, place: int) -> int:
+    """Return one of a report's or observation's packed prices."""
+    return int.from_bytes(prices[place * PRICE_BYTES : (place + 1) * PRICE_BYTES], "big")
 
 
 @lru_cache(maxsize=16)

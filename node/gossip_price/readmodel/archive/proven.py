@@ -1,0 +1,292 @@
+"""The newest proven reports, settled or not, and the subscribers that wait for them.
+
+Recording a report does not depend on the number of pairs, and reading one needs neither the journal
+nor the database. Proofs are built on demand, one pair at a time.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from bisect import insort
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import Final
+
+from msgspec import structs
+
+from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
+from gossip_price.core.merkle import PriceTree, compute_leaf
+from gossip_price.core.proof import make_rows
+from gossip_price.core.types import StoredRow, compute_price_id, make_price_tree
+from gossip_price.network.document import Document
+from gossip_price.network.epochs import EpochChain
+from gossip_price.readmodel.archive.found import FoundPrice, Rank
+from gossip_price.readmodel.archive.settled import index_pairs, read_packed_price
+
+#: Maximum reports kept. An unsettled report shares its data with the state machine.
+REPORTS_MAX: Final = 256
+#: This many of the newest reports are kept after they settle, for subscribers that are behind.
+SETTLED_MAX: Final = 16
+#: Maximum concurrent subscribers. With those of `/api/v1/events`, this leaves 64 connections for
+#: other requests.
+STREAMS_MAX: Final = 192
+_LOWEST: Final[Rank] = (-1, -1)
+_ID_BYTES: Final = 32
+
+
+class TooManyStreamsError(Exception):
+    """There are already STREAMS_MAX subscribers."""
+
+
+class ProvenReport:
+    """A proven report and its progress. `number` counts reports in order of arrival."""
+
+    def __init__(self, record: ProvenRecord, document: Document, number: int) -> None:
+        self.record = record
+        self.document = document
+        self.number = number
+        self.round = record.signed.report.round
+        self.rank: Rank = (document.start, self.round)
+        self.is_settled = False
+        self.stored_ms: int | None = None
+        self._places = index_pairs(document)
+        #: A row without observations, from which the other pairs' rows are derived.
+        self._template: StoredRow | None = None
+        self._ids = b""
+
+    def update(self, record: ProvenRecord) -> None:
+        """Replace the record with one that has more signatures."""
+        self.record, self._template = record, None
+
+    def get_price(self, pair: str) -> int:
+        """Return the pair's price, or 0 if the report has none."""
+        place = self._places.get(pair)
+        return 0 if place is None else read_packed_price(self.record.signed.prices, place)
+
+    def make_price(self, pair: str) -> FoundPrice:
+        """Return the price of a pair that the report has, with its proof."""
+        record, document, price = self.record, self.document, self.get_price(pair)
+        if self._template is None:
+            bare = structs.replace(record, signed=structs.replace(record.signed, observations=()))
+            (self._template,) = make_rows(bare, document, b"", pair)
+        leaf, place = compute_leaf(pair, price), self._places[pair]
+        observed = tuple(
+            (document.addresses[one.member], read_packed_price(one.prices, place))
+            for one in record.signed.observations
+        )
+        row = structs.replace(
+            self._template,
+            id=compute_price_id(record.id, leaf),
+            pair=pair,
+            price=price,
+            proof=self._tree.make_proof(leaf),
+            observed=observed or None,
+        )
+        is_stored = self.is_settled and self.stored_ms is not None
+        stored_ms = self.stored_ms if is_stored else None
+        return FoundPrice(row, document, is_stored, stored_ms, self.is_settled)
+
+    async def find(self, id_: bytes) -> FoundPrice | None:
+        """Return the price with this ID, or None."""
+        if not self._ids:
+            ids = []
+            for pair in self.document.pairs:
+                ids.append(
+                    compute_price_id(self.record.id, compute_leaf(pair, self.get_price(pair)))
+                )
+                await asyncio.sleep(0)
+            self._ids = b"".join(ids)
+        place, offset = divmod(self._ids.find(id_), _ID_BYTES)
+        if offset or not self.get_price(pair := self.document.pairs[place]):
+            return None
+        return self.make_price(pair)
+
+    @property
+    def _tree(self) -> PriceTree:
+        return make_price_tree(self.document.pairs, self.record.signed.prices)
+
+
+class Subscription:
+    """One subscriber's pairs, or None for all, and the rank of the last price that it got of each.
+
+    Wait for `wakeup`, then call `ProvenPrices.take`. There is no queue, so a slow subscriber skips
+    to the newest prices.
+    """
+
+    def __init__(self, pairs: Sequence[str] | None) -> None:
+        self.pairs = pairs
+        self.wakeup = asyncio.Event()
+        self.last_number = 0
+        self.ranks: dict[str, Rank] = {}
+
+    def advance(self, pair: str, rank: Rank) -> bool:
+        """Record a price as taken and return True, unless it is no newer than the pair's last."""
+        is_newer = rank > self.ranks.get(pair, _LOWEST)
+        if is_newer:
+            self.ranks[pair] = rank
+        return is_newer
+
+
+class ProvenPrices:
+    """Follows proven reports through diagnostic events.
+
+    `restored` are the journal's pending reports at startup, which settle again. `find_proven` looks
+    up a report in the state machine's memory, and `wall_ms` is the clock.
+    """
+
+    def __init__(
+        self,
+        restored: Iterable[ProvenRecord],
+        *,
+        get_chain: Callable[[], EpochChain],
+        find_proven: Callable[[bytes], ProvenRecord | None],
+        wall_ms: Callable[[], int],
+    ) -> None:
+        self._get_chain = get_chain
+        self._find_proven = find_proven
+        self.wall_ms = wall_ms
+        self._live_from = -(-wall_ms() // 1000)
+        #: Newest first. Of two reports with the same rank, the one that arrived first is first.
+        self._reports: list[ProvenReport] = []
+        self._by_id: dict[bytes, ProvenReport] = {}
+        self._count = 0
+        #: The highest rank of any report that is no longer kept.
+        self._dropped = _LOWEST
+        self._subscriptions: list[Subscription] = []
+        #: When a report of the current round last became the newest, in Unix milliseconds.
+        self.fresh_ms = 0
+        self.is_closed = False
+        for record in restored:
+            self._add(record)
+
+    @property
+    def subscribers(self) -> int:
+        """The number of subscribers."""
+        return len(self._subscriptions)
+
+    def observe(self, diagnostic: Diagnostic) -> None:
+        """Record that a report was proven, signed again, settled or stored."""
+        report = self._by_id.get(diagnostic.id)
+        if report is None:
+            if diagnostic.kind is DiagnosticKind.PROVEN:
+                self._publish(diagnostic.id)
+            return
+        match diagnostic.kind:
+            case DiagnosticKind.COSIGNED:
+                self._refresh(report)
+            case DiagnosticKind.SETTLED:
+                self._refresh(report)
+                report.is_settled = True
+                self._trim(report)
+            case DiagnosticKind.STORED:
+                report.stored_ms = report.stored_ms or self.wall_ms()
+
+    async def find_newest(self, pairs: Collection[str]) -> dict[str, ProvenReport]:
+        """Return the newest kept report with a price, for each pair that has one."""
+        found: dict[str, ProvenReport] = {}
+        wanted = list(pairs)
+        for report in tuple(self._reports):
+            found |= {pair: report for pair in wanted if report.get_price(pair)}
+            wanted = [pair for pair in wanted if pair not in found]
+            if not wanted:
+                break
+            await asyncio.sleep(0)
+        return found
+
+    def is_conclusive(self, report: ProvenReport) -> bool:
+        """Return whether every newer report that this node knows is also kept here.
+
+        Otherwise the journal or the database may have newer prices.
+        """
+        return report.round >= self._live_from and report.rank > self._dropped
+
+    async def find_unsettled(self, id_: bytes) -> FoundPrice | None:
+        """Return the price with this ID if its report has not settled, or None."""
+        for report in tuple(self._reports):
+            if not report.is_settled and (price := await report.find(id_)) is not None:
+                return price
+        return None
+
+    def join(self, pairs: Sequence[str] | None) -> Subscription:
+        """Add a subscriber to `pairs`, or to all present and future pairs if that is None.
+
+        Raises TooManyStreamsError.
+        """
+        if len(self._subscriptions) >= STREAMS_MAX:
+            raise TooManyStreamsError(
+                f"the limit of {STREAMS_MAX} price streams is reached; retry later, or use another"
+                " node"
+            )
+        subscription = Subscription(pairs)
+        subscription.last_number = self._count
+        # Subscribers wake in this order, so that one with few pairs does not wait for the others.
+        insort(self._subscriptions, subscription, key=self.count_pairs)
+        return subscription
+
+    def count_pairs(self, subscription: Subscription) -> int:
+        """Return the number of pairs that a subscriber wants."""
+        return len(subscription.pairs or self._get_chain().newest.pairs)
+
+    def leave(self, subscription: Subscription) -> None:
+        """Remove a subscriber."""
+        self._subscriptions.remove(subscription)
+
+    async def take(self, subscription: Subscription) -> list[tuple[ProvenReport, list[str]]]:
+        """Return the reports with newer prices for a subscriber, and the pairs of those prices."""
+        subscription.wakeup.clear()
+        unseen = [one for one in self._reports if one.number > subscription.last_number]
+        subscription.last_number = self._count
+        due = []
+        for report in unseen:
+            pairs = [
+                pair
+                for pair in subscription.pairs or report.document.pairs
+                if report.get_price(pair) and subscription.advance(pair, report.rank)
+            ]
+            if pairs:
+                due.append((report, pairs))
+            await asyncio.sleep(0)
+        return due
+
+    def close(self) -> None:
+        """Wake all subscribers, so that their streams end."""
+        self.is_closed = True
+        self._wake()
+
+    def _publish(self, id_: bytes) -> None:
+        record = self._find_proven(id_)
+        report = None if record is None else self._add(record)
+        if report is None:
+            return
+        now_ms = self.wall_ms()
+        if report is self._reports[0] and now_ms < (report.round + report.document.interval) * 1000:
+            self.fresh_ms = now_ms
+        self._wake()
+
+    def _wake(self) -> None:
+        for subscription in self._subscriptions:
+            subscription.wakeup.set()
+
+    def _add(self, record: ProvenRecord) -> ProvenReport | None:
+        document = self._get_chain().find(record.signed.report.epoch)
+        if document is None:
+            return None
+        self._count += 1
+        report = self._by_id[record.id] = ProvenReport(record, document, self._count)
+        insort(self._reports, report, key=lambda one: (-one.rank[0], -one.rank[1]))
+        if len(self._reports) > SETTLED_MAX:
+            self._trim(self._reports[SETTLED_MAX])
+        if len(self._reports) > REPORTS_MAX:
+            self._drop(self._reports[-1])
+        return report
+
+    def _refresh(self, report: ProvenReport) -> None:
+        report.update(self._find_proven(report.record.id) or report.record)
+
+    def _trim(self, report: ProvenReport) -> None:
+        if report.is_settled and report not in self._reports[:SETTLED_MAX]:
+            self._drop(report)
+
+    def _drop(self, report: ProvenReport) -> None:
+        self._reports.remove(report)
+        del self._by_id[report.record.id]
+        self._dropped = max(self._dropped, report.rank)

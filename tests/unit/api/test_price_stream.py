@@ -1,0 +1,259 @@
+"""The stream of proven prices: its order, slow clients, shared encoding and priority."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+from starlette.types import Message
+
+from gossip_price.api import streaming
+from gossip_price.api.pacer import Pacer
+from gossip_price.core.types import SignedReport
+from gossip_price.network.epochs import EpochChain
+from gossip_price.readmodel.archive import ProvenReport, proven
+from gossip_price.verifier import verify
+from support.api.api_node import ApiNode, connect
+from support.protocol.networks import PRICE, make_network
+
+BTC, ETH = PAIRS = ("BTC-USD", "ETH-USD")
+NETWORK = make_network(4, pairs=PAIRS)
+PATH = "/api/v1/prices/stream"
+
+
+class Listener:
+    """Calls the app as a server would, and blocks its writes while `is_reading` is clear."""
+
+    def __init__(self, app: Any, query: str) -> None:
+        self.chunks: asyncio.Queue[bytes] = asyncio.Queue()
+        self.is_reading, self.has_left = asyncio.Event(), asyncio.Event()
+        self.is_reading.set()
+        self.is_blocked = asyncio.Event()
+        scope = {"type": "http", "method": "GET", "path": PATH, "headers": []}
+        scope |= {"query_string": query.encode(), "state": {"abort": self.has_left.set}}
+        self.task = asyncio.create_task(app(scope, self._receive, self._send))
+
+    async def read(self) -> dict[str, Any]:
+        """Return the data of the next event."""
+        async with asyncio.timeout(20):
+            while not (chunk := await self.chunks.get()).startswith(b"event: prices\ndata: "):
+                pass
+        return dict(json.loads(chunk.partition(b"data: ")[2]))
+
+    async def read_rounds(self) -> dict[str, int]:
+        """Return the round index of each price in the next event."""
+        return {
+            one["pair"]: (one["report"]["round"] - NETWORK.round(0)) // NETWORK.document.interval
+            for one in (await self.read())["prices"]
+        }
+
+    async def _receive(self) -> Message:
+        await self.has_left.wait()
+        return {"type": "http.disconnect"}
+
+    async def _send(self, message: Message) -> None:
+        # Like uvicorn, wait for earlier data to drain before writing.
+        if not self.is_reading.is_set():
+            self.is_blocked.set()
+            await self.is_reading.wait()
+        if message.get("body"):
+            self.chunks.put_nowait(message["body"])
+            self.on_write()
+
+    def on_write(self) -> None:
+        """Called after each write. Tests replace it."""
+
+
+@asynccontextmanager
+async def listen(app: Any, query: str = "") -> AsyncIterator[Listener]:
+    listener = Listener(app, query)
+    assert await listener.chunks.get() == b"retry: 2000\n\n"
+    yield listener
+    listener.has_left.set()
+    await listener.task
+
+
+@pytest.fixture
+def node(tmp_path: Path) -> Iterator[ApiNode]:
+    node = ApiNode(NETWORK, tmp_path)
+    yield node
+    assert node.proven.subscribers == 0
+    node.journal.close()
+
+
+def make_report(index: int, btc: int = PRICE, eth: int = PRICE) -> SignedReport:
+    return NETWORK.signed(index, prices=(btc, eth))
+
+
+async def test_streams_current_then_newer_prices_and_ends_at_shutdown(node: ApiNode) -> None:
+    node.prove(make_report(0))
+    async with node.serve() as url, httpx.AsyncClient(trust_env=False, timeout=20) as client:
+        head = await client.head(url + PATH)
+        assert head.headers["content-type"] == "text/event-stream; charset=utf-8"
+        query = {"pair": ETH, "encoding": "evm"}
+        async with client.stream("GET", url + PATH, params=query) as response:
+            assert response.headers["x-accel-buffering"] == "no"
+            events = (line async for line in response.aiter_lines() if line.startswith("data: "))
+            for index in (0, 1):
+                data = json.loads((await anext(events))[6:])
+                latest = f"{url}/api/v1/prices/latest"
+                assert data == (await client.get(latest, params=query | {"state": "proven"})).json()
+                assert data["prices"][0]["report"]["round"] == NETWORK.round(index)
+                verify(data["prices"][0], "0x" + NETWORK.document.hash.hex())
+                if not index:
+                    node.prove(make_report(1))
+            node.proven.close()
+            assert [line async for line in events] == []
+
+
+async def test_sends_only_prices_that_are_newer_for_their_pair(node: ApiNode) -> None:
+    node.table.is_up = False
+    async with listen(node.make_app()) as listener:
+        node.prove(make_report(5, btc=0))
+        assert await listener.read_rounds() == {ETH: 5}
+        node.prove(make_report(3))  # Catch-up.
+        assert await listener.read_rounds() == {BTC: 3}
+        node.prove(make_report(2), make_report(5, eth=PRICE + 1))  # A second report of round 5.
+        assert await listener.read_rounds() == {BTC: 5}
+        node.settle(make_report(5, btc=0), stored=True)
+        node.prove(make_report(6))
+        assert await listener.read_rounds() == {BTC: 6, ETH: 6}
+
+
+async def test_starts_with_the_database_price_and_not_an_older_caught_up_one(node: ApiNode) -> None:
+    node.table.add(*NETWORK.rows(make_report(5)))
+    node.wall_ms = NETWORK.round(7) * 1000
+    node.restart()
+    node.prove(make_report(1))
+    async with listen(node.make_app()) as listener:
+        assert await listener.read_rounds() == {BTC: 5, ETH: 5}
+        node.prove(make_report(2))
+        node.prove(make_report(6, btc=0))
+        assert await listener.read_rounds() == {ETH: 6}
+
+
+async def test_omits_prices_older_than_max_age(node: ApiNode) -> None:
+    node.prove(make_report(0))
+    node.wall_ms = NETWORK.round(3) * 1000
+    async with listen(node.make_app(), "maxAge=10&brief=true") as listener:
+        node.prove(make_report(1), make_report(3, btc=0))
+        (price,) = (await listener.read())["prices"]
+        assert (price["report"]["round"], "document" in price) == (NETWORK.round(3), False)
+        node.prove(make_report(4))
+        assert await listener.read_rounds() == {BTC: 4, ETH: 4}
+
+
+async def test_follows_an_epoch_that_renames_a_pair(node: ApiNode) -> None:
+    document = NETWORK.document
+    second = make_network(
+        4,
+        pairs=(ETH, "XBT-USD"),
+        network_id=document.network_id,
+        epoch=2,
+        previous="0x" + document.hash.hex(),
+        start=NETWORK.round(2),
+    )
+    app = node.make_app()
+    async with listen(app) as every, listen(app, f"pair={BTC},{ETH}") as named:
+        node.chain, node.network = EpochChain([document, second.document]), second
+        node.prove(second.signed(0))
+        assert await every.read_rounds() == {ETH: 2, "XBT-USD": 2}
+        assert await named.read_rounds() == {ETH: 2}
+        # Members on the outdated epoch cannot replace a price of the new one.
+        node.network = NETWORK
+        node.prove(make_report(3, btc=0))
+        node.network = second
+        node.prove(second.signed(1, PRICE * 2))
+        assert [one["price"] for one in (await named.read())["prices"]] == ["5000"]
+
+
+async def test_slow_reader_skips_to_the_newest_and_delays_nobody(node: ApiNode) -> None:
+    app = node.make_app()
+    async with listen(app) as slow, listen(app) as fast:
+        slow.on_write = slow.is_reading.clear  # type: ignore[method-assign]
+        for index in range(4):
+            node.prove(make_report(index, btc=0 if index == 3 else PRICE))
+            assert (await fast.read_rounds())[ETH] == index
+            await slow.is_blocked.wait()
+        slow.on_write = slow.is_reading.set  # type: ignore[method-assign]
+        slow.is_reading.set()
+        rounds = [await slow.read_rounds() for _ in range(3)]
+        assert rounds == [{BTC: 0, ETH: 0}, {ETH: 3}, {BTC: 2}]
+
+
+async def test_disconnects_a_client_that_does_not_read(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(streaming, "SEND_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(streaming, "KEEPALIVE_S", 0.01)
+    async with listen(node.make_app()) as listener:
+        assert await listener.chunks.get() == b": keepalive\n\n"
+        listener.is_reading.clear()
+        await listener.has_left.wait()
+
+
+async def test_subscribers_share_events_of_at_most_100_prices(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    network = make_network(4, pairs=tuple(f"P{number:03}-USD" for number in range(130)))
+    node, made, make_price = ApiNode(network, tmp_path), [], ProvenReport.make_price
+
+    def count(report: ProvenReport, pair: str) -> Any:
+        made.append(pair)
+        return make_price(report, pair)
+
+    monkeypatch.setattr(ProvenReport, "make_price", count)
+    app, query = node.make_app(), "brief=true&encoding=evm"
+    async with listen(app, query) as first, listen(app, query) as second:
+        node.prove(network.signed(0))
+        for listener in (first, second):
+            events = [await listener.read() for _ in range(2)]
+            assert [(len(one["prices"]), len(one["calldata"])) for one in events] == [
+                (100, 1),
+                (30, 1),
+            ]
+    assert tuple(made) == network.document.pairs
+    node.journal.close()
+
+
+async def test_refuses_subscribers_beyond_the_limit(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(proven, "STREAMS_MAX", 1)
+    app = node.make_app()
+    async with listen(app):
+        response = await connect(app).get(PATH)
+    assert (response.status_code, response.headers["retry-after"]) == (503, "10")
+
+
+async def test_new_price_does_not_wait_for_an_exhausted_budget(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pacer = Pacer(now_s=lambda: 0.0)
+    monkeypatch.setattr("gossip_price.api.routes.Pacer", lambda: pacer)
+    node.prove(make_report(0))
+    async with listen(node.make_app()) as listener:
+        await listener.read()
+        pacer.charge("another client", 60)
+        waiting = pacer.request_turn("another client")
+        node.prove(make_report(1))
+        assert await listener.read_rounds() == {BTC: 1, ETH: 1}
+        assert waiting.cancel()
+
+
+async def test_priority_ends_on_time() -> None:
+    now_s = 0.0
+    pacer = Pacer(now_s=lambda: now_s)
+    pacer.charge("client", 60)
+    expired, preferred = (pacer.request_turn("client", priority_s=one) for one in (0.1, 0.3))
+    now_s = 0.2
+    await preferred
+    assert not expired.done()
+    now_s = 1_000.0
+    await expired

@@ -27,7 +27,7 @@ from gossip_price_operator.workloads import get_labels, is_owned, read_workload
 
 #: What earlier releases print: their images lack the command, its packages or `--chain-file`.
 _OUTDATED: Final = re.compile(
-    r"invalid choice: 'push'|push: needs the .* extra|unrecognized arguments|required: --chain\b"
+    r"invalid choice: 'push'|push: needs |unrecognized arguments|required: --chain\b"
 )
 _SUSPENDED: Final = Blocker(
     "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
@@ -74,10 +74,8 @@ class Pushers:
         observed = []
         for part in self.inputs.spec.pushers:
             found = access[part.name]
-            if isinstance(found, Blocker):
-                wallet, blocker = None, found
-            else:
-                wallet, blocker = found.wallet, await self._update(part, found)
+            wallet = None if isinstance(found, Blocker) else found.wallet
+            blocker = found if isinstance(found, Blocker) else await self._update(part, found)
             pusher = replace(self._observe(part), wallet=wallet, health=health.get(part.name))
             observed.append(_add_failures(pusher, blocker, shared_failure))
         return observed

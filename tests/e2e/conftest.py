@@ -10,6 +10,7 @@ from typing import Any, Final
 import pytest
 
 from e2e import artefacts, images, measured, monitoring, port_forward
+from e2e.chain import Chain
 from e2e.cluster import Cluster
 from e2e.early import apply_acme, apply_two_pairs
 from e2e.external_postgres import PASSWORD, ExternalPostgres, make_external_network
@@ -29,6 +30,7 @@ _ORDER: Final = (
     "test_pod_security",
     "test_network_policies",
     "test_pairs",
+    "test_pusher",
     "test_page",
     "test_prometheus",
     "test_outage",
@@ -91,6 +93,14 @@ def main_network(cluster: Cluster, release: Release) -> Network:
     network.apply(make_network())
     network.wait()
     return network
+
+
+@pytest.fixture(scope="session")
+def chain(cluster: Cluster, release: Release) -> Chain:
+    """A chain whose contract the main network's pusher serves for the rest of the session."""
+    chain = Chain(Network(cluster, "prices"))
+    chain.start()
+    return chain
 
 
 @pytest.fixture(scope="session")
@@ -167,7 +177,7 @@ def _close_forwards() -> Iterator[None]:
 
 @pytest.fixture(autouse=True)
 def _start_early(request: pytest.FixtureRequest) -> None:
-    """Start the networks and the outage that later tests need while earlier tests run.
+    """Start the networks, pusher and outage that later tests need while earlier tests run.
 
     Nothing starts during the first file, which times the quickstart. The outage starts only after
     test_external_postgres, which uses the same database.
@@ -178,7 +188,7 @@ def _start_early(request: pytest.FixtureRequest) -> None:
     number = _ORDER.index(stem)
     later = [item for item in request.session.items if item.path.stem != _CONTAINERS]
     needed = {name for item in later for name in getattr(item, "fixturenames", ())}
-    for name in ("two_pairs_applied", "federation", "acme_applied"):
+    for name in ("two_pairs_applied", "federation", "acme_applied", "chain"):
         if name in needed:
             request.getfixturevalue(name)
     if "outage" in needed and number > _ORDER.index("test_external_postgres"):

@@ -38,7 +38,7 @@ def test_policies_block_other_namespaces_from_database_and_peers(
 
 def wait_for_outcome(untrusted: UntrustedPod, endpoints: set[tuple[str, int]], wanted: str) -> None:
     def poll() -> bool:
-        return {untrusted.try_to_reach(*endpoint) for endpoint in endpoints} == {wanted}
+        return untrusted.try_to_reach(endpoints) == {wanted}
 
     eventually(f"{endpoints} are {wanted}", poll, _ENFORCED_S)
 

@@ -7,6 +7,7 @@ queries.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from itertools import product
 from pathlib import Path
 from typing import Final
 
@@ -16,11 +17,13 @@ import yaml
 from dashboard import list_queries
 from e2e import monitoring
 from e2e.api import Object
+from e2e.chain import Chain
 from e2e.network import Network
 from e2e.port_forward import PortForward
 from e2e.release import NAMESPACE as RELEASE_NAMESPACE
 from e2e.waiting import eventually
 from gossip_price_operator.resources.alerts import NETWORK_ALERTS, OPERATOR_ALERTS
+from gossip_price_operator.resources.pusher_alerts import PUSHER_ALERTS
 from support.localnet.live_network import find_free_ports
 from support.monitoring.promql_names import FOREIGN, find_names
 from support.monitoring.real_prometheus import Labels, Prometheus, fill_variables, run_prometheus
@@ -48,16 +51,18 @@ LAZY_COUNTERS: Final = {
 
 
 @pytest.fixture
-def monitored(main_network: Network) -> Iterator[Network]:
-    """The main network, with its PodMonitor and alert rules enabled during the test."""
+def monitored(main_network: Network, chain: Chain) -> Iterator[Network]:
+    """The main network and its pusher, with PodMonitors and alert rules during the test."""
+    main_network.wait("condition=PushersReady")
     main_network.patch_spec(monitoring={"podMonitor": True, "rules": True})
     eventually(
-        "the operator creates both objects", lambda: all(list_objects(main_network).values())
+        "the operator creates two PodMonitors and the rules",
+        lambda: [*map(len, list_objects(main_network).values())] == [2, 1],
     )
     yield main_network
     main_network.patch_spec(monitoring=None)
     eventually(
-        "the operator deletes both objects", lambda: not any(list_objects(main_network).values())
+        "the operator deletes the objects", lambda: not any(list_objects(main_network).values())
     )
 
 
@@ -74,9 +79,10 @@ def test_prometheus_evaluates_every_rule_and_dashboard_query(
     rules = write_rules(monitored, tmp_path)
     targets = find_targets(monitored)
     jobs = {labels["job"] for labels in targets.values()}
-    (job,) = (job for job in jobs if job.startswith(f"{monitored.namespace}/"))
-    assert len(jobs) == 2, jobs
-    ours = (*monitored.list_pods("node"), *monitored.list_pods("bootstrap"))
+    job = f"{monitored.namespace}/{monitored.name}-nodes"
+    assert job in jobs
+    assert len(jobs) == 3, jobs
+    ours = [pod for part in ("node", "bootstrap", "pusher") for pod in monitored.list_pods(part)]
     assert {pod["metadata"]["name"] for pod in ours} < {each["pod"] for each in targets.values()}
     with run_prometheus(targets, find_free_ports(1), rules) as prometheus:
         check_targets(prometheus, len(targets))
@@ -101,8 +107,8 @@ def find_targets(network: Network) -> dict[str, Labels]:
     cluster = network.cluster
     targets: dict[str, Labels] = {}
     for namespace in (network.namespace, RELEASE_NAMESPACE):
-        (monitor,) = cluster.api.list("podmonitors", namespace)
-        for pod in cluster.api.list("pods", namespace):
+        monitors = cluster.api.list("podmonitors", namespace)
+        for monitor, pod in product(monitors, cluster.api.list("pods", namespace)):
             if monitoring.selects(monitor, pod) and "deletionTimestamp" not in pod["metadata"]:
                 port = monitoring.find_port(monitor, pod)
                 forward = PortForward(cluster, namespace, f"pod/{pod['metadata']['name']}", port)
@@ -111,7 +117,7 @@ def find_targets(network: Network) -> dict[str, Labels]:
 
 
 def check_targets(prometheus: Prometheus, count: int) -> None:
-    """Wait until the nodes, the bootstrap node and the operator have been scraped."""
+    """Wait until the nodes, the bootstrap node, the pusher and the operator have been scraped."""
 
     def find_down() -> list[Object]:
         targets = prometheus.list_targets()
@@ -130,7 +136,7 @@ def check_rules(prometheus: Prometheus) -> None:
     )
     rules = prometheus.list_rules()
     assert {rule["name"] for rule in rules} == {
-        alert.name for alert in (*NETWORK_ALERTS, *OPERATOR_ALERTS)
+        alert.name for alert in (*NETWORK_ALERTS, *OPERATOR_ALERTS, *PUSHER_ALERTS)
     }
     assert {rule["name"]: rule["lastError"] for rule in rules if rule["health"] != "ok"} == {}
     selectors = {

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 import pytest
 
 from e2e.api import Object
+from e2e.chain import Chain
 from e2e.external_verifier import verify_from_epoch
 from e2e.network import Network
 from e2e.rounds import check_no_round_lost, get_round
+from e2e.waiting import eventually
 from e2e.watching import Watch
 
 pytestmark = pytest.mark.long
@@ -15,7 +19,9 @@ pytestmark = pytest.mark.long
 COLUMNS = ["NAME", "READY", "REASON", "NODES", "PAIR", "PRICE", "PRICE", "AGE", "AGE"]
 
 
-def test_kubectl_describes_and_scales_network_without_losing_rounds(main_network: Network) -> None:
+def test_kubectl_describes_and_scales_network_without_losing_rounds(
+    main_network: Network, chain: Chain
+) -> None:
     shown = main_network.kubectl("get", "pn").splitlines()
     assert shown[0].split() == COLUMNS
     assert shown[1].split()[:5] == [main_network.name, "True", "Ready", "4", "ETH-USD"]
@@ -26,6 +32,8 @@ def test_kubectl_describes_and_scales_network_without_losing_rounds(main_network
 
     first, identities = get_round(), main_network.read_identities()
     trusted: str = main_network.get()["status"]["epoch"]["hash"]
+    main_network.wait("condition=PushersReady")
+    (pusher,) = main_network.list_pods("pusher")
     with Watch(lambda: read_epoch(main_network)) as epochs:
         scale(main_network, 6)
         assert read_epoch(main_network)[1:] == (6, 4)
@@ -42,6 +50,13 @@ def test_kubectl_describes_and_scales_network_without_losing_rounds(main_network
     check_no_round_lost(main_network, "scaled 4 → 6 → 4", first)
     # Trusting the first epoch is enough to verify prices signed in all later epochs.
     assert verify_from_epoch(main_network.database, trusted)["epochs"] >= len(seen)
+    # The pusher takes the contract through every epoch, without a restart.
+    start = datetime.fromisoformat(main_network.get()["status"]["epoch"]["start"]).timestamp()
+    eventually(
+        "the contract has a price of the newest epoch",
+        lambda: chain.read_state().answers["ETH-USD"].epoch_start == start,
+    )
+    assert main_network.list_pods("pusher")[0]["metadata"]["uid"] == pusher["metadata"]["uid"]
 
     code, output = main_network.cluster.try_kubectl(
         *("-n", main_network.namespace, "scale", f"pn/{main_network.name}", "--replicas=2")

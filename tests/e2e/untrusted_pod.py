@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from e2e.api import Object
 from e2e.cluster import Cluster
+from e2e.connections import Endpoint, try_to_reach
 from e2e.images import NODE
 
 NAMESPACE = "untrusted"
 NAME = "untrusted"
-#: Allowed connections succeed within milliseconds. Blocked ones time out or are refused.
-_CONNECT_TIMEOUT_S = 3
-_CONNECT = """
-import socket, sys
-try:
-    socket.create_connection((sys.argv[1], int(sys.argv[2])), float(sys.argv[3])).close()
-    print("reached")
-except (TimeoutError, ConnectionRefusedError):
-    print("blocked")
-"""
 
 
 class UntrustedPod:
@@ -34,10 +27,9 @@ class UntrustedPod:
         where = ("-n", NAMESPACE, "wait", f"pod/{NAME}", "--for=condition=Ready", "--timeout=2m")
         self._cluster.kubectl(*where)
 
-    def try_to_reach(self, address: str, port: int) -> str:
-        """Try to open a TCP connection, and return `reached` or `blocked`."""
-        command = ("python3", "-c", _CONNECT, address, str(port), str(_CONNECT_TIMEOUT_S))
-        return self._cluster.kubectl("-n", NAMESPACE, "exec", NAME, "--", *command).strip()
+    def try_to_reach(self, endpoints: Iterable[Endpoint]) -> set[str]:
+        """Connect to the endpoints, and return the outcomes: `reached`, `blocked` or both."""
+        return set(try_to_reach(self._cluster, NAMESPACE, NAME, endpoints).values())
 
 
 def _make_pod() -> Object:

@@ -91,8 +91,10 @@ def make_scope(inputs: Inputs) -> Scope:
 
 def make_pusher_scope(inputs: Inputs) -> Scope:
     """Return a Scope that selects a network's pushers, and alerts for each of them separately."""
+    # Listing the names keeps a removed pusher from being reported as absent.
+    listed = "|".join(sorted(part.name for part in inputs.spec.pushers))
     return Scope(
-        selector=_select(inputs, names.PUSHER),
+        selector=f'{_select(inputs, names.PUSHER)},gossip_price_io_pusher=~"{listed}"',
         by="namespace, app_kubernetes_io_instance, gossip_price_io_pusher",
         node="gossip_price_io_pusher",
         runbooks=inputs.defaults.runbooks,

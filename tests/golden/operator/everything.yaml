@@ -3761,7 +3761,7 @@ spec:
   - name: gossip-price-prices-treasury-pushers
     rules:
     - alert: GossipPricePusherPoor
-      expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_updates_left{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_updates_left{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         < 100
       for: 5m
       labels:
@@ -3771,9 +3771,9 @@ spec:
         description: Fund the wallet, or the contract's price will become stale. The pusher logs the address.
         runbook_url: docs/runbooks/GossipPricePusherPoor.md
     - alert: GossipPriceContractOld
-      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         > on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) group_left () max by (namespace,
-        app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+        app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
       for: 5m
       labels:
         severity: critical
@@ -3782,7 +3782,7 @@ spec:
         description: Check the pusher's log for an unreachable endpoint or the reason no update was sent.
         runbook_url: docs/runbooks/GossipPriceContractOld.md
     - alert: GossipPricePusherFailing
-      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         == 1
       for: 5m
       labels:
@@ -3792,8 +3792,8 @@ spec:
         description: The pusher's /status route and its log give the cause and the fix.
         runbook_url: docs/runbooks/GossipPricePusherFailing.md
     - alert: GossipPricePusherAbsent
-      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (max_over_time(gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"}[1d]))
-        unless max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (max_over_time(gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"}[1d]))
+        unless max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
       for: 5m
       labels:
         severity: critical
@@ -3802,7 +3802,7 @@ spec:
         description: The pusher is down or cannot be scraped, so its other alerts cannot fire.
         runbook_url: docs/runbooks/GossipPricePusherAbsent.md
     - alert: GossipPriceContractOutdated
-      expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_contract_version{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher"})
+      expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_contract_version{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         == 1
       for: 5m
       labels:

@@ -11,8 +11,10 @@ from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.kube import RefusedError
 from gossip_price_operator.pusher_health import DETAIL_LENGTH_MAX, parse_pusher_health
+from gossip_price_operator.resources.monitoring import make_rules
 from gossip_price_operator.values import Blocker, Manifest, PusherHealth
 from support.kube.fake_api_server import FakeCluster
+from support.kube.operator_cases import make_inputs
 from support.kube.pusher_cases import CONTRACT, KEY, URL, WALLET, make_pusher, make_pusher_secret
 
 NAME = "eth-pusher-base"
@@ -201,7 +203,9 @@ async def test_problems_warnings_and_silence_are_told_apart() -> None:
 @pytest.mark.parametrize(
     ("output", "reason"),
     [
-        ("gossip-price push: needs the node and push extras (web3 is not", "ImageOutdated"),
+        # The output of the images of releases a0bdc29 and c496f34.
+        ("gossip-price push: needs web3, which this installation leaves out", "ImageOutdated"),
+        ("gossip-price: error: argument COMMAND: invalid choice: 'push' (choose", "ImageOutdated"),
         ("error: the following arguments are required: --chain\n", "ImageOutdated"),
         ("MemoryError", "NotRunning"),
     ],
@@ -214,6 +218,15 @@ async def test_exiting_pod_is_explained(output: str, reason: str) -> None:
     await cluster.reconcile()
     assert read_state(cluster) == ("False", reason)
     assert "remedy" in read_message(cluster)
+
+
+def test_monitoring_keeps_pushers_and_nodes_apart() -> None:
+    inputs = make_inputs({"pushers": [make_pusher(), make_pusher("arbitrum")]})
+    nodes, pushers = make_rules(inputs)["spec"]["groups"]
+    assert all('component="pusher"' not in rule["expr"] for rule in nodes["rules"])
+    selector = 'component="pusher",gossip_price_io_pusher=~"arbitrum|base"'
+    assert all(selector in rule["expr"] for rule in pushers["rules"])
+    assert len(make_rules(make_inputs())["spec"]["groups"]) == 1
 
 
 async def test_paused_or_invalid_network_changes_no_pusher() -> None:

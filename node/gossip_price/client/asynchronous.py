@@ -94,8 +94,8 @@ class AsyncClient:
         subscription = Subscription(self._nodes, self._checker, frozenset(pairs))
         self._subscriptions.add(subscription)
         try:
-            while not self._is_closed:
-                yield await subscription.take()
+            while price := await subscription.take():
+                yield price
         finally:
             self._subscriptions.discard(subscription)
             await subscription.close()

@@ -57,8 +57,8 @@ class TrustedChain:
         self.documents: list[Document] = []
         self._earlier: list[Document] = []
         self._pinned = 0
-        #: The position of the earliest epoch with two signed successors, and their hashes.
-        self._fork: tuple[int, str, str] | None = None
+        #: The position of the earliest epoch whose handovers conflict, and what was signed.
+        self._fork: tuple[int, str] | None = None
         self._book: EpochBook | None = None
 
     @property
@@ -76,13 +76,13 @@ class TrustedChain:
         return known[max(0, sum(one.start <= now_s for one in known) - 1) :]
 
     def check_conflict(self) -> None:
-        """Raise ClientError if a quorum has signed two successors of an epoch."""
+        """Raise ClientError if a quorum has signed two successors of an epoch, or an invalid one."""
         if self._fork is not None:
-            position, first, second = self._fork
+            position, signed = self._fork
             raise ClientError(
                 "epoch_conflict",
-                f"a quorum of epoch {self.documents[position].epoch} signed two successors, {first}"
-                f" and {second}; get the current epoch's hash from a member and trust that",
+                f"a quorum of epoch {self.documents[position].epoch} signed a handover to {signed};"
+                " obtain the hash of the active epoch from the members and trust that",
             )
 
     def pin(self) -> None:
@@ -113,7 +113,7 @@ class TrustedChain:
             entries = msgspec.json.decode(body, type=_Listing).epochs
             by_hash = {one.hash: one for one in entries}
             self._extend_backward(by_hash)
-            self._extend_forward(entries, by_hash)
+            self._extend_forward(entries)
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
             raise NodeError(f"invalid epoch list: {error}") from None
         if not any(format_hash(one) in by_hash for one in (*self._earlier, *self.documents)):
@@ -130,33 +130,40 @@ class TrustedChain:
             self._earlier.insert(0, _read_document(entry))
             self._book = None
 
-    def _extend_forward(self, entries: Sequence[_Entry], by_hash: dict[str, _Entry]) -> None:
+    def _extend_forward(self, entries: Sequence[_Entry]) -> None:
         successors: dict[str, list[_Entry]] = defaultdict(list)
+        handovers: dict[str, set[SignatureJson]] = defaultdict(set)
         for entry in entries:
+            handovers[entry.hash].update(entry.handover or ())
             successors[msgspec.json.decode(entry.document, type=_Link).previous].append(entry)
         position = self._pinned
         while position < (self._fork[0] if self._fork else len(self.documents)):
             document = self.documents[position]
-            listed = by_hash.get(format_hash(document))
+            handover = handovers[format_hash(document)]
             candidates = successors[format_hash(document)]
-            if len(candidates) > _SUCCESSORS_MAX:
-                raise ValueError(f"epoch {document.epoch} has over {_SUCCESSORS_MAX} successors")
+            if max(len(candidates), len(handover) / len(document.members)) > _SUCCESSORS_MAX:
+                raise ValueError(f"epoch {document.epoch} has too many successors or signatures")
             for candidate in candidates:
                 known = self.documents[position + 1 : position + 2]
-                if listed is None or candidate.hash in map(format_hash, known):
+                if candidate.hash in map(format_hash, known):
                     continue
                 following = _read_document(candidate)
-                if not _is_handed_over(document, following, listed.handover or ()):
+                if not _is_handed_over(document, following, handover):
                     continue
                 if known:
                     self._note_fork(position, known[0], following)
+                    return
+                try:
+                    EpochChain((document, following))
+                except DocumentError:
+                    self._fork = (position, f"{candidate.hash}, which cannot follow it")
                     return
                 self.documents.append(following)
                 self._book = None
             position += 1
 
     def _note_fork(self, position: int, first: Document, second: Document) -> None:
-        self._fork = (position, format_hash(first), format_hash(second))
+        self._fork = (position, f"both {format_hash(first)} and {format_hash(second)}")
 
 
 def format_hash(document: Document) -> str:
@@ -171,10 +178,6 @@ def _read_document(entry: _Entry) -> Document:
     return document
 
 
-def _is_handed_over(document: Document, following: Document, handover: Signatures) -> bool:
-    try:
-        EpochChain((document, following))
-    except DocumentError:
-        return False
+def _is_handed_over(document: Document, following: Document, handover: set[SignatureJson]) -> bool:
     signed = {(bytes.fromhex(one.signer[2:]), bytes.fromhex(one.signature[2:])) for one in handover}
     return count_handover_signers(document, following, signed) >= document.minimum_signers

@@ -41,12 +41,15 @@ class EpochTracker:
         self._refreshed = (-math.inf, -math.inf)
         self._task: asyncio.Task[None] | None = None
         self._merged = asyncio.Event()
+        self._is_closed = False
 
     async def close(self) -> None:
         """Stop a refresh that is in progress."""
+        self._is_closed = True
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
+        self._merged.set()
 
     async def ensure_fresh(self) -> None:
         """Return once the chain is recent enough to verify prices. Raises ClientError."""
@@ -61,9 +64,11 @@ class EpochTracker:
         """Wait for the next refresh. Raises ClientError."""
         before = self._refreshed
         if self._task is not None and self._merged.is_set():
-            await asyncio.shield(self._task)
+            await asyncio.wait([self._task])
         self._start()
         await self._merged.wait()
+        if self._is_closed:
+            raise ClientError("unavailable", "the client is closed")
         if self._task is not None and self._task.done():
             self._task.result()
         if self._state_error is not None:
@@ -73,7 +78,7 @@ class EpochTracker:
             raise summarize("no node provided the trusted epochs", self._failures)
 
     def _start(self) -> None:
-        if self._task is None or self._task.done():
+        if not self._is_closed and (self._task is None or self._task.done()):
             self._merged = asyncio.Event()
             self._task = asyncio.create_task(self._run(self._merged))
 

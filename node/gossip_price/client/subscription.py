@@ -12,6 +12,7 @@ from typing import Final
 from gossip_price.client.errors import ClientError, NodeError
 from gossip_price.client.node import Node, summarize
 from gossip_price.client.prices import CurrentPrice, PriceChecker, read_prices
+from gossip_price.core.epoch_book import AGE_MARGIN_S
 from gossip_price.verifier import UnprovenError
 
 BACKOFF_MIN_S: Final = 0.25
@@ -20,9 +21,9 @@ POLL_S: Final = 1.0
 #: How long to poll a node without a stream before checking whether it has one now.
 _POLLING_S: Final = 60.0
 #: Each polled price can include its epoch document, so these requests are kept small.
-_POLLED_PAIRS_MAX: Final = 50
+_POLLED_PAIRS_MAX: Final = 20
 #: A pause after each polling request and refused price, which bounds the work for one node.
-_PAUSE_S: Final = 0.1
+PAUSE_S: Final = 0.1
 _CHECK_S: Final = 1.0
 
 
@@ -40,21 +41,24 @@ class Subscription:
         self._arrived_at = time.monotonic()
         self._failures: dict[Node, UnprovenError] = {}
         self._tasks: list[asyncio.Task[None]] = []
+        self._is_closed = False
 
     async def close(self) -> None:
         """Disconnect from all nodes."""
+        self._is_closed = True
+        self._arrived.set()
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
-    async def take(self) -> CurrentPrice:
-        """Wait for the next price. Raises ClientError."""
-        while True:
+    async def take(self) -> CurrentPrice | None:
+        """Wait for the next price, or return None once closed. Raises ClientError."""
+        while not self._is_closed:
             self._arrived.clear()
             try:
                 await self._prepare()
             except ClientError as error:
-                if error.reason != "unavailable" or self._is_overdue():
+                if not self._is_temporary(error) or self._is_overdue():
                     raise
                 continue  # the tracker limits the rate of these retries
             while self._unread:
@@ -72,22 +76,30 @@ class Subscription:
             with suppress(TimeoutError):
                 async with asyncio.timeout(_CHECK_S):
                     await self._arrived.wait()
+        return None
 
     async def _prepare(self) -> None:
         if not self._tasks:
             await self._checker.require_pairs(self._pairs)
+            if self._is_closed:
+                return
             self._tasks = [asyncio.create_task(self._follow(node)) for node in self._nodes]
         for task in self._tasks:
-            if task.done():
+            if task.done() and not self._is_closed:
                 task.result()
         await self._checker.epochs.ensure_fresh()
+
+    def _is_temporary(self, error: ClientError) -> bool:
+        """Return whether retrying can help. A hash that was never found is probably wrong."""
+        is_found = bool(self._checker.epochs.chain.documents)
+        return error.reason == "unavailable" or (error.reason == "epoch_untrusted" and is_found)
 
     def _is_overdue(self) -> bool:
         """Return whether even the round after the last price would be too old by now."""
         live = self._checker.epochs.chain.list_live(time.time())
         interval = live[0].interval if live else 0
         max_age_s = self._checker.max_age_s
-        limit = interval + (interval + 60 if max_age_s is None else max_age_s)
+        limit = interval + (interval + AGE_MARGIN_S if max_age_s is None else max_age_s)
         return time.monotonic() - self._arrived_at > limit
 
     async def _follow(self, node: Node) -> None:
@@ -130,7 +142,7 @@ class Subscription:
             # An earlier release fails the whole request if one pair has no price.
             if middle := len(pairs) // 2:
                 halves = (pairs[:middle], pairs[middle:])
-        await asyncio.sleep(_PAUSE_S)
+        await asyncio.sleep(PAUSE_S)
         for half in halves:
             await self._poll(node, half)
 
@@ -146,7 +158,7 @@ class Subscription:
             except UnprovenError as error:
                 self._failures[node] = error
                 refused.add(given.report)
-                await asyncio.sleep(_PAUSE_S)
+                await asyncio.sleep(PAUSE_S)
                 continue
             self._failures.pop(node, None)
             if price.round > self._rounds[price.pair]:

@@ -1,0 +1,31 @@
+// Lets tests/unit/client control the installed client, with one JSON request and response per line.
+import { createInterface } from "node:readline";
+import { Client } from "gossip-price-verify/client";
+import { fileStorage } from "gossip-price-verify/file-storage";
+
+let client, stream;
+const commands = {
+  open({ state, ...options }) {
+    client = new Client({ ...options, storage: state && fileStorage(state) });
+  },
+  trustedEpoch: () => client.trustedEpoch,
+  latest: (pair) => client.latest(pair),
+  stream(...pairs) {
+    stream = client.stream(...pairs);
+  },
+  next: async () => (await stream.next()).value,
+  advance(seconds) {
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + 1000 * seconds;
+  },
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [name, ...values] = JSON.parse(line);
+  try {
+    console.log(JSON.stringify({ result: await commands[name](...values) }));
+  } catch ({ reason, message, causes }) {
+    console.log(JSON.stringify({ reason, message, causes }));
+  }
+}
+client?.close();

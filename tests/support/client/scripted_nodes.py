@@ -1,0 +1,174 @@
+"""HTTP servers that play honest, outdated and Byzantine nodes of a network that rotated its keys."""
+
+from __future__ import annotations
+
+import queue
+import threading
+import time
+from collections import Counter
+from contextlib import suppress
+from functools import cache
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import pairwise
+from urllib.parse import parse_qs, urlsplit
+
+import msgspec
+from msgspec.structs import replace
+
+from gossip_price.crypto import keccak256
+from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.network.planner import plan_next
+from support.protocol.crafted import hand_over
+from support.protocol.networks import SampleNetwork, make_network
+
+PAIRS = ("BTC-USD", "ETH-USD")
+HONEST = 2_500_123_456_789_012_345_678
+FORGED = 10**18
+
+
+@cache
+def make_rotation():
+    """Return the epochs that replace all four keys. Rounds last 1 s, and all epochs have started."""
+    old = make_network(4, interval=1, pairs=PAIRS, start=int(time.time()) - 86_400)
+    new = make_network(4, seed="new")
+    wanted = replace(old.document, members=new.document.members)
+    keys = {
+        address: secret
+        for one in (old, new)
+        for address, secret in zip(one.document.addresses, one.signing_secrets, strict=True)
+    }
+    way = [old]
+    while step := plan_next(
+        way[-1].document, wanted, is_proven=True, now_s=way[-1].document.start
+    ).document:
+        way.append(SampleNetwork(step, tuple(keys[one] for one in step.addresses), ()))
+    return tuple(way)
+
+
+def get_hash(network):
+    return "0x" + network.document.hash.hex()
+
+
+def follow(network, start, **changes):
+    """Return a successor with the same members."""
+    document = network.document
+    changes |= {"epoch": document.epoch + 1, "previous": get_hash(network), "start": start}
+    return SampleNetwork(replace(document, **changes), network.signing_secrets, ())
+
+
+def list_epochs(*way):
+    signed = {
+        one.document: hand_over(one, following, range(one.document.minimum_signers))
+        for one, following in pairwise(way)
+    }
+    return make_epochs(signed | {way[-1].document: ()})["epochs"]
+
+
+def sign_rows(network, round_, amount=HONEST):
+    return network.rows(network.signed(round_ - network.document.start, amount, observers=()))
+
+
+def sign_prices(network, round_, amount=HONEST):
+    return [make_price(row, network.document) for row in sign_rows(network, round_, amount)]
+
+
+class ScriptedNode(ThreadingHTTPServer):
+    """Serves `epochs` and `prices`. `faults` maps a route to a function that responds instead."""
+
+    def __init__(self, epochs, prices):
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.epochs, self.prices = epochs, prices
+        self.is_old_release = False
+        self.faults = {}
+        self.requests = Counter()
+        self.seen = []
+        self.stopped = threading.Event()
+        self._events = queue.Queue()
+        self._thread = threading.Thread(target=self.serve_forever, args=(0.005,))
+        self._thread.start()
+
+    def publish(self, prices):
+        """Send an event to the stream's reader, or close the stream if `prices` is None."""
+        self._events.put(prices)
+
+    def stop(self):
+        self.stopped.set()
+        self.shutdown()
+        self._thread.join()
+        self.server_close()
+
+    def respond(self, route, query, handler):
+        pairs = query.get("pair", [""])[0].split(",")
+        prices = [one for one in self.prices if one["pair"] in pairs]
+        if route == "epochs":
+            body = msgspec.json.encode({"epochs": self.epochs})
+            etag = f'"{keccak256(body).hex()}"'
+            is_known = handler.headers["If-None-Match"] == etag
+            self.requests["unchanged"] += is_known
+            handler.send(304 if is_known else 200, b"" if is_known else body, ETag=etag)
+        elif self.is_old_release and (route == "stream" or query.keys() != {"pair"}):
+            handler.send(400, b'{"detail": "unknown parameter"}')
+        elif route == "stream":
+            self._stream(prices, handler)
+        elif len(prices) < (len(pairs) if self.is_old_release else 1):
+            handler.send(404, b'{"detail": "no price"}')
+        else:
+            handler.send(200, msgspec.json.encode({"prices": prices}))
+
+    def _stream(self, prices, handler):
+        handler.send(200, b": keepalive\r\n\r\n")
+        while prices is not None:
+            data = msgspec.json.encode({"prices": prices})
+            handler.wfile.write(b"event: prices\ndata: " + data + b"\n\n")
+            while self._events.empty():
+                if self.stopped.wait(0.005):
+                    return
+            prices = self._events.get()
+
+
+class _Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        url = urlsplit(self.path)
+        route = url.path.rpartition("/")[2]
+        self.server.requests[route] += 1
+        self.server.seen.append((self.path, self.headers["Authorization"]))
+        fault = self.server.faults.get(route)
+        with suppress(ConnectionError):
+            if fault is None or fault(self):
+                self.server.respond(route, parse_qs(url.query), self)
+
+    def send(self, status, body=b"", **headers):
+        self.send_response(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+def delay(seconds):
+    """Return a fault that responds correctly, but late."""
+    return lambda handler: not handler.server.stopped.wait(seconds)
+
+
+def hang(handler):
+    handler.server.stopped.wait()
+
+
+def drip(handler):
+    handler.send(200)
+    while not handler.server.stopped.wait(0.01):
+        handler.wfile.write(b" ")
+
+
+def flood(handler):
+    handler.send(200)
+    while not handler.server.stopped.is_set():
+        handler.wfile.write(b" " * (1 << 20))
+
+
+def reply(status, body=b"", **headers):
+    return lambda handler: handler.send(status, body, **headers)

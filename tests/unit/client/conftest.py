@@ -1,0 +1,99 @@
+"""These tests run the Python client. scripts/test-js runs the shared ones for JavaScript too."""
+
+import os
+import time
+from contextlib import ExitStack
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from gossip_price.client import Client, epochs, subscription
+from support.client.js_client import JsClient
+from support.client.scripted_nodes import (
+    FORGED,
+    ScriptedNode,
+    get_hash,
+    list_epochs,
+    make_rotation,
+    sign_prices,
+)
+
+
+@pytest.fixture
+def js_directory():
+    """The directory in which the npm package is installed, or None to test Python."""
+    directory = os.environ.get("JS_CLIENT_DIRECTORY")
+    return directory and Path(directory)
+
+
+@pytest.fixture
+def way():
+    return make_rotation()
+
+
+@pytest.fixture
+def now():
+    return int(time.time())
+
+
+@pytest.fixture
+def serve():
+    with ExitStack() as stack:
+
+        def start(listed, prices):
+            node = ScriptedNode(listed, prices)
+            stack.callback(node.stop)
+            return node
+
+        yield start
+
+
+@pytest.fixture
+def honest(serve, way, now):
+    return serve(list_epochs(*way), sign_prices(way[-1], now - 5))
+
+
+@pytest.fixture
+def forger(serve, way, now):
+    """A node that hides all handovers and signs a newer price with the retired keys."""
+    return serve(list_epochs(way[0]), sign_prices(way[0], now + 5, FORGED))
+
+
+@pytest.fixture
+def connect(serve, way, js_directory, monkeypatch):
+    monkeypatch.setattr(epochs, "PAUSE_S", 0.02)
+    monkeypatch.setattr(epochs, "GRACE_S", 0.02)
+    monkeypatch.setattr(subscription, "BACKOFF_MIN_S", 0.02)
+    monkeypatch.setattr(subscription, "POLL_S", 0.02)
+    monkeypatch.setattr(subscription, "PAUSE_S", 0.005)
+    with ExitStack() as stack:
+
+        def start(*nodes, trust=None, **options):
+            given = [getattr(one, "url", one) for one in nodes], trust or get_hash(way[0])
+            client = (
+                JsClient(js_directory, *given, **options)
+                if js_directory
+                else Client(*given, **options)
+            )
+            stack.callback(client.close)
+            return client
+
+        yield start
+
+
+@pytest.fixture
+def advance(monkeypatch):
+    """Return a function that moves a client's monotonic clock forward."""
+    offsets = []
+    clock = SimpleNamespace(time=time.time, monotonic=lambda: time.monotonic() + sum(offsets))
+    monkeypatch.setattr(epochs, "time", clock)
+    monkeypatch.setattr(subscription, "time", clock)
+
+    def move(client, seconds):
+        if isinstance(client, JsClient):
+            client.call("advance", seconds)
+        else:
+            offsets.append(seconds)
+
+    return move

@@ -1,0 +1,111 @@
+"""`stream`, and the examples in the documentation."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from gossip_price.client import ClientError
+from support.client import scripted_nodes as nodes
+from support.client.scripted_nodes import PAIRS, follow, get_hash, list_epochs, sign_prices
+
+PAGE = Path(__file__).parents[3] / "docs/clients.md"
+
+
+def take(stream, count=1):
+    return sorted((one.pair, one.round) for one in (next(stream) for _ in range(count)))
+
+
+def test_yields_each_round_once_and_in_order(connect, serve, honest, forger, way, now):
+    other = serve(honest.epochs, honest.prices)
+    flooding = serve(honest.epochs, [])
+    flooding.faults["stream"] = nodes.flood
+    stream = connect(forger, flooding, honest, other).stream(*PAIRS)
+    assert take(stream, 2) == [(pair, now - 5) for pair in PAIRS]
+    honest.publish(sign_prices(way[-1], now - 3))
+    assert take(stream, 2) == [(pair, now - 3) for pair in PAIRS]
+    for round_ in (now - 4, now - 3, now - 2):
+        other.publish(sign_prices(way[-1], round_))
+    assert take(stream, 2) == [(pair, now - 2) for pair in PAIRS]
+    assert honest.requests["epochs"] == 1
+
+
+def test_reconnects_after_an_unrequested_pair_and_a_closed_stream(connect, honest, way, now):
+    stream = connect(honest).stream("ETH-USD")
+    next(stream)
+    for round_, event in ((now - 4, sign_prices(way[-1], now)[:1]), (now - 3, None)):
+        honest.prices = sign_prices(way[-1], round_)
+        honest.publish(event)
+        assert take(stream) == [("ETH-USD", round_)]
+    assert honest.requests["stream"] == 3
+
+
+def test_follows_a_handover_when_a_price_names_the_new_epoch(connect, honest, way, now):
+    stream = connect(honest).stream("ETH-USD")
+    next(stream)
+    following = follow(way[-1], now - 2)
+    honest.epochs = list_epochs(*way, following)
+    honest.publish(sign_prices(following, now - 2)[1:])
+    assert next(stream).epoch == get_hash(following)
+
+
+def test_raises_when_no_valid_price_arrives(connect, honest, forger, advance):
+    client = connect(honest, forger)
+    stream = client.stream("ETH-USD")
+    next(stream)
+    advance(client, 63)
+    with pytest.raises(ClientError, match="no valid price for") as caught:
+        next(stream)
+    assert len(caught.value.causes) == 2
+
+
+def test_polls_an_old_release_despite_a_pair_without_price(connect, honest, way, now):
+    honest.is_old_release = True
+    del honest.prices[0]
+    client = connect(honest)
+    assert client.latest("ETH-USD").round == now - 5
+    stream = client.stream(*PAIRS)
+    assert take(stream) == [("ETH-USD", now - 5)]
+    honest.prices = sign_prices(way[-1], now - 4)
+    assert take(stream, 2) == [(pair, now - 4) for pair in PAIRS]
+
+
+class _EnoughError(Exception):
+    pass
+
+
+def run_example(code, js_directory, directory):
+    """Return the first three lines that an example prints. It would run forever."""
+    if js_directory:
+        (js_directory / "example.js").write_text(code)
+        command = ["node", js_directory / "example.js"]
+        with subprocess.Popen(command, cwd=directory, stdout=subprocess.PIPE, text=True) as process:
+            lines = [process.stdout.readline() for _ in range(3)]
+            process.kill()
+        return lines
+    lines = []
+
+    def record(*values):
+        lines.append(" ".join(map(str, values)))
+        if len(lines) == 3:
+            raise _EnoughError
+
+    with pytest.raises(_EnoughError):
+        exec(code, {"print": record})  # noqa: S102
+    return lines
+
+
+def test_examples_accept_honest_prices_and_refuse_retired_keys(
+    honest, forger, way, js_directory, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    language = "js" if js_directory else "python"
+    examples = re.findall(f"```{language}\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    assert examples
+    for example in examples:
+        urls = {"8081": forger.url, "8082": honest.url}
+        code = re.sub(r"http://127.0.0.1:(\d+)", lambda found, urls=urls: urls[found[1]], example)
+        lines = run_example(re.sub(r"0x\w{64}", get_hash(way[0]), code), js_directory, tmp_path)
+        assert all("2500.123456789012345678" in line for line in lines), lines
+        (tmp_path / "epochs.json").unlink()

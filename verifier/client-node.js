@@ -1,0 +1,214 @@
+// HTTP requests to one untrusted node, bounded in time, size and rate.
+
+import { NodeError } from "./client-errors.js";
+import { monotonicS } from "./client-waiting.js";
+
+/** How long to wait for a node whose previous request timed out. */
+export const GRACE_S = 0.25;
+/** Limit on a response or a stream event. */
+const BYTES_MAX = 16 * 2 ** 20;
+/** Parsing many tiny objects takes far more time and memory than their size suggests. */
+const CONTAINERS_MAX = 500_000;
+/** A node sends a keepalive comment after 15 s of silence. */
+const STREAM_IDLE_S = 35;
+const STREAM_BYTES_PER_S = 2 * 2 ** 20;
+/** The least that a line or chunk counts towards the stream's rate, since each costs CPU time. */
+const LINE_BYTES_MIN = 1024;
+const PROBLEM_BYTES_MAX = 4096;
+const CAUSE_CHARS_MAX = 300;
+
+/** One node's API. `name` identifies it without the parts of its URL that can be secret. */
+export class RemoteNode {
+  /** The paths whose latest request timed out. */
+  timedOut = new Set();
+  #url;
+  #headers = {};
+  #secrets;
+  #timeoutS;
+
+  constructor(text, number, timeoutS) {
+    const { url, credentials } = parseUrl(text, number);
+    this.name = `node ${number} (${url.origin})`;
+    const parts = [url.username, url.password, url.pathname, url.search].join("/").split(/[/?&=]/);
+    if (credentials !== ":") {
+      const encoded = btoa(String.fromCharCode(...new TextEncoder().encode(credentials)));
+      this.#headers.Authorization = `Basic ${encoded}`;
+      parts.push(encoded, ...credentials.split(":"));
+    }
+    this.#secrets = [...parts, ...url.searchParams.values()]
+      .filter((one) => one.length > 3)
+      .sort((one, other) => other.length - one.length);
+    this.#url = Object.assign(url, { username: "", password: "", hash: "" });
+    this.#timeoutS = timeoutS;
+  }
+
+  /** Return an error, which may quote the node, as one short line without credentials. */
+  describe(error) {
+    let text = error instanceof NodeError ? error.message : `${error.reason}: ${error.message}`;
+    for (const secret of this.#secrets) text = text.replaceAll(secret, "***");
+    return text.slice(0, CAUSE_CHARS_MAX).replace(/\p{C}/gu, " ");
+  }
+
+  /** Return {text, etag}, where `text` is null if the response still has `etag`. */
+  async get(scope, path, query, etag) {
+    const controller = new AbortController();
+    let isLate = false;
+    const timer = setTimeout(() => {
+      isLate = true;
+      controller.abort();
+    }, 1000 * this.#timeoutS);
+    const request = async (signal) => {
+      const response = await this.#open(path, query, etag ? { "If-None-Match": etag } : {}, signal);
+      if (response.status === 304) return { text: null, etag };
+      const tag = response.headers.get("ETag") ?? "";
+      return { text: await read(response, BYTES_MAX), etag: /^[!-~]{1,200}$/.test(tag) ? tag : null };
+    };
+    try {
+      return await scope.run(request, controller);
+    } catch (error) {
+      throw isLate ? new NodeError(`no complete response within ${this.#timeoutS} s`) : wrap(error);
+    } finally {
+      clearTimeout(timer);
+      if (isLate) this.timedOut.add(path);
+      else if (!scope.isClosed) this.timedOut.delete(path);
+    }
+  }
+
+  /** Return the latest proven prices, or the settled ones of a node that has no others. */
+  async getPrices(scope, pairs) {
+    const pair = pairs.join();
+    try {
+      return (await this.get(scope, "prices/latest", { pair, state: "proven", brief: true })).text;
+    } catch (error) {
+      if (error.status !== 400) throw error;
+      return (await this.get(scope, "prices/latest", { pair })).text;
+    }
+  }
+
+  /** Yield the data of each `prices` event. Always ends by throwing NodeError. */
+  async *streamPrices(scope, pairs) {
+    const controller = new AbortController();
+    const limit = async (seconds, promise) => {
+      const expire = () => controller.abort(new NodeError("the stream timed out"));
+      const timer = setTimeout(expire, 1000 * seconds);
+      return promise.finally(() => clearTimeout(timer));
+    };
+    scope.add(controller);
+    try {
+      const [query, headers] = [{ pair: pairs.join(), brief: true }, { Accept: "text/event-stream" }];
+      const opening = this.#open("prices/stream", query, headers, controller.signal);
+      const reader = (await limit(this.#timeoutS, opening)).body.getReader();
+      let [name, data] = ["", ""];
+      for await (const line of readLines(scope, () => limit(STREAM_IDLE_S, reader.read()))) {
+        if (line.startsWith("event:")) name = line.slice(6).trim();
+        if (line.startsWith("data:")) data += `${line.slice(5)}\n`;
+        checkSize(data.length, BYTES_MAX);
+        if (line !== "") continue;
+        if (name === "prices") yield data;
+        [name, data] = ["", ""];
+      }
+      throw new NodeError("the node closed the stream");
+    } catch (error) {
+      throw wrap(error);
+    } finally {
+      scope.remove(controller);
+    }
+  }
+
+  async #open(path, query, headers, signal) {
+    const url = new URL(this.#url);
+    url.pathname = `${url.pathname.replace(/\/+$/, "")}/api/v1/${path}`;
+    for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
+    const options = { redirect: "manual", cache: "no-store", credentials: "omit", signal };
+    const response = await fetch(url, { ...options, headers: { ...this.#headers, ...headers } });
+    const { status } = response;
+    if (status === 200 || (status === 304 && "If-None-Match" in headers)) return response;
+    // A browser hides the status of a redirect.
+    if (response.type === "opaqueredirect" || (status >= 300 && status < 400))
+      throw new NodeError("redirects are not followed; use the final URL");
+    const detail = await read(response, PROBLEM_BYTES_MAX)
+      .then((text) => JSON.parse(text).detail)
+      .catch(() => null);
+    throw new NodeError(`status ${status}${typeof detail === "string" ? `: ${detail}` : ""}`, status);
+  }
+}
+
+/** Return the list of at most `limit` objects under `field` of a JSON text. Throws NodeError. */
+export function parseList(text, field, limit) {
+  const invalid = (cause) => new NodeError(`invalid list of ${field}: ${cause}`);
+  const opening = /[[{]/g;
+  for (let count = 0; opening.test(text); count++)
+    if (count > CONTAINERS_MAX) throw invalid(`it has over ${CONTAINERS_MAX} objects and lists`);
+  let list;
+  try {
+    list = JSON.parse(text)?.[field];
+  } catch {
+    throw invalid("it is not JSON");
+  }
+  if (!isList(list, limit) || !list.every((one) => typeof one === "object" && one !== null))
+    throw invalid(`expected at most ${limit} objects`);
+  return list;
+}
+
+export const isList = (value, limit) => Array.isArray(value) && value.length <= limit;
+
+function parseUrl(text, number) {
+  try {
+    const url = new URL(text);
+    // An unescaped / ? or # in a password would turn the text before it into the host.
+    if (/^https?:$/.test(url.protocol) && !(url.pathname + url.search + url.hash).includes("@"))
+      return { url, credentials: decodeURIComponent(`${url.username}:${url.password}`) };
+  } catch {
+    // The platform's error would quote the URL.
+  }
+  throw new TypeError(
+    `node ${number}: expected a URL such as https://HOST:PORT, with special characters in credentials percent-encoded`,
+  );
+}
+
+function wrap(error) {
+  if (error instanceof NodeError) return error;
+  return new NodeError(`request failed: ${error.cause?.message || error.cause?.code || error.message}`);
+}
+
+async function read(response, limit) {
+  const [reader, decoder] = [response.body.getReader(), new TextDecoder()];
+  let [text, size] = ["", 0];
+  for (;;) {
+    const { done, value } = await reader.read();
+    if (done) return text + decoder.decode();
+    size += value.length;
+    checkSize(size, limit);
+    text += decoder.decode(value, { stream: true });
+  }
+}
+
+/** Yield a stream's lines, slowing down a node that sends more than one second's allowance. */
+async function* readLines(scope, readChunk) {
+  const decoder = new TextDecoder();
+  let [rest, busyUntil] = ["", -Infinity];
+  const charge = async (size) => {
+    const now = monotonicS();
+    busyUntil = Math.max(busyUntil, now - 1) + size / STREAM_BYTES_PER_S;
+    if (busyUntil > now) await scope.sleep(busyUntil - now);
+  };
+  while (!scope.isClosed) {
+    const { done, value } = await readChunk();
+    if (done) return;
+    await charge(value.length + LINE_BYTES_MIN);
+    const ends = decoder.decode(value, { stream: true }).split("\n");
+    const start = ends.pop();
+    for (const end of ends) {
+      if (scope.isClosed) return;
+      yield (rest + end).replace(/\r$/, "");
+      rest = "";
+      await charge(LINE_BYTES_MIN);
+    }
+    rest += start;
+    checkSize(rest.length, BYTES_MAX);
+  }
+}
+
+function checkSize(size, limit) {
+  if (size > limit) throw new NodeError(`the response exceeds the limit of ${limit / 2 ** 20} MiB`);
+}

@@ -1,0 +1,156 @@
+// Merges the price streams of all nodes into one verified stream.
+
+import { NodeError, asFailure, summarize } from "./client-errors.js";
+import { readPrices } from "./client-prices.js";
+import { monotonicS, within } from "./client-waiting.js";
+
+const BACKOFF_MIN_S = 0.25;
+const BACKOFF_MAX_S = 10;
+const POLL_S = 1;
+/** How long to poll a node without a stream before checking whether it has one now. */
+const POLLING_S = 60;
+/** Each polled price can include its epoch document, so these requests are kept small. */
+const POLLED_PAIRS_MAX = 20;
+/** A pause after each polling request and refused price, which bounds the work for one node. */
+const PAUSE_S = 0.1;
+const CHECK_S = 1;
+/** The default maximum age is two intervals plus this margin (VERIFY-3). */
+const AGE_MARGIN_S = 60;
+
+/** The prices of `pairs`, each pair's rounds in increasing order, until `scope` is closed. */
+export class Subscription {
+  #nodes;
+  #checker;
+  #pairs;
+  #scope;
+  #rounds;
+  /** Only each pair's newest price waits for a slow reader. */
+  #unread = new Map();
+  #wake = () => {};
+  #arrivedAt = monotonicS();
+  #failures = new Map();
+  #isStarted = false;
+  #bug = null;
+
+  constructor(nodes, checker, pairs, scope) {
+    this.#nodes = nodes;
+    this.#checker = checker;
+    this.#pairs = pairs;
+    this.#scope = scope;
+    this.#rounds = new Map(pairs.map((pair) => [pair, -1]));
+    scope.add({ abort: () => this.#wake() });
+  }
+
+  /** Wait for the next price, or return null once the scope is closed. Throws ClientError. */
+  async take() {
+    while (!this.#scope.isClosed) {
+      const arrived = new Promise((resolve) => (this.#wake = resolve));
+      try {
+        await this.#prepare();
+      } catch (error) {
+        if (!this.#isTemporary(error) || this.#isOverdue()) throw error;
+        continue; // the tracker limits the rate of these retries
+      }
+      for (const [pair, { node, price }] of this.#unread) {
+        this.#unread.delete(pair);
+        try {
+          this.#checker.recheck(price);
+          return price;
+        } catch (error) {
+          this.#failures.set(node, asFailure(error));
+        }
+      }
+      if (this.#isOverdue()) {
+        const silent = this.#nodes.map((node) => [node, new NodeError("it sent no newer price")]);
+        const waited = Math.round(monotonicS() - this.#arrivedAt);
+        throw summarize(`no valid price for ${waited} s`, new Map([...silent, ...this.#failures]));
+      }
+      await within(CHECK_S, arrived);
+    }
+    return null;
+  }
+
+  async #prepare() {
+    if (!this.#isStarted) {
+      await this.#checker.requirePairs(this.#pairs);
+      this.#isStarted = true;
+      for (const node of this.#nodes) this.#follow(node).catch((error) => (this.#bug = error));
+    }
+    if (this.#bug) throw this.#bug;
+    await this.#checker.epochs.ensureFresh();
+  }
+
+  /** Whether retrying can help. A hash that was never found is probably wrong. */
+  #isTemporary({ reason }) {
+    const isFound = this.#checker.epochs.chain.listPinned().length > 0;
+    return reason === "unavailable" || (reason === "epoch_untrusted" && isFound);
+  }
+
+  /** Whether even the round after the last price would be too old by now. */
+  #isOverdue() {
+    const interval = this.#checker.epochs.chain.listLive()[0]?.interval ?? 0;
+    return monotonicS() - this.#arrivedAt > interval + (this.#checker.maxAge ?? interval + AGE_MARGIN_S);
+  }
+
+  async #follow(node) {
+    for (let backoff = BACKOFF_MIN_S; !this.#scope.isClosed; backoff = Math.min(2 * backoff, BACKOFF_MAX_S)) {
+      const started = monotonicS();
+      await this.#listen(node).catch((error) => this.#failures.set(node, asFailure(error)));
+      if (monotonicS() - started > BACKOFF_MAX_S) backoff = BACKOFF_MIN_S;
+      await this.#scope.sleep((backoff * (1 + Math.random())) / 2);
+    }
+  }
+
+  async #listen(node) {
+    try {
+      for await (const event of node.streamPrices(this.#scope, this.#pairs)) await this.#accept(node, event);
+    } catch (error) {
+      // An earlier release has no stream, and 503 means that the node has too many readers.
+      if (![400, 404, 503].includes(error.status)) throw error;
+    }
+    const until = monotonicS() + POLLING_S;
+    while (monotonicS() < until) {
+      for (let first = 0; first < this.#pairs.length; first += POLLED_PAIRS_MAX)
+        await this.#poll(node, this.#pairs.slice(first, first + POLLED_PAIRS_MAX));
+      await this.#scope.sleep(POLL_S);
+    }
+  }
+
+  async #poll(node, pairs) {
+    let halves = [];
+    try {
+      await this.#accept(node, await node.getPrices(this.#scope, pairs));
+    } catch (error) {
+      if (![400, 404].includes(error.status)) throw error;
+      this.#failures.set(node, error);
+      // An earlier release fails the whole request if one pair has no price.
+      const middle = pairs.length >> 1;
+      if (middle > 0) halves = [pairs.slice(0, middle), pairs.slice(middle)];
+    }
+    await this.#scope.sleep(PAUSE_S);
+    for (const half of halves) await this.#poll(node, half);
+  }
+
+  async #accept(node, text) {
+    const refused = new Set();
+    for (const given of readPrices(text)) {
+      if (!this.#rounds.has(given.pair)) throw new NodeError("it sent a pair that was not requested");
+      const report = JSON.stringify(given.report);
+      const isNewer = () => given.report.round > this.#rounds.get(given.pair);
+      if (!isNewer() || refused.has(report) || this.#scope.isClosed) continue;
+      try {
+        const price = await this.#checker.verify(given);
+        this.#failures.delete(node);
+        if (!isNewer()) continue;
+        this.#rounds.set(price.pair, price.round);
+        this.#unread.set(price.pair, { node, price });
+        this.#arrivedAt = monotonicS();
+        this.#wake();
+      } catch (error) {
+        this.#failures.set(node, asFailure(error));
+        refused.add(report);
+        await this.#scope.sleep(PAUSE_S);
+      }
+    }
+  }
+}

@@ -19,7 +19,7 @@ from gossip_price.cli.push import (
     open_wallet,
 )
 from gossip_price.evm.contracts import make_feed_code, make_network_code
-from gossip_price.evm.pusher import ETHER
+from gossip_price.evm.fees import ETHER
 from gossip_price.evm.wallet import MinedTransaction, Wallet
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain

@@ -4,26 +4,31 @@ from __future__ import annotations
 
 import argparse
 import logging
+import re
 import signal
 import sys
-import threading
+from contextlib import ExitStack
 from decimal import Decimal, DecimalException
+from functools import partial
 from pathlib import Path
 from typing import Final
 
-from prometheus_client import CollectorRegistry, start_http_server
 from web3 import Web3
-from web3.exceptions import Web3Exception
 
-from gossip_price.adapters.sources.credentials import Secrets, find_keys
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.status import DEFAULT_URL
-from gossip_price.evm.push_metrics import PushMetrics
-from gossip_price.evm.pusher import ETHER, NoNodeError, Pusher, UpdatePolicy
-from gossip_price.evm.wallet import GWEI, FeeLimitError, Wallet
+from gossip_price.evm.due import UpdatePolicy
+from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
+from gossip_price.evm.provider import BoundedProvider, check_url
+from gossip_price.evm.push_loop import PushLoop
+from gossip_price.evm.push_server import serve_status
+from gossip_price.evm.pusher import Pusher
+from gossip_price.evm.redaction import redact_url
+from gossip_price.evm.rpc_errors import RpcError
+from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
 from gossip_price.log_format import configure_logs
 from gossip_price.network.keys import KeyFormatError, parse_secret
-from gossip_price.user_files import read_secret
+from gossip_price.user_files import UserFileError, read_secret
 
 log = logging.getLogger(__name__)
 
@@ -31,17 +36,28 @@ SUCCESS: Final = 0
 FAILED: Final = 1
 USAGE_ERROR: Final = 2
 
-_RPC_TIMEOUT_S: Final = 10
-#: Failures of nodes or the RPC provider. The type is this broad because web3 does not validate
-#: responses, so a malformed one can raise any exception.
-REMOTE_ERRORS: Final = Exception
+#: Failures of the chain, its endpoint or the wallet.
+REMOTE_ERRORS: Final = (RpcError, FeeLimitError, NonceTakenError, WrongChainError, OSError)
 #: A dependency of web3 raises the limit so high that deeply nested JSON would crash the process.
 sys.setrecursionlimit(1_000)
 
 
 def add_wallet(parser: argparse.ArgumentParser) -> None:
     """Add the options for the chain's RPC endpoint, the paying wallet and the fee limit."""
-    parser.add_argument("--chain", required=True, metavar="URL", help="JSON-RPC URL of the chain")
+    chain = parser.add_mutually_exclusive_group(required=True)
+    chain.add_argument("--chain", metavar="URL", help="JSON-RPC URL of the chain")
+    chain.add_argument(
+        "--chain-file",
+        type=Path,
+        metavar="FILE",
+        help="file with that URL, which keeps an API key out of the process list",
+    )
+    parser.add_argument(
+        "--chain-id",
+        type=partial(_parse_integer, "chain ID", 1, 2**63),
+        metavar="N",
+        help="send nothing unless the chain has this ID (default: the first chain seen)",
+    )
     parser.add_argument(
         "--key",
         required=True,
@@ -60,13 +76,32 @@ def add_wallet(parser: argparse.ArgumentParser) -> None:
 
 
 def open_wallet(options: argparse.Namespace) -> tuple[Web3, Wallet]:
-    """Create the chain client and the wallet from the options. Raises OSError or KeyFormatError."""
-    chain = Web3(Web3.HTTPProvider(options.chain, request_kwargs={"timeout": _RPC_TIMEOUT_S}))
+    """Create the chain client and the wallet, and set `options.chain` from --chain-file.
+
+    Raises OSError, KeyFormatError or ValueError.
+    """
+    option = "--chain" if options.chain_file is None else "--chain-file"
+    if options.chain_file is not None:
+        options.chain = _read_option(option, options.chain_file)
     try:
-        key = parse_secret(read_secret(options.key).lower())
+        chain = Web3(BoundedProvider(options.chain.strip()))
+    except ValueError as error:
+        raise ValueError(f"{option}: {error}") from None
+    try:
+        key = parse_secret(_read_option("--key", options.key).lower())
     except KeyFormatError as error:
         raise KeyFormatError(f"--key {options.key}: {error}") from None
-    return chain, Wallet(chain, key, options.fee_max)
+    return chain, Wallet(chain, key, options.fee_max, chain_id=options.chain_id)
+
+
+def _read_option(option: str, path: Path) -> str:
+    try:
+        return read_secret(path)
+    except UserFileError as error:
+        if re.search(r":/|[@?]|[0-9a-fA-F]{32}", str(path)) or option == "--chain-file":
+            # The user may have given the secret itself instead of a file name.
+            raise OSError(f"{option}: {error.reason}") from None
+        raise
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -118,13 +153,13 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=parse_duration_option,
         default=5,
         metavar="TIME",
-        help="polling interval (default: 5s)",
+        help="polling interval; a newly proven price also starts a poll (default: 5s)",
     )
     parser.add_argument(
         "--metrics",
-        type=int,
+        type=partial(_parse_integer, "port", 0, 65535),
         metavar="PORT",
-        help="serve Prometheus metrics on this port (default: disabled)",
+        help="serve /metrics, /status, /livez and /readyz on this port (default: disabled)",
     )
     parser.add_argument(
         "--log-format", choices=("text", "json"), default="text", help="log format (default: text)"
@@ -132,81 +167,94 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--dry-run",
         action="store_true",
-        help="print the due transactions and their estimated cost, then exit",
+        help="print the due transactions, their estimated cost and any problems, then exit",
     )
     parser.epilog = (
-        "Exit codes: 0 after SIGTERM, Ctrl-C or a successful dry run, 1 if a dry run cannot query"
-        " the nodes or the chain, 2 if an option is invalid."
+        "Exit codes: 0 after SIGTERM, Ctrl-C or a successful dry run, 1 if a dry run finds a"
+        " problem, 2 if an option is invalid."
     )
 
 
 def run(options: argparse.Namespace) -> int:
     """Submit updates until SIGTERM or Ctrl-C, or perform a dry run. Return the exit code."""
     configure_logs(options.log_format, "info", sys.stdout)
-    try:
-        chain, wallet = open_wallet(options)
-        contract = Web3.to_checksum_address(options.contract)
-    except (OSError, KeyFormatError, ValueError) as error:
-        print(f"gossip-price push: {error}", file=sys.stderr)
-        return USAGE_ERROR
-    # A dry run polls only once, so a standby delay would hide every due update.
-    standby_s = 0 if options.dry_run else options.standby
-    policy = UpdatePolicy(options.deviation, options.heartbeat, standby_s)
     nodes = options.nodes or [DEFAULT_URL]
-    pusher = Pusher(chain, contract, wallet, policy, nodes=nodes, pairs=options.pairs)
-    try:
-        return _dry_run(pusher, options.chain) if options.dry_run else _push(pusher, options)
-    finally:
-        pusher.close()
+    with ExitStack() as stack:
+        try:
+            _check_options(options.contract, nodes)
+            chain, wallet = open_wallet(options)
+        except (OSError, KeyFormatError, ValueError) as error:
+            print(f"gossip-price push: {error}", file=sys.stderr)
+            return USAGE_ERROR
+        if isinstance(chain.provider, BoundedProvider):
+            stack.callback(chain.provider.close)
+        policy = UpdatePolicy(options.deviation, options.heartbeat, options.standby)
+        pusher = Pusher(chain, options.contract, wallet, policy, nodes=nodes, pairs=options.pairs)
+        stack.callback(pusher.close)
+        if options.dry_run:
+            return _dry_run(pusher)
+        loop = PushLoop(pusher, options.every, partial(_redact, urls=[options.chain, *nodes]))
+        try:
+            if options.metrics is not None:
+                stack.enter_context(serve_status(loop, options.metrics))
+        except OSError as error:
+            detail = f"cannot listen on port {options.metrics}: {error.strerror}; use another port"
+            print(f"gossip-price push: --metrics: {detail}", file=sys.stderr)
+            return USAGE_ERROR
+        for number in (signal.SIGTERM, signal.SIGINT):
+            signal.signal(number, lambda *_: loop.stop())
+        log.info("pushing", extra={"contract": pusher.contract.address, "wallet": wallet.address})
+        loop.run()
+    return SUCCESS
 
 
-def _dry_run(pusher: Pusher, chain: str) -> int:
-    try:
-        planned = list(pusher.plan())
-        balance = pusher.wallet.read_balance()
-    except REMOTE_ERRORS as error:
-        print(f"gossip-price push: {format_error(error, chain)}", file=sys.stderr)
-        return FAILED
-    for one in planned:
-        cost = one.gas * one.fee / ETHER
-        print(f"would send {one.why}\n  {one.gas:,} gas, at most {cost:.6f} ether")
-    if not planned:
+def _check_options(contract: str, nodes: list[str]) -> None:
+    """Raise ValueError without quoting the value, which may be a misplaced secret."""
+    if not re.fullmatch(r"(0[xX])?[0-9a-fA-F]{40}", contract):
+        raise ValueError("--contract: expected an address: 0x and 40 hex digits")
+    for node in nodes:
+        try:
+            check_url(node)
+        except ValueError as error:
+            raise ValueError(f"--node: {error}") from None
+
+
+def _dry_run(pusher: Pusher) -> int:
+    planned = pusher.plan()
+    problems, warnings = pusher.status.problems, pusher.status.warnings
+    for call, cost in planned:
+        print(f"would send {call.why}\n  {call.gas:,} gas, at most {cost / ETHER:.6f} ether")
+    if not planned and not problems:
         print("no update is due")
-    print(f"wallet {pusher.wallet.address} has {balance / ETHER:.6f} ether")
-    return SUCCESS
-
-
-def _push(pusher: Pusher, options: argparse.Namespace) -> int:
-    registry = CollectorRegistry()
-    metrics = PushMetrics(registry, pusher)
-    if options.metrics is not None:
-        start_http_server(options.metrics, registry=registry)
-    stop = threading.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda *_: stop.set())
-    log.info("pushing", extra={"contract": options.contract, "wallet": pusher.wallet.address})
-    last_failure = ""
-    while not stop.is_set():
-        failure = ""
-        for step in (pusher.poll, metrics.update):
-            try:
-                step()
-            except REMOTE_ERRORS as error:
-                failure = failure or format_error(error, options.chain)
-        if failure and failure != last_failure:
-            log.warning("no_answer", extra={"detail": failure})
-        elif last_failure and not failure:
-            log.info("answers_again")
-        last_failure = failure
-        stop.wait(options.every)
-    return SUCCESS
+    if pusher.balance is not None:
+        print(f"wallet {pusher.wallet.address} has {pusher.balance / ETHER:.6f} ether")
+    for reason, detail in warnings.items():
+        if not (planned and reason == "never_pushed"):
+            print(f"warning: {reason}: {detail}", file=sys.stderr)
+    for reason, detail in problems.items():
+        print(f"gossip-price push: {reason}: {detail}", file=sys.stderr)
+    return FAILED if problems else SUCCESS
 
 
 def format_error(error: Exception, chain: str) -> str:
     """Format an error for the user, redacting any credentials from the RPC URL `chain`."""
-    message = Secrets(find_keys(chain)).hide(str(error))
-    is_expected = isinstance(error, NoNodeError | FeeLimitError | Web3Exception | OSError)
+    message = redact_url(str(error), chain)
+    is_expected = isinstance(error, REMOTE_ERRORS)
     return message if is_expected and message else f"{type(error).__name__}: {message}"
+
+
+def _redact(text: str, urls: list[str]) -> str:
+    for url in urls:
+        text = redact_url(text, url)
+    return text
+
+
+def _parse_integer(name: str, least: int, most: int, text: str) -> int:
+    if not (re.fullmatch(r"[0-9]{1,20}", text) and least <= int(text) <= most):
+        raise argparse.ArgumentTypeError(
+            f"invalid {name}: expected a number from {least} to {most}"
+        )
+    return int(text)
 
 
 def parse_percent(text: str) -> int:

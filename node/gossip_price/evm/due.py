@@ -1,44 +1,186 @@
-"""The deviation and heartbeat rules that decide when an on-chain price needs an update."""
+"""Pure rules that decide which prices a contract needs, and what keeps it from being served."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple
 
-from gossip_price.core.proof import format_price
+from gossip_price.core.proof import Price, format_price
+from gossip_price.evm.calldata import hash_terms
+from gossip_price.evm.lineage import Lineage
+from gossip_price.evm.node_reader import AHEAD_MAX_S, Wanted
+from gossip_price.evm.push_status import Status, list_names
+from gossip_price.evm.state import TERMS_MAX, Answer, ContractState
+from gossip_price.network.document import Document
 from gossip_price.network.durations import format_duration
 
+_PRICE_MAX: Final = 2**96 - 1
+#: An epoch's prices are not sent this close to its end, because they might be mined after it.
+_END_MARGIN_S: Final = 15
+#: Time that the nodes get, beyond two intervals and settling, before their prices count as stale.
+_STALE_MARGIN_S: Final = 60
 
-class PricePoint(NamedTuple):
-    """A price in units of 10⁻¹⁸ and its round in Unix seconds. Round 0 means there is no price."""
 
-    price: int
-    round: int
+@dataclass(frozen=True)
+class UpdatePolicy:
+    """The conditions under which a pusher updates a price.
 
-
-def find_due(
-    on_chain: Mapping[str, PricePoint],
-    newest: Mapping[str, PricePoint],
-    deviation_bp: int,
-    heartbeat_s: int,
-) -> dict[str, str]:
-    """Return the pairs that need an on-chain update, each with a human-readable reason.
-
-    A newer price is due if the contract has no price, if it differs from the contract's price by at
-    least `deviation_bp` basis points, or if it is at least `heartbeat_s` seconds newer.
+    An update is due when the price has moved by `deviation_bp` basis points or is `heartbeat_s`
+    seconds newer than the contract's. It is sent after it has been due for `standby_s` seconds.
     """
-    due = {}
-    for pair, new in newest.items():
-        old = on_chain[pair]
-        moved = abs(new.price - old.price)
-        if new.round <= old.round:
-            continue
-        if old.round == 0:
-            due[pair] = f"{format_price(new.price)}, first price"
-        elif moved * 10_000 >= deviation_bp * old.price:
-            ratio = (new.price - old.price) / old.price
-            due[pair] = f"{format_price(new.price)}, moved by {ratio:+.2%}"
-        elif new.round - old.round >= heartbeat_s:
-            age = format_duration(new.round - old.round)
-            due[pair] = f"{format_price(new.price)}, previous price is {age} old"
-    return due
+
+    deviation_bp: int
+    heartbeat_s: int
+    standby_s: int = 0
+
+
+class Update(NamedTuple):
+    """A verified price of epoch `document` that should replace the contract's answer `old`."""
+
+    price: Price
+    document: Document
+    old: Answer
+    new: Answer
+    why: str
+
+
+@dataclass(frozen=True)
+class Situation:
+    """One poll's inputs. `now_s` is the later of the wall clock `wall_s` and the block time.
+
+    `pairs` are those that the user selected, if any.
+    """
+
+    lineage: Lineage
+    state: ContractState
+    version: int
+    prices: Mapping[tuple[bytes, str], Price]
+    pairs: Sequence[str]
+    now_s: float
+    wall_s: float
+
+
+def rank(answer: Answer) -> tuple[int, int]:
+    """Return the key by which the contract orders a pair's answers."""
+    return answer.epoch_start, answer.round
+
+
+def select_wanted(lineage: Lineage, pairs: Sequence[str], now_s: float) -> Wanted:
+    """Return the active and imminent epochs, and those of their pairs that the user selected."""
+    live = [one for one, end in lineage.list_ends() if end > now_s] or [lineage.documents[-1]]
+    documents = [live[0], *(one for one in live[1:TERMS_MAX] if one.start <= now_s + AHEAD_MAX_S)]
+    known = {pair for document in documents for pair in document.pairs}
+    return Wanted(tuple(sorted(known.intersection(pairs or known))), tuple(documents))
+
+
+def explain_due(old: Answer, new: Answer, policy: UpdatePolicy) -> str:
+    """Return why `new` should replace `old`, or an empty string if it should not."""
+    if rank(new) <= rank(old):
+        return ""
+    price = format_price(new.price)
+    if old.round == 0:
+        return f"{price}, first price"
+    if old.epoch_start and old.epoch_start < new.epoch_start <= old.round:
+        return f"{price}, previous price was signed after its epoch ended"
+    if abs(new.price - old.price) * 10_000 >= policy.deviation_bp * old.price:
+        return f"{price}, moved by {(new.price - old.price) / old.price:+.2%}"
+    if new.round - old.round >= policy.heartbeat_s:
+        return f"{price}, previous price is {format_duration(new.round - old.round)} old"
+    return ""
+
+
+def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list[Update]:
+    """Return the due updates, oldest on-chain price first, and add any problems to `status`."""
+    lineage, state, now_s = situation.lineage, situation.state, situation.now_s
+    _check_epochs(lineage, now_s, status)
+    wanted = select_wanted(lineage, situation.pairs, now_s)
+    ends = dict(lineage.list_ends())
+    if ends[wanted.documents[0]] <= now_s:
+        return []
+    _check_prices(situation, wanted.documents[0], status)
+    # The pusher ends an epoch when its successor starts, even though version 1 does not.
+    usable = {
+        one: end
+        for one in wanted.documents
+        for end in [min(ends[one], state.ends.get(hash_terms(one), 0))]
+        if now_s < end - min(_END_MARGIN_S, one.interval / 2)
+    }
+    due, too_large = [], []
+    for pair in wanted.pairs:
+        for document, end in reversed(usable.items()):
+            price = situation.prices.get((document.hash, pair))
+            if price is None or price.report.round >= end:
+                continue
+            start = document.start if situation.version > 1 else 0
+            old, new = state.answers[pair], Answer(price.price, price.report.round, start)
+            if price.price > _PRICE_MAX:
+                too_large.append(pair)
+            elif why := explain_due(old, new, policy):
+                due.append(Update(price, document, old, new, f"{pair} {why}"))
+            break
+    if too_large:
+        status.add(
+            "price_too_large",
+            f"the price of {list_names(too_large)} exceeds the contract's maximum of"
+            f" {format_price(_PRICE_MAX)}; select the other pairs with --pair",
+        )
+    return sorted(due, key=lambda update: (update.old.round, update.price.pair))
+
+
+def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:
+    last = lineage.documents[-1]
+    if lineage.rivals:
+        hashes = " and ".join(sorted(f"0x{one.hash.hex()}" for one in lineage.rivals))
+        status.add(
+            "epoch_conflict",
+            f"a quorum of epoch {last.epoch} signed two successors, {hashes}, so neither is"
+            " followed; treat its keys as compromised and deploy a new contract",
+        )
+    elif lineage.unsigned is not None and lineage.unsigned.start <= now_s:
+        status.add(
+            "left_behind",
+            f"epoch {last.epoch + 1} has started, but no node has a handover signed by a quorum of"
+            f" epoch {last.epoch}; bring those members online, or deploy a new contract",
+        )
+
+
+def _check_prices(situation: Situation, active: Document, status: Status) -> None:
+    """Report the pairs of the active epoch that have no usable price."""
+    state, wall_s = situation.state, situation.wall_s
+    known = set(active.pairs)
+    if unknown := [ascii(pair[:40]) for pair in situation.pairs if pair not in known]:
+        status.add(
+            "unknown_pair",
+            f"epoch {active.epoch} has no pair {list_names(unknown)}; give --pair one of"
+            f" {list_names(active.pairs)}",
+        )
+    trusted = situation.lineage.documents[situation.lineage.position]
+    if active.epoch < trusted.epoch and not state.ends.get(hash_terms(active)):
+        detail = f"the contract's first epoch is later than the active epoch {active.epoch}"
+        status.add("no_prices", f"{detail}; wait for it to start")
+        return
+    age_max = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
+    start = active.start if situation.version > 1 else 0
+    missing, future, ages = [], [], {}
+    for pair in (pair for pair in situation.pairs or active.pairs if pair in known):
+        price, old = situation.prices.get((active.hash, pair)), state.answers[pair]
+        if price is not None:
+            if wall_s - price.report.round > age_max:
+                ages[pair] = int(wall_s - price.report.round)
+        elif not (old.round and wall_s - active.start <= age_max):
+            missing.append(pair)  # a new epoch gets some time for its first price
+        if old.round > situation.now_s + AHEAD_MAX_S and old.epoch_start >= start:
+            future.append(pair)
+    fix = "check the network with `gossip-price status`"
+    if missing:
+        status.add("no_prices", f"no node has a proven price of {list_names(missing)}; {fix}")
+    if ages:
+        age = format_duration(max(ages.values()))
+        status.add("stale_prices", f"the nodes' prices of {list_names(ages)} are {age} old; {fix}")
+    if future:
+        status.add(
+            "future_round",
+            f"the contract's price of {list_names(future)} is dated in the future and blocks"
+            " updates until then; check this host's clock, or suspect stolen keys",
+        )

@@ -1,88 +1,68 @@
 """The pusher, which compares the nodes' prices with a contract's and submits due updates.
 
-    verified prices from nodes ─┐
-                                ├→ find_due → wallet → mined, or replaced at a higher fee
-    prices in the contract ─────┘
+    node_reader → lineage ─┐
+                           ├→ due → attempts → batching → sender → wallet
+    contract_reader ───────┘
 
-Nodes are untrusted: a price is used only if a quorum of an epoch known to the contract signed it.
-The contract is read at the pending block, so several pushers rarely pay for the same update. A
-pusher with `standby_s` also waits for the others to update first.
+Nodes are untrusted: a price is used only if a quorum of an authentic epoch signed it. The contract
+and the wallet's nonce are read at the same mined block, so a transaction is planned on a state that
+includes all earlier ones.
 """
 
 from __future__ import annotations
 
-import asyncio
-import logging
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import Final
 
 import httpx
-import msgspec
 from web3 import Web3
-from web3.exceptions import ContractLogicError
 
-from gossip_price.adapters.sources.fetch import fetch, make_client
-from gossip_price.adapters.sources.response import SourceError
-from gossip_price.core.handovers import Handover, count_handover_signers
-from gossip_price.core.merkle import pad_pair
-from gossip_price.core.proof import Price, UndecidedError, UnprovenError, verify_price
-from gossip_price.evm.calldata import encode_follow, encode_update, hash_terms
-from gossip_price.evm.contracts import read_contracts
-from gossip_price.evm.due import PricePoint, find_due
-from gossip_price.evm.wallet import FeeLimitError, MinedTransaction, Wallet
-from gossip_price.formats.price_json import PriceFormatError, read_epochs, read_price
-from gossip_price.network.document import Document
-from gossip_price.network.keys import parse_address
+from gossip_price.adapters.sources.fetch import make_client
+from gossip_price.evm.attempts import HANDOVER, Attempts, Rank, Step
+from gossip_price.evm.batching import (
+    AHEAD_OF_BLOCK_S,
+    Batcher,
+    PlannedCall,
+    make_handover_step,
+    make_step,
+)
+from gossip_price.evm.calldata import hash_terms
+from gossip_price.evm.contract_reader import ContractReader
+from gossip_price.evm.due import Situation, Update, UpdatePolicy, find_due, rank, select_wanted
+from gossip_price.evm.fees import ETHER, FeeLimitError, Offer
+from gossip_price.evm.lineage import Lineage, LineageTracker
+from gossip_price.evm.node_reader import NodeReader, Wanted
+from gossip_price.evm.push_status import ProblemError, Status, StatusLog, list_names
+from gossip_price.evm.rpc import Block, Head, Rpc
+from gossip_price.evm.rpc_errors import Cause, RpcError
+from gossip_price.evm.sender import UPDATE_GAS, Sender
+from gossip_price.evm.state import Answer, ContractState
+from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
 
-log = logging.getLogger(__name__)
-
-ETHER: Final = 10**18
-_REQUEST_TIMEOUT_S: Final = 10.0
-_ERROR_LENGTH_MAX: Final = 200
-#: Maximum pairs per request and per transaction. A released node returns no more in one response,
-#: and a larger transaction might exceed the chain's size limit.
-_PAIRS_MAX: Final = 100
-#: Gas assumed per update until the first transaction is mined.
-_DEFAULT_GAS: Final = 60_000
-
-
-_T = TypeVar("_T")
-
-
-class NoNodeError(Exception):
-    """No node returned usable data. The message gives the cause."""
+_CHAIN_CHECK_S: Final = 60
+#: How long a head below an earlier one counts as a lagging backend rather than a reorganisation.
+_LAG_MAX_S: Final = 15
+_STARTING: Final = "the first poll has not finished"
 
 
 @dataclass(frozen=True)
-class UpdatePolicy:
-    """The conditions under which a pusher updates a price.
+class _Work:
+    """What the contract needs as of block `head`."""
 
-    An update is due when the price has moved by `deviation_bp` basis points or is `heartbeat_s`
-    seconds newer than the contract's. It is sent after it has been due for `standby_s` seconds.
-    """
-
-    deviation_bp: int
-    heartbeat_s: int
-    standby_s: int = 0
-
-
-@dataclass(frozen=True)
-class PlannedCall:
-    """A contract call that is due, with its reason and estimated gas and fee (wei per gas)."""
-
-    data: bytes
-    why: str
-    gas: int
-    fee: int
+    head: Head
+    lineage: Lineage
+    updates: Sequence[Update]
+    steps: Mapping[str, Step]
 
 
 class Pusher:
     """Keeps the prices in one PriceNetwork contract up to date.
 
-    `nodes` are the base URLs of the nodes' HTTP APIs. If `pairs` is empty, all pairs of the
-    contract's newest epoch are updated.
+    `nodes` are the base URLs of the nodes' HTTP APIs. If `pairs` is empty, all pairs of the active
+    epoch are updated. Other threads may read the public attributes, which polls replace whole.
     """
 
     def __init__(
@@ -96,279 +76,263 @@ class Pusher:
         pairs: Sequence[str] = (),
         client: httpx.AsyncClient | None = None,
         mono_s: Callable[[], float] = time.monotonic,
+        wall_s: Callable[[], float] = time.time,
     ) -> None:
-        self._address = Web3.to_checksum_address(contract)
-        abi = read_contracts()["PriceNetwork"].abi
-        self._contract = chain.eth.contract(address=self._address, abi=abi)
-        self.wallet = wallet
-        self._nodes, self._pairs, self._policy = nodes, pairs, policy
-        self._mono_s = mono_s
-        self._client = client or make_client()
-        self._runner = asyncio.Runner()
-        #: Epochs reported by the nodes, each with unverified handover signatures for the next.
-        self._epochs: dict[Document, Handover] = {}
-        #: When each update became due, keyed by the pair and the on-chain round it replaces.
-        self._due_since: dict[tuple[str, int], float] = {}
-        self._why = ""
-        self._warned: dict[str, str] = {}  # last warning per node URL or "contract"
-        self._gas = _DEFAULT_GAS
-        #: The contract's price for each pair at the last poll.
-        self.on_chain: Mapping[str, PricePoint] = {}
+        address = Web3.to_checksum_address(contract)
+        self._rpc, self.wallet, self._policy = Rpc(chain), wallet, policy
+        self._pairs, self._mono_s, self.wall_s = tuple(dict.fromkeys(pairs)), mono_s, wall_s
+        self.contract = ContractReader(self._rpc, address)
+        self.reader = NodeReader(nodes, client or make_client(), self._now_s, mono_s)
+        self._tracker, self._attempts, self._log = LineageTracker(), Attempts(), StatusLog()
+        self._batcher = Batcher(self._rpc, wallet.address, address, self._attempts, mono_s)
+        self.sender = Sender(
+            self._rpc,
+            wallet,
+            address,
+            attempts=self._attempts,
+            batcher=self._batcher,
+            mono_s=mono_s,
+        )
+        self._wanted = Wanted()
+        self._head: Head | None = None
+        self._head_at = self._chain_checked_at = float("-inf")
+        self._behind_since: float | None = None
+        self.status = Status({"starting": _STARTING})
+        #: The contract's price of each served pair, and the wallet's balance, as last read.
+        self.on_chain: Mapping[str, Answer] = {}
+        self.balance: int | None = None
+        #: The failure of the RPC endpoint that ended the last poll, if any.
+        self.rpc_error: RpcError | None = None
 
     def close(self) -> None:
-        """Close the HTTP connections to the nodes and the event loop that serves them."""
-        self._runner.run(self._client.aclose())
-        self._runner.close()
+        """Close the connections to the nodes."""
+        self.reader.close()
 
     def poll(self) -> None:
         """Send the next due transaction, unless an earlier one is pending and not yet stuck.
 
-        Raises NoNodeError or a web3 error.
+        Failures of the nodes and the chain are reported in `status` and the log.
         """
-        mined = self.wallet.find_mined()
-        if mined is not None:
-            self._record_mined(mined)
-        if self.wallet.sent is not None and not self.wallet.is_stuck:
-            return
-        for planned in self.plan():
-            try:
-                sent = self.wallet.send(planned.data, planned.gas, self._address)
-            except FeeLimitError as error:
-                log.warning("too_dear", extra={"why": planned.why, "detail": str(error)})
-                return
-            self._why = planned.why
-            log.info("sent", extra={"transaction": sent.hash, "why": planned.why})
-            return  # only one transaction may be pending
+        with self._reporting() as status:
+            if (work := self._observe(status)) is not None:
+                self._push(work, status)
+        self.report(self.status)
 
-    def plan(self) -> Iterator[PlannedCall]:
-        """Yield the due contract calls: any epoch handover first, then price updates.
+    def plan(self) -> list[tuple[PlannedCall, int]]:
+        """Return the due calls, each with its maximum cost in wei, and update `status`."""
+        planned: list[tuple[PlannedCall, int]] = []
+        with self._reporting() as status:
+            work = self._observe(status)
+            if work is not None and work.steps:
+                market = self.wallet.find_offer(work.head)
+                for call in self._plan(work, work.steps, market, status):
+                    planned.append((call, call.gas_limit * market.fee))  # noqa: PERF401  # may raise
+                if any(cost > (self.balance or 0) for _, cost in planned):
+                    self._report_funds(status)
+        return planned
 
-        Raises NoNodeError.
-        """
-        functions = self._contract.functions
-        newest_terms, terms_before = (
-            bytes(view().call()) for view in (functions.newest, functions.previous)
-        )
-        pairs = self._pairs or self._find_epoch(newest_terms).pairs
-        newest, has_unknown_epoch = self._find_newest(pairs, {newest_terms, terms_before})
-        if has_unknown_epoch:
-            self._fetch_epochs()
-            yield from self._plan_epoch(newest_terms)
-        # Ignore pending state when our own transaction is stuck, or its update would look done.
-        block: Any = "latest" if self.wallet.is_stuck else "pending"
-        before = {pair: known for pair, known in self.on_chain.items() if pair in pairs}
-        self.on_chain = {**before, **{pair: self._read_on_chain(pair, block) for pair in newest}}
-        known = {pair: PricePoint(one.price, one.report.round) for pair, (one, _) in newest.items()}
-        due = find_due(self.on_chain, known, self._policy.deviation_bp, self._policy.heartbeat_s)
-        now = self._mono_s()
-        # The key includes the on-chain round, so another pusher's update restarts the standby
-        # delay.
-        replaced = {pair: (pair, self.on_chain[pair].round) for pair in due}
-        self._due_since = {one: self._due_since.get(one, now) for one in replaced.values()}
-        ready = [
-            pair for pair in due if now - self._due_since[replaced[pair]] >= self._policy.standby_s
-        ]
-        for report in {newest[pair][0].report for pair in ready}:
-            together = [pair for pair in ready if newest[pair][0].report == report]
-            for chunk in _split(together):
-                price, document = newest[chunk[0]]
-                signatures = {
-                    parse_address(signer): bytes.fromhex(signature[2:])
-                    for signer, signature in price.signatures
-                }
-                call = encode_update(document, [newest[pair][0] for pair in chunk], signatures)
-                yield from self._estimate(call, "; ".join(f"{pair} {due[pair]}" for pair in chunk))
+    def report(self, status: Status) -> None:
+        """Publish a status and log what has changed."""
+        self.status = status
+        self._log.write(status, self._mono_s())
 
     def compute_age_max(self) -> int:
         """Return the age in seconds above which an on-chain price is considered stale."""
-        interval = max((document.interval for document in self._epochs), default=0)
+        interval = max((document.interval for document in self._wanted.documents), default=0)
         return 2 * (self._policy.heartbeat_s + interval)
 
     def count_updates(self, balance: int) -> float:
         """Estimate how many updates `balance` (in wei) pays for at the maximum fee."""
-        return balance / (self._gas * self.wallet.fee_max)
+        return balance / (max(1, self.sender.gas) * self.wallet.fee_max)
 
-    # --- queries to the nodes and the contract --------------------------------------------
-
-    def _find_epoch(self, terms: bytes) -> Document:
-        """Return the epoch document with the contract's epoch hash `terms`. Raises NoNodeError."""
-        if terms not in map(hash_terms, self._epochs):
-            self._fetch_epochs()
-        for document in self._epochs:
-            if hash_terms(document) == terms:
-                return document
-        raise NoNodeError(
-            f"no node knows the epoch trusted by contract {self._address}; check that the contract"
-            " and the nodes belong to the same network"
-        )
-
-    def _fetch_epochs(self) -> None:
-        """Fetch the epochs from all nodes and merge their handover signatures, still unverified."""
-        merged: dict[Document, Handover] = {}
-        for _, epochs in self._request_all("/api/v1/epochs", read_epochs):
-            for document, handover in epochs.items():
-                merged[document] = (*merged.get(document, ()), *(handover or ()))
-        self._epochs = merged
-
-    def _plan_epoch(self, terms: bytes) -> Iterator[PlannedCall]:
-        """Yield a `follow` call if a quorum of the contract's newest epoch signed a handover."""
-        for document, following in self._list_steps():
-            if hash_terms(document) != terms:
-                continue
-            signed = {
-                signer: signature
-                for signer, signature in self._epochs[document]
-                if count_handover_signers(document, following, [(signer, signature)])
-            }
-            if len(signed) >= document.minimum_signers:
-                call = encode_follow(document, following, signed)
-                yield from self._estimate(call, f"handover to epoch {following.epoch}")
-                return
-        detail = (
-            "cannot submit prices from an epoch that the contract does not know: no handover"
-            " signed by a quorum is available"
-        )
-        self._warn("contract", "left_behind", detail)
-
-    def _list_steps(self) -> Iterator[tuple[Document, Document]]:
-        documents = {document.hash: document for document in self._epochs}
-        for following in self._epochs:
-            document = documents.get(bytes.fromhex(following.previous[2:]))
-            if document is not None:
-                yield document, following
-
-    def _find_newest(
-        self, pairs: Sequence[str], terms: Collection[bytes]
-    ) -> tuple[dict[str, tuple[Price, Document]], bool]:
-        """Fetch the newest price of each pair that verifies against one of the epochs in `terms`.
-
-        Also return whether any node reported a price from another epoch.
-        """
-        newest: dict[str, tuple[Price, Document]] = {}
-        has_unknown_epoch = False
-        for node, raw in self._fetch_prices(pairs):
-            try:
-                price, document = _verify(raw, terms)
-            except UndecidedError:
-                has_unknown_epoch = True
-                continue
-            except UnprovenError as error:
-                self._warn(node, "unproven", str(error))
-                continue
-            before = newest.get(price.pair)
-            if before is None or price.report.round > before[0].report.round:
-                newest[price.pair] = price, document
-        return newest, has_unknown_epoch
-
-    def _fetch_prices(self, pairs: Sequence[str]) -> list[tuple[str, msgspec.Raw]]:
-        """Fetch the latest prices as (node, JSON) pairs.
-
-        Raises NoNodeError if a request failed on all nodes and no other request returned a price.
-        """
-        found: list[tuple[str, msgspec.Raw]] = []
-        failure: NoNodeError | None = None
-        for chunk in _split(pairs):
-            try:
-                responses = self._request_all(
-                    f"/api/v1/prices/latest?pair={','.join(chunk)}", _read_latest
-                )
-            except NoNodeError as error:
-                failure = error
-            else:
-                found += [(node, raw) for node, prices in responses for raw in prices]
-        if failure is not None and not found:
-            raise failure
-        return found
-
-    def _read_on_chain(self, pair: str, block: Any) -> PricePoint:
-        view = self._contract.functions.latest(pad_pair(pair))
-        return PricePoint(*view.call(block_identifier=block))
-
-    def _estimate(self, call: bytes, why: str) -> Iterator[PlannedCall]:
-        """Yield the call with its estimated cost, unless it would revert or exceed the fee
-        limit.
-        """
+    @contextmanager
+    def _reporting(self) -> Iterator[Status]:
+        """Collect one poll's findings, including the failure that ends it."""
+        status, self.rpc_error = Status(), None
         try:
-            gas, fee = self.wallet.estimate(call, self._address)
-        except ContractLogicError as error:
-            log.warning("refused", extra={"why": why, "detail": str(error)})
+            yield status
+        except RpcError as error:
+            self.rpc_error = error
+            fix = "check the RPC URL, its credentials and the provider"
+            if error.cause is Cause.RATE_LIMITED:
+                fix = "raise --every or the provider's quota"
+            status.add("rpc_unavailable", f"the RPC endpoint failed ({error}); {fix}")
+        except WrongChainError as error:
+            status.add("wrong_chain", str(error))
         except FeeLimitError as error:
-            log.warning("too_dear", extra={"why": why, "detail": str(error)})
-        else:
-            yield PlannedCall(call, why, gas, fee)
+            status.add("fee_limit", str(error))
+        except ProblemError as error:
+            status.add(error.reason, str(error))
+        self._check_nodes(status)
+        if self.contract.version == 1:
+            status.add(
+                "contract_outdated",
+                f"contract {self.contract.address} is version 1, which accepts prices signed by"
+                " retired keys; replace it with `gossip-price deploy`",
+            )
+        self.status = status
 
-    def _request_all(self, path: str, read: Callable[[bytes], _T]) -> list[tuple[str, _T]]:
-        """Request `path` from all nodes concurrently and return the responses that parse.
+    def _now_s(self) -> float:
+        return max(self.wall_s(), self._head.time if self._head else 0)
 
-        Raises NoNodeError if there are none.
-        """
+    # --- reading ----------------------------------------------------------------------------
 
-        async def request(node: str) -> bytes | SourceError:
-            try:
-                return (await fetch(self._client, node.rstrip("/") + path, _REQUEST_TIMEOUT_S)).body
-            except SourceError as error:
-                return error
-
-        async def request_all() -> list[bytes | SourceError]:
-            return await asyncio.gather(*map(request, self._nodes))
-
-        errors, found = [], []
-        for node, response in zip(self._nodes, self._runner.run(request_all()), strict=True):
-            try:
-                if isinstance(response, SourceError):
-                    raise response
-                found.append((node, read(response)))
-            except (SourceError, msgspec.MsgspecError, ValueError, RecursionError) as error:
-                errors.append(f"{node}: {str(error)[:_ERROR_LENGTH_MAX]}")
-        if not found:
-            raise NoNodeError("; ".join(errors))
-        return found
-
-    def _warn(self, subject: str, event: str, detail: str) -> None:
-        """Log a warning, unless it repeats the last warning about the same subject."""
-        if self._warned.get(subject) != detail:
-            self._warned[subject] = detail
-            log.warning(event, extra={"from": subject, "detail": detail})
-
-    def _record_mined(self, mined: MinedTransaction) -> None:
-        self._gas = mined.gas
-        fields = {
-            "transaction": mined.hash,
-            "gas": mined.gas,
-            "ether": f"{mined.cost / ETHER:.6f}",
-            "why": self._why,
+    def _observe(self, status: Status) -> _Work | None:
+        """Read the chain and the nodes. Return None if the endpoint is briefly behind."""
+        self.reader.refresh_epochs()
+        head = self._read_head()
+        if head is None:
+            status.problems |= self.status.problems
+            status.warnings |= self.status.warnings
+            return None
+        self.balance = self.wallet.read_balance(head)
+        self.sender.collect(head)
+        now_s = self._now_s()
+        state = self._read_state(head.number)
+        lineage = self._trace(state)
+        wanted = select_wanted(lineage, self._pairs, now_s)
+        if wanted != self._wanted:
+            self._wanted = wanted
+            state = self._read_state(head.number)
+        self.reader.refresh_prices(wanted)
+        ranks = {pair: rank(answer) for pair, answer in state.answers.items()}
+        ranks[HANDOVER] = lineage.documents[lineage.position].epoch, 0
+        self._attempts.observe(ranks)
+        hidden = self.sender.find_hidden(ranks, head, status)
+        delivered = {pair: one.step.answer for pair, one in hidden.items() if one.step.answer}
+        state = state._replace(answers={**state.answers, **delivered})
+        self.on_chain = {
+            pair: state.answers[pair] for pair in wanted.documents[0].pairs if pair in state.answers
         }
-        if mined.succeeded:
-            log.info("mined", extra=fields)
-        else:  # reverted, usually because another pusher's update was mined first
-            log.warning("mined_in_vain", extra=fields)
+        version, prices = self.contract.version or 1, self.reader.prices
+        situation = Situation(lineage, state, version, prices, self._pairs, now_s, self.wall_s())
+        updates = find_due(situation, self._policy, status)
+        steps = {update.price.pair: make_step(update) for update in updates}
+        if (handover := make_handover_step(lineage)) and HANDOVER not in hidden:
+            steps[HANDOVER] = handover
+        self._check_readiness(head, status)
+        return _Work(head, lineage, updates, steps)
 
+    def _read_head(self) -> Head | None:
+        now = self._mono_s()
+        if now - self._chain_checked_at >= _CHAIN_CHECK_S:
+            self.wallet.check_chain()
+            self._chain_checked_at = now
+        before, head = self._head, self._rpc.read_head()
+        if before is not None and head.number < before.number:
+            if self._behind_since is None:
+                self._behind_since = now
+            if now - self._behind_since < _LAG_MAX_S:
+                return None
+        if before is not None and head.number != before.number:
+            # A block that appeared since the last poll shows the chain's current time.
+            lag_s = self.wall_s() - head.time - (now - self._head_at)
+            self._batcher.is_clock_behind = lag_s > AHEAD_OF_BLOCK_S / 2
+        self._head, self._head_at, self._behind_since = head, now, None
+        return head
 
-class _Latest(msgspec.Struct, frozen=True):
-    """The response of `/api/v1/prices/latest`, with each price left undecoded."""
+    def _read_state(self, block: Block) -> ContractState:
+        terms = [hash_terms(document) for document in self._wanted.documents]
+        return self.contract.read(terms, self._wanted.pairs, block)
 
-    prices: tuple[msgspec.Raw, ...]
+    def _trace(self, state: ContractState) -> Lineage:
+        nodes = self.reader.nodes
+        responding = [node for node in nodes if not node.epochs_error] or nodes
+        views = [node.epochs for node in responding if node.epochs is not None]
+        lineage = self._tracker.trace(state.newest, views)
+        if lineage is not None:
+            return lineage
+        if any(node.epochs_error is None for node in nodes):
+            raise ProblemError("starting", _STARTING)
+        if not views:
+            raise ProblemError("nodes_unavailable", self._describe_failing_nodes())
+        raise ProblemError(
+            "wrong_network",
+            f"no node knows the epoch trusted by contract {self.contract.address}; check that the"
+            " contract and the nodes belong to the same network",
+        )
 
+    def _check_readiness(self, head: Head, status: Status) -> None:
+        """Report what would keep the next update from being sent, even if none is due."""
+        is_waiting = any(node.prices_error is None for node in self.reader.nodes)
+        if is_waiting and status.problems.pop("no_prices", None):
+            status.add("starting", _STARTING)
+        if empty := [pair for pair, answer in self.on_chain.items() if not answer.round]:
+            status.add("never_pushed", f"the contract has no price of {list_names(empty)} yet")
+        balance = self.balance or 0
+        if balance < UPDATE_GAS * self.wallet.fee_max:
+            fee = head.base_fee or self._rpc.read_gas_price()
+            if balance < UPDATE_GAS * fee:
+                self._report_funds(status)
 
-def _read_latest(response: bytes) -> tuple[msgspec.Raw, ...]:
-    return msgspec.json.decode(response, type=_Latest).prices
+    def _check_nodes(self, status: Status) -> None:
+        nodes = self.reader.nodes
+        if all(node.epochs_error for node in nodes) or all(node.prices_error for node in nodes):
+            status.add("nodes_unavailable", self._describe_failing_nodes())
+        elif any(node.epochs_error or node.prices_error for node in nodes):
+            status.add("node_failing", self._describe_failing_nodes())
+        if unproven := [f"{node.name}: {node.unproven}" for node in nodes if node.unproven]:
+            status.add("unproven", f"{list_names(unproven, '; ')}; such prices are ignored")
 
+    def _describe_failing_nodes(self) -> str:
+        errors = [
+            f"{node.name}: {error}"
+            for node in self.reader.nodes
+            if (error := node.epochs_error or node.prices_error)
+        ]
+        return f"{list_names(errors, '; ')}; check --node and the nodes"
 
-def _split(pairs: Sequence[str]) -> list[Sequence[str]]:
-    return [pairs[at : at + _PAIRS_MAX] for at in range(0, len(pairs), _PAIRS_MAX)]
+    def _report_funds(self, status: Status) -> None:
+        ether = (self.balance or 0) / ETHER
+        detail = f"wallet {self.wallet.address} has {ether:.6f} ether, too little for an update"
+        status.add("insufficient_funds", f"{detail}; fund it")
 
+    # --- sending ----------------------------------------------------------------------------
 
-def _verify(raw: msgspec.Raw, terms: Collection[bytes]) -> tuple[Price, Document]:
-    """Parse and verify a price, and return it with its epoch document.
+    def _push(self, work: _Work, status: Status) -> None:
+        now = self._mono_s()
+        waits = self._attempts.measure_waits(work.steps, now)
+        delay_s = self._policy.standby_s + self._attempts.yield_s
+        ready: dict[str, Step] = {}
+        for subject, step in work.steps.items():
+            waits[subject] -= 0 if subject == HANDOVER else delay_s
+            if hold := self._attempts.find_hold(subject, step, now):
+                status.add(hold.reason, hold.detail)
+            elif waits[subject] >= 0:
+                ready[subject] = step
+        if not self.sender.check_pending(work.steps, status) or not ready:
+            return
+        recent = {subject for subject in ready if waits[subject] < STUCK_S}
+        if recent and self.wallet.sent is None:
+            pending = self._read_pending(work)
+            for subject in recent:
+                if pending.get(subject, ()) >= ready[subject].new:
+                    del ready[subject]
+        if ready:
+            market = self.wallet.find_offer(work.head)
+            calls = self._plan(work, ready, market, status)
+            self.sender.send_first(calls, work.head, market, status)
 
-    Raises UndecidedError if the epoch's hash is not in `terms`, and UnprovenError if the price is
-    invalid.
-    """
-    try:
-        given = read_price(bytes(raw))
-    except PriceFormatError as error:
-        raise UnprovenError("malformed", str(error)) from None
-    if given.document is None or hash_terms(given.document) not in terms:
-        raise UndecidedError("unknown_epoch", "the contract does not know this epoch")
-    verify_price(given.price, given.document)
-    return given.price, given.document
+    def _read_pending(self, work: _Work) -> dict[str, Rank]:
+        """Return the ranks in the pending block, where another pusher's transaction may show.
+
+        Such a transaction may never be mined, so it only delays ours, by at most STUCK_S.
+        """
+        with suppress(RpcError, ValueError):
+            state = self.contract.peek(self._wanted.pairs)
+            ranks = {pair: rank(answer) for pair, answer in state.answers.items()}
+            for document in work.lineage.documents[work.lineage.position :]:
+                if hash_terms(document) == state.newest:
+                    ranks[HANDOVER] = document.epoch, 0
+            return ranks
+        return {}
+
+    def _plan(
+        self, work: _Work, ready: Mapping[str, Step], market: Offer, status: Status
+    ) -> Iterator[PlannedCall]:
+        """Yield the calls for the `ready` subjects: the handover first, then price updates."""
+        if HANDOVER in ready:
+            yield from self._batcher.plan_handover(work.lineage, ready[HANDOVER], work.head, status)
+        updates = [update for update in work.updates if update.price.pair in ready]
+        gas_paid = (self.balance or 0) / market.fee if market.fee else float("inf")
+        yield from self._batcher.plan_updates(updates, work.head, gas_paid, status)

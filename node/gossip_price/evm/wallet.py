@@ -1,50 +1,62 @@
 """A wallet that keeps at most one transaction pending and never exceeds a fee limit.
 
-Every transaction uses the account's next nonce as of the latest block. It therefore replaces any
-stuck transaction, including one sent before a restart, and must offer a higher fee to do so.
+Every transaction uses the account's next nonce as of a mined block. It therefore replaces any stuck
+transaction, including one sent before a restart, and the wallet needs no stored state.
 """
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
-from typing import Any, Final, Literal
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, Final
 
 from eth_account import Account
 from eth_account.signers.local import LocalAccount
 from web3 import Web3
-from web3.exceptions import TransactionNotFound, Web3RPCError
-from web3.types import TxParams
 
-GWEI: Final = 10**9
+from gossip_price.crypto import keccak256
+from gossip_price.evm.fees import FeeLimitError, Offer, list_offers, make_offer, outbid
+from gossip_price.evm.rpc import Head, Rpc
+from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
+
 #: A transaction that is still pending after this many seconds may be replaced.
 STUCK_S: Final = 60
-#: Fee multiplier for a replacement, as a fraction. Clients require 10% more; wallets add 12.5%.
-_FEE_BUMP: Final = (9, 8)
+#: How often a pending transaction is broadcast again, in case the pool has dropped it.
+_REBROADCAST_S: Final = 15
+#: How long to wait for a receipt after the nonce has moved on. Some endpoints index them late.
+_RECEIPT_WAIT_S: Final = 15
+#: How many replaced transactions are remembered. Any of them may still be mined.
+_VERSIONS_MAX: Final = 16
 #: Gas added to each estimate, because the contract's storage can change before the transaction is
 #: mined.
-_GAS_MARGIN: Final = 10_000
+GAS_MARGIN: Final = 10_000
 
 
-class FeeLimitError(Exception):
-    """The required fee per gas exceeds the configured maximum."""
+class WrongChainError(Exception):
+    """The endpoint serves another chain than the wallet is meant for."""
 
 
-@dataclass(frozen=True)
+class NonceTakenError(Exception):
+    """A transaction that the wallet does not know has used the pending transaction's nonce."""
+
+
+@dataclass
 class PendingTransaction:
-    """A pending transaction, sent at monotonic time `at` (seconds).
-
-    `fee` is the maximum fee per gas and `tip` the priority fee included in it, both in wei.
-    """
+    """The transaction that waits to be mined. Times are monotonic seconds."""
 
     hash: bytes
+    raw: bytes = field(repr=False)
     nonce: int
-    fee: int
-    tip: int
-    at: float
-    #: Hashes of replaced transactions with the same nonce. Any of them may still be mined.
-    earlier: tuple[bytes, ...] = ()
+    #: The offer that a replacement must outbid, or None if it should start from the market's.
+    offer: Offer | None
+    sent_at: float
+    rebroadcast_at: float
+    #: The maximum fee of each transaction sent with this nonce, by hash, newest last.
+    versions: dict[bytes, int]
+    #: When the nonce was first seen as used although there was no receipt.
+    used_at: float | None = None
 
 
 @dataclass(frozen=True)
@@ -52,6 +64,7 @@ class MinedTransaction:
     """The outcome of a mined transaction. `cost` is in wei; `address` is a deployed contract's."""
 
     hash: bytes
+    nonce: int
     succeeded: bool
     gas: int
     cost: int
@@ -59,7 +72,11 @@ class MinedTransaction:
 
 
 class Wallet:
-    """Signs and sends transactions from one account, paying at most `fee_max` wei per gas."""
+    """Signs and sends transactions from one account, paying at most `fee_max` wei per gas.
+
+    It signs only for `chain_id`, or else for the first chain that it sees. Methods that take a
+    `head` read that block instead of the latest one. All requests may raise RpcError.
+    """
 
     def __init__(
         self,
@@ -67,114 +84,170 @@ class Wallet:
         key: bytes,
         fee_max: int,
         mono_s: Callable[[], float] = time.monotonic,
+        *,
+        chain_id: int | None = None,
     ) -> None:
-        self._eth = chain.eth
+        self._rpc = Rpc(chain)
         self._account: LocalAccount = Account.from_key(key)
         self.fee_max = fee_max
         self._mono_s = mono_s
         self.address = self._account.address
+        self._chain_id = chain_id
+        #: The chain that the endpoint served when it was last asked.
+        self.seen_chain_id: int | None = None
         self.sent: PendingTransaction | None = None
+        self._is_legacy = False
 
-    def read_balance(self) -> int:
+    def check_chain(self) -> None:
+        """Ask the endpoint for its chain ID. Raises WrongChainError."""
+        self.seen_chain_id = self._rpc.read_chain_id()
+        if self._chain_id not in (None, self.seen_chain_id):
+            raise WrongChainError(
+                f"the RPC endpoint serves chain {self.seen_chain_id}, not {self._chain_id}; correct"
+                " the URL or --chain-id"
+            )
+        self._chain_id = self.seen_chain_id
+
+    def read_balance(self, head: Head | None = None) -> int:
         """Query the account's balance in wei."""
-        return self._eth.get_balance(self.address)
+        return self._rpc.read_balance(self.address, head.number if head else "latest")
+
+    def read_nonce(self, head: Head | None = None) -> int:
+        """Query the nonce of the account's next transaction."""
+        return self._rpc.read_nonce(self.address, head.number if head else "latest")
+
+    def find_offer(self, head: Head | None = None) -> Offer:
+        """Return the fees for a new transaction. Raises FeeLimitError."""
+        base_fee = (head or self._rpc.read_head()).base_fee
+        if base_fee is None or self._is_legacy:
+            return make_offer(None, max(self._rpc.read_gas_price(), base_fee or 0), self.fee_max)
+        try:
+            tip = self._rpc.read_tip()
+        except RpcError as error:
+            if error.cause is Cause.RATE_LIMITED:
+                raise
+            tip = max(0, self._rpc.read_gas_price() - base_fee)  # the method is not standard
+        return make_offer(base_fee, tip, self.fee_max)
 
     def estimate(self, data: bytes, to: str | None = None) -> tuple[int, int]:
         """Return the gas limit and the maximum fee per gas (wei) for sending a transaction now.
 
-        The estimate includes the effects of pending transactions. Raises ContractLogicError if the
-        call would revert, and FeeLimitError if the current fee exceeds the limit.
+        The estimate uses mined state only. Raises RpcError if the call would revert, and
+        FeeLimitError if the current fee exceeds the limit.
         """
-        call: TxParams = {"from": self.address, "data": data}
-        if to is not None:
-            call["to"] = Web3.to_checksum_address(to)
-        # A stuck transaction will be replaced, perhaps by the same call, so ignore its effects.
-        block: Literal["latest", "pending"] = "latest" if self.is_stuck else "pending"
-        return self._eth.estimate_gas(call, block) + _GAS_MARGIN, self._find_fees()[0]
+        return self._rpc.estimate_gas(self.address, to, data) + GAS_MARGIN, self.find_offer().fee
 
-    def send(self, data: bytes, gas: int, to: str | None = None) -> PendingTransaction:
+    def send(
+        self,
+        data: bytes,
+        gas: int,
+        to: str | None = None,
+        *,
+        head: Head | None = None,
+        market: Offer | None = None,
+    ) -> PendingTransaction:
         """Send a transaction with gas limit `gas`, replacing any pending one.
 
-        Without `to`, the transaction deploys a contract. Raises FeeLimitError if the required fee
-        exceeds the limit.
+        Without `to`, the transaction deploys a contract. `market` is the result of `find_offer`.
+        Raises FeeLimitError, WrongChainError, or RpcError if the endpoint rejects the transaction.
         """
-        nonce = self._eth.get_transaction_count(self.address, "latest")
-        fee, tip = self._find_fees()
-        before = self.sent
-        earlier: tuple[bytes, ...] = ()
-        if before is not None and before.nonce == nonce:
-            earlier = (before.hash, *before.earlier)
-            fee, tip = max(fee, _bump_fee(before.fee)), max(tip, _bump_fee(before.tip))
-        while True:
-            self._check(fee)
-            transaction: dict[str, Any] = {
-                "type": 2,
-                "chainId": self._eth.chain_id,
-                "nonce": nonce,
-                "gas": gas,
-                "maxFeePerGas": fee,
-                "maxPriorityFeePerGas": min(tip, fee),
-                "value": 0,
-                "data": data,
-                **({} if to is None else {"to": Web3.to_checksum_address(to)}),
-            }
-            raw = self._account.sign_transaction(transaction).raw_transaction
+        if self._chain_id is None or self._chain_id != self.seen_chain_id:
+            self.check_chain()
+        market = market or self.find_offer(head)
+        fields: dict[str, Any] = {"nonce": self.read_nonce(head), "gas": gas, "data": data}
+        if to is not None:
+            fields["to"] = Web3.to_checksum_address(to)
+        before = self.sent if self.sent and self.sent.nonce == fields["nonce"] else None
+        first = outbid(before.offer, market, self.fee_max) if before and before.offer else market
+        for offer in list_offers(first, self.fee_max):
             try:
-                found = self._eth.send_raw_transaction(raw)
-            except Web3RPCError as error:
-                if "underpriced" not in str(error):
+                return self._broadcast(fields, offer, before)
+            except RpcError as error:
+                if error.cause is Cause.TYPE_UNSUPPORTED and offer.tip is not None:
+                    self._is_legacy = True
+                    return self.send(data, gas, to, head=head)
+                if error.cause not in (Cause.UNDERPRICED, Cause.REPLACEMENT_UNDERPRICED):
+                    if before and error.cause not in TRANSIENT:
+                        before.offer = None  # the raised fee itself may be the cause
                     raise
-                # A transaction sent before a restart is pending at an unknown fee. Outbid it.
-                fee, tip = _bump_fee(fee), _bump_fee(tip)
-                continue
-            self.sent = PendingTransaction(bytes(found), nonce, fee, tip, self._mono_s(), earlier)
-            return self.sent
+                rejection = str(error)
+        raise FeeLimitError(
+            f"no fee up to the limit is accepted ({rejection}); raise --fee-max, or wait until any"
+            " pending transaction of this wallet is mined or dropped"
+        )
 
-    def find_mined(self) -> MinedTransaction | None:
+    def rebroadcast(self) -> None:
+        """Broadcast the pending transaction again, unless that was done recently."""
+        sent = self.sent
+        if sent is not None and sent.used_at is None and self._mono_s() >= sent.rebroadcast_at:
+            sent.rebroadcast_at = self._mono_s() + _REBROADCAST_S
+            with suppress(RpcError):  # usually the pool has it; the replacement reports the rest
+                self._rpc.send(sent.raw)
+
+    def find_mined(self, head: Head | None = None) -> MinedTransaction | None:
         """Return the outcome of the pending transaction once it is mined, and stop tracking it.
 
-        Return None if it is not mined yet or nothing is pending.
+        Return None if it is not mined yet or nothing is pending. Raises NonceTakenError.
         """
-        if self.sent is None:
+        sent = self.sent
+        if sent is None:
             return None
-        for hash_ in (self.sent.hash, *self.sent.earlier):
+        if self.read_nonce(head) <= sent.nonce:
+            sent.used_at = None
+            return None
+        if sent.used_at is None:
+            sent.used_at = self._mono_s()
+        for hash_, fee in reversed(sent.versions.items()):
             try:
-                receipt = self._eth.get_transaction_receipt(Web3.to_hex(hash_))
-                break
-            except TransactionNotFound:
-                continue
-        else:
+                receipt = self._rpc.read_receipt(hash_)
+            except RpcError as error:
+                if error.cause in (Cause.UNAVAILABLE, Cause.RATE_LIMITED):
+                    raise
+                continue  # geth reports an error while it indexes transactions
+            if receipt is not None:
+                self.sent = None
+                price = fee if receipt.price is None else receipt.price
+                cost = receipt.gas * price + receipt.l1_fee
+                return MinedTransaction(
+                    hash_, sent.nonce, receipt.succeeded, receipt.gas, cost, receipt.address
+                )
+        if self._mono_s() - sent.used_at < _RECEIPT_WAIT_S:
             return None
         self.sent = None
-        gas = receipt["gasUsed"]
-        cost = gas * receipt["effectiveGasPrice"]
-        return MinedTransaction(
-            hash_, receipt["status"] == 1, gas, cost, receipt["contractAddress"]
+        raise NonceTakenError(
+            f"nonce {sent.nonce} was used, but transaction 0x{sent.hash.hex()} has no receipt; use"
+            " a wallet that nothing else sends from"
         )
 
     @property
     def is_stuck(self) -> bool:
         """Whether a transaction has been pending for at least STUCK_S seconds."""
-        return self.sent is not None and self._mono_s() - self.sent.at >= STUCK_S
+        sent = self.sent
+        return bool(sent and sent.used_at is None and self._mono_s() - sent.sent_at >= STUCK_S)
 
-    def _find_fees(self) -> tuple[int, int]:
-        """Return the maximum fee and the priority fee per gas, in wei. Raises FeeLimitError.
+    def _broadcast(
+        self, fields: dict[str, Any], offer: Offer, before: PendingTransaction | None
+    ) -> PendingTransaction:
+        if offer.tip is None:
+            fees = {"gasPrice": offer.fee}
+        else:
+            fees = {"type": 2, "maxFeePerGas": offer.fee, "maxPriorityFeePerGas": offer.tip}
+        raw = self._sign({**fields, **fees, "chainId": self._chain_id, "value": 0})
+        delay_s = _REBROADCAST_S
+        try:
+            self._rpc.send(raw)
+        except RpcError as error:
+            if error.cause is Cause.UNAVAILABLE:
+                delay_s = 0  # only the response may be lost, so track it and repeat it soon
+            elif error.cause is not Cause.ALREADY_KNOWN:
+                raise
+        hash_, now = keccak256(raw), self._mono_s()
+        versions = dict(list(before.versions.items())[1 - _VERSIONS_MAX :] if before else ())
+        versions[hash_] = offer.fee
+        nonce = fields["nonce"]
+        self.sent = PendingTransaction(hash_, raw, nonce, offer, now, now + delay_s, versions)
+        return self.sent
 
-        Offering twice the base fee keeps the transaction eligible while the base fee rises for a
-        few blocks. Only the actual base fee is charged.
-        """
-        base = self._eth.get_block("latest")["baseFeePerGas"]
-        tip = self._eth.max_priority_fee
-        self._check(base + tip)
-        return min(2 * base + tip, self.fee_max), tip
-
-    def _check(self, fee: int) -> None:
-        if fee > self.fee_max:
-            raise FeeLimitError(
-                f"the required fee of {fee / GWEI:.3g} gwei per gas exceeds the limit of"
-                f" {self.fee_max / GWEI:.3g}; raise --fee-max or wait for lower fees"
-            )
-
-
-def _bump_fee(wei: int) -> int:
-    return wei * _FEE_BUMP[0] // _FEE_BUMP[1] + 1
+    def _sign(self, transaction: dict[str, Any]) -> bytes:
+        """Return the signed, encoded transaction. Nothing else uses the private key."""
+        return bytes(self._account.sign_transaction(transaction).raw_transaction)

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
+import rlp
 from eth_account import Account
-from eth_account.typed_transactions.typed_transaction import TypedTransaction
 from hexbytes import HexBytes
 
 from gossip_price.crypto import keccak256
@@ -87,10 +87,7 @@ class RpcChain:
                 for _, waiting in self.pool.values():
                     self._apply_pending(waiting)
             data = bytes(HexBytes(fields.get("data") or "0x"))
-            if not fields.get("to"):
-                self.chain.deploy(data)
-                return b"", self.chain.gas_used
-            output = self.chain.run(str(_hex(fields["to"])), data)
+            output = self.chain.run(fields.get("to"), data)
             return output, self.chain.gas_used
 
     def _apply_pending(self, fields: dict[str, Any]) -> None:
@@ -112,7 +109,15 @@ class RpcChain:
         return hex(GWEI)
 
     def _eth_get_block_by_number(self, _block: str, _is_full: bool) -> dict[str, str]:
-        return {"number": hex(self.number), "baseFeePerGas": hex(self.base_fee)}
+        return {
+            "number": hex(self.number),
+            "timestamp": hex(self.chain.time),
+            "gasLimit": hex(20_000_000),  # half of it is all that `Chain` gives a transaction
+            "baseFeePerGas": hex(self.base_fee),
+        }
+
+    def _eth_gas_price(self) -> str:
+        return hex(self.base_fee + GWEI)
 
     def _eth_call(self, fields: dict[str, Any], block: str = "latest") -> str:
         return "0x" + self._simulate(block, fields)[0].hex()
@@ -124,7 +129,7 @@ class RpcChain:
         return self.receipts.get(hash_)
 
     def _eth_send_raw_transaction(self, raw: str) -> str:
-        fields = dict(TypedTransaction.from_bytes(HexBytes(raw)).as_dict())
+        fields = decode_transaction(raw)
         sender = Account.recover_transaction(raw).lower()
         key, hash_ = (sender, int(fields["nonce"])), keccak256(bytes(HexBytes(raw)))
         before = self.pool.get(key)
@@ -138,6 +143,18 @@ class RpcChain:
 
 class RpcError(Exception):
     """An error that the provider returns as a JSON-RPC error response."""
+
+
+def decode_transaction(raw: str) -> dict[str, Any]:
+    """Return a signed transaction's fields. A legacy gas price fills both fee fields."""
+    encoded = bytes.fromhex(raw[2:])
+    if encoded[0] == 2:
+        _, nonce, tip, fee, gas, to, _, data, *_ = rlp.decode(encoded[1:])
+    else:
+        nonce, fee, gas, to, _, data, *_ = rlp.decode(encoded)
+        tip = fee
+    numbers = {"nonce": nonce, "maxFeePerGas": fee, "maxPriorityFeePerGas": tip, "gas": gas}
+    return {name: int.from_bytes(one) for name, one in numbers.items()} | {"to": to, "data": data}
 
 
 def _hex(value: Any) -> str:
@@ -173,7 +190,7 @@ def serve(chain: RpcChain) -> Iterator[str]:
             pass
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    thread = threading.Thread(target=server.serve_forever, daemon=True)
+    thread = threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True)
     thread.start()
     try:
         yield f"http://127.0.0.1:{server.server_address[1]}"

@@ -22,7 +22,8 @@ _HIDDEN: Final = "***"
 _WORD_LENGTH_MIN: Final = 4
 #: Shorter query values, such as in `type=MINI`, are treated as parameters and not as keys.
 _KEY_LENGTH_MIN: Final = 8
-_KEY_IN_PATH: Final = re.compile(r"(?=.*[0-9])(?=.*[A-Za-z]).{16,}")
+#: Any long path segment may be a key, whatever characters it has.
+_KEY_IN_PATH: Final = re.compile(r".{16,}")
 _BACKSLASHES: Final = re.compile(r"\\+")
 #: Matches an escape sequence that was truncated in the middle.
 _PARTIAL_ESCAPE: Final = re.compile(rf"[\\%&][^\s{CUT}]{{0,5}}(?={CUT})")
@@ -93,7 +94,8 @@ def find_keys(url: str) -> list[str]:
     """Return the parts of a configured URL that may be API keys or other credentials."""
     parts = urlsplit(url)
     values = [value for _, value in parse_qsl(parts.query) if len(value) >= _KEY_LENGTH_MIN]
-    segments = [name for name in parts.path.split("/") if _KEY_IN_PATH.fullmatch(name)]
+    names = (*parts.path.split("/"), *(one for one in parts.query.split("&") if "=" not in one))
+    segments = [unquote(name) for name in names if _KEY_IN_PATH.fullmatch(name)]
     userinfo = [unquote(part) for part in (parts.username, parts.password) if part]
     return [value for value in (*values, *segments, *userinfo) if "{" not in value]
 

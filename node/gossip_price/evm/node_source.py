@@ -1,0 +1,175 @@
+"""Requests to one node's HTTP API. Nothing that they return is verified here."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections import deque
+from collections.abc import AsyncGenerator, Callable, Sequence
+from typing import Final
+
+import httpx
+import msgspec
+
+from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch
+from gossip_price.adapters.sources.response import SourceError
+from gossip_price.evm.lineage import NodeEpochs
+from gossip_price.evm.redaction import redact_url
+from gossip_price.formats.price_json import read_epochs
+
+_TIMEOUT_S: Final = 10.0
+#: A stream sends a keepalive every 15 s.
+_SILENCE_MAX_S: Final = 45.0
+#: Release a0bdc29 serves at most this many pairs per request.
+PAIRS_MAX: Final = 100
+#: Limits on the extra requests per refresh that isolate failing pairs, and that retry them.
+_SEARCHES_MAX: Final = 32
+_RETRIES_MAX: Final = 2
+#: How often a node without proven prices is asked for them again, in case it was upgraded.
+_PROBE_S: Final = 300
+_ERROR_LENGTH_MAX: Final = 200
+#: Errors of a node that is down or sends junk.
+NODE_ERRORS: Final = (SourceError, httpx.HTTPError, OSError, ValueError, RecursionError)
+
+Accept = Callable[[Sequence[msgspec.Raw]], None]
+
+
+class _Prices(msgspec.Struct, frozen=True):
+    prices: tuple[msgspec.Raw, ...]
+
+
+class NodeSource:
+    """One node. `name` is its URL without the parts that could be credentials.
+
+    The errors describe the latest request of each kind. They are None before the first, and empty
+    after a success.
+    """
+
+    def __init__(self, url: str, client: httpx.AsyncClient, mono_s: Callable[[], float]) -> None:
+        self._url, self._client, self._mono_s = url.rstrip("/"), client, mono_s
+        parsed = httpx.URL(url)
+        self.name = f"{parsed.scheme}://{parsed.netloc.decode()}"
+        self.epochs: NodeEpochs | None = None
+        self.epochs_error: str | None = None
+        self.prices_error: str | None = None
+        #: Why a price in the latest response that had a newer one failed verification.
+        self.unproven = ""
+        #: The node's Retry-After delay from the latest refresh.
+        self.retry_after_s = 0
+        self._epochs_body = b""
+        self._settled_until = float("-inf")
+        #: Groups of pairs whose request failed. They are kept out of the other pairs' requests.
+        self._suspects: deque[list[str]] = deque()
+
+    async def refresh_epochs(self) -> None:
+        """Fetch the node's epochs. After a failure, the previous ones are kept."""
+        self.retry_after_s = 0
+        try:
+            body = await self._get("epochs")
+            if body != self._epochs_body or self.epochs is None:
+                self.epochs, self._epochs_body = NodeEpochs(read_epochs(body)), body
+            self.epochs_error = ""
+        except NODE_ERRORS as error:
+            self.epochs_error = self.explain(error)
+
+    async def refresh_prices(self, pairs: Sequence[str], accept: Accept) -> None:
+        """Fetch the newest price of each pair, and pass each response's prices to `accept`."""
+        try:
+            await self._fetch_all(pairs, accept)
+            self.prices_error = ""
+        except NODE_ERRORS as error:
+            self.prices_error = self.explain(error)
+
+    async def stream(self, pairs: Sequence[str]) -> AsyncGenerator[Sequence[msgspec.Raw], None]:
+        """Yield the prices of each event in the node's stream. Raises one of NODE_ERRORS."""
+        url = f"{self._url}/api/v1/prices/stream?pair={','.join(pairs)}&brief=true"
+        headers = {"accept": "text/event-stream", "accept-encoding": "identity"}
+        async with self._client.stream("GET", url, headers=headers, timeout=_SILENCE_MAX_S) as body:
+            body.raise_for_status()
+            pending = b""
+            async for chunk in body.aiter_raw():
+                *lines, pending = (pending + chunk).split(b"\n")
+                if len(pending) > BODY_BYTES_MAX:
+                    raise ValueError(f"an event exceeds {BODY_BYTES_MAX} bytes")
+                for line in lines:
+                    if line.startswith(b"data:"):
+                        yield _read_prices(line[5:])
+                await asyncio.sleep(0.01)  # limits the time that a flood can take
+
+    def explain(self, error: Exception) -> str:
+        """Describe a failure without credentials from the node's URL."""
+        self.retry_after_s = error.retry_after_s if isinstance(error, SourceError) else 0
+        message = ascii(str(error)[: 10 * _ERROR_LENGTH_MAX])[1:-1].replace("\\'", "'")
+        return redact_url(message, self._url)[:_ERROR_LENGTH_MAX] or type(error).__name__
+
+    async def _fetch_all(self, pairs: Sequence[str], accept: Accept) -> None:
+        wanted = set(pairs)
+        groups = ([pair for pair in group if pair in wanted] for group in self._suspects)
+        self._suspects = deque(filter(None, groups))
+        suspected = {pair for group in self._suspects for pair in group}
+        healthy = [pair for pair in pairs if pair not in suspected]
+        for at in range(0, len(healthy), PAIRS_MAX):
+            if not await self._fetch(healthy[at : at + PAIRS_MAX], accept):
+                self._suspect(healthy[at : at + PAIRS_MAX])
+        retries = 0
+        for _ in range(_SEARCHES_MAX):
+            if not self._suspects:
+                return
+            group = self._suspects[0]
+            if len(group) == 1 and suspected.issuperset(group):
+                retries += 1
+                if retries > min(_RETRIES_MAX, len(self._suspects)):
+                    return
+            succeeded = await self._fetch(group, accept)
+            self._suspects.popleft()
+            if not succeeded:
+                suspected.update(group if len(group) == 1 else ())
+                self._suspect(group)
+            elif retries:
+                self._suspects.clear()  # the others have probably recovered as well
+
+    def _suspect(self, group: list[str]) -> None:
+        """Queue a failed group's halves for the next requests, or a single pair for later."""
+        if len(group) == 1:
+            self._suspects.append(group)
+        else:
+            self._suspects.extendleft((group[len(group) // 2 :], group[: len(group) // 2]))
+
+    async def _fetch(self, pairs: Sequence[str], accept: Accept) -> bool:
+        """Fetch some pairs' prices. Return False if one pair may have failed the request."""
+        path = f"prices/latest?pair={','.join(pairs)}"
+        is_probe = self._mono_s() >= self._settled_until
+        if is_probe:
+            status = await self._try(f"{path}&state=proven&brief=true", accept, (400, 404))
+            if status != 400:
+                return True  # 404 means that none of the pairs has a price
+        # The 400 came from an unknown pair, or from a node that has only settled prices.
+        status = await self._try(path, accept, (400, 404, 500, 503))
+        if is_probe and status != 400:
+            self._settled_until = self._mono_s() + _PROBE_S
+        return status == 200
+
+    async def _try(self, path: str, accept: Accept, expected: Sequence[int]) -> int:
+        """Request prices and return the HTTP status, which must be 200 or `expected`."""
+        try:
+            accept(_read_prices(await self._get(path)))
+        except SourceError as error:
+            if (status := _get_status(error)) not in expected:
+                raise
+            return status
+        return 200
+
+    async def _get(self, path: str) -> bytes:
+        return (await fetch(self._client, f"{self._url}/api/v1/{path}", _TIMEOUT_S)).body
+
+
+def _read_prices(body: bytes) -> Sequence[msgspec.Raw]:
+    try:
+        return msgspec.json.decode(body, type=_Prices).prices[:PAIRS_MAX]
+    except msgspec.MsgspecError as error:
+        raise ValueError(str(error)) from None
+
+
+def _get_status(error: SourceError) -> int:
+    found = re.match(r"status ([0-9]{3})", error.detail)
+    return int(found[1]) if found else 0

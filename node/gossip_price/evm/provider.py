@@ -1,0 +1,98 @@
+"""A web3 provider for JSON-RPC over HTTP with limits on time and size.
+
+web3's own HTTPProvider has no such limits, repeats failed requests, drops JSON-RPC errors that come
+with an HTTP error status, and puts the URL in its exceptions and logs.
+"""
+
+from __future__ import annotations
+
+import os
+import ssl
+import time
+from typing import Any, Final, cast
+
+import httpx
+import msgspec
+from web3.providers import JSONBaseProvider
+from web3.types import RPCEndpoint, RPCResponse
+
+from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, USER_AGENT, explain_status
+from gossip_price.evm.redaction import redact_url
+from gossip_price.evm.rpc_errors import Cause, RpcError
+
+_TIMEOUT_S: Final = 10
+
+
+def check_url(url: str) -> None:
+    """Raise ValueError, without quoting `url`, unless it is an HTTP URL."""
+    try:
+        parsed = httpx.URL(url)
+        is_valid = parsed.scheme in ("http", "https") and parsed.host and (parsed.port or 1) < 2**16
+    except (httpx.InvalidURL, ValueError):
+        is_valid = False
+    if not is_valid:
+        raise ValueError("expected one URL that starts with http:// or https://")
+
+
+class BoundedProvider(JSONBaseProvider):
+    """Sends each request once. Raises ValueError if the URL or the environment is invalid."""
+
+    def __init__(self, url: str) -> None:
+        super().__init__()
+        check_url(url)
+        self.endpoint_uri = url
+        try:
+            bundle = os.environ.get("REQUESTS_CA_BUNDLE")
+            self._client = httpx.Client(
+                headers={"content-type": "application/json", "user-agent": USER_AGENT},
+                verify=ssl.create_default_context(cafile=bundle) if bundle else True,
+                follow_redirects=True,
+                max_redirects=3,
+                timeout=_TIMEOUT_S,
+                limits=httpx.Limits(keepalive_expiry=30),
+            )
+        except (ImportError, OSError, ValueError, httpx.InvalidURL) as error:
+            raise ValueError(
+                f"cannot use the environment's proxy or CA settings ({type(error).__name__}); check"
+                " HTTPS_PROXY, ALL_PROXY, SSL_CERT_FILE and REQUESTS_CA_BUNDLE"
+            ) from None
+
+    def close(self) -> None:
+        """Close the connections."""
+        self._client.close()
+
+    def make_request(self, method: RPCEndpoint, params: Any) -> RPCResponse:
+        """Return the decoded response. Raises RpcError if there is no JSON-RPC response."""
+        try:
+            response, body = self._post(self.encode_rpc_request(method, params))
+        except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
+            # Only the operating system's message is certain not to quote the peer.
+            reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
+            detail = redact_url(f"{type(error).__name__}{reason}", self.endpoint_uri)
+            raise RpcError(Cause.UNAVAILABLE, detail) from None
+        status = response.status_code
+        if status == 429:
+            wait_s = explain_status(429, b"", response.headers.get("retry-after", "")).retry_after_s
+            raise RpcError(Cause.RATE_LIMITED, "rate limited (status 429)", retry_after_s=wait_s)
+        if status == 413:
+            raise RpcError(Cause.TOO_LARGE, "the request is too large (status 413)")
+        try:
+            decoded = msgspec.json.decode(body)
+        except (msgspec.MsgspecError, ValueError, RecursionError):
+            decoded = None
+        if status in (401, 403) or not isinstance(decoded, dict):
+            detail = "the response is not JSON-RPC" if status == 200 else f"status {status}"
+            raise RpcError(Cause.UNAVAILABLE, detail)
+        return cast(RPCResponse, decoded)
+
+    def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
+        deadline = time.monotonic() + _TIMEOUT_S
+        body = bytearray()
+        with self._client.stream("POST", self.endpoint_uri, content=request) as response:
+            for chunk in response.iter_bytes():
+                body += chunk
+                if len(body) > BODY_BYTES_MAX:
+                    raise RpcError(Cause.UNAVAILABLE, f"response exceeds {BODY_BYTES_MAX} bytes")
+                if time.monotonic() > deadline:
+                    raise RpcError(Cause.UNAVAILABLE, f"no complete response within {_TIMEOUT_S} s")
+        return response, bytes(body)

@@ -1,0 +1,163 @@
+"""Typed JSON-RPC requests to an EVM chain.
+
+Requests go straight to web3's provider. Its middleware would add requests of its own, and reject
+the long `extraData` of proof-of-authority blocks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Final, NamedTuple, TypeVar
+
+from web3 import Web3
+from web3.types import RPCEndpoint
+
+from gossip_price.evm.redaction import redact_url
+from gossip_price.evm.rpc_errors import Cause, RpcError, classify, find_contract_error
+
+_MESSAGE_LENGTH_MAX: Final = 200
+_T = TypeVar("_T")
+
+Block = int | str
+"""A block number, `latest` or `pending`."""
+
+
+class Head(NamedTuple):
+    """The latest block. `base_fee` is in wei, and None on a chain without EIP-1559."""
+
+    number: int
+    time: int
+    gas_limit: int
+    base_fee: int | None
+
+
+@dataclass(frozen=True)
+class Receipt:
+    """A mined transaction. `price` is in wei per gas, and None if the client omits it.
+
+    `l1_fee` is what an OP Stack chain charges on top. `address` is a deployed contract's.
+    """
+
+    succeeded: bool
+    gas: int
+    price: int | None
+    l1_fee: int
+    address: str | None
+
+
+class Rpc:
+    """One chain's endpoint. Every method makes one request and raises only RpcError."""
+
+    def __init__(self, chain: Web3) -> None:
+        self._provider = chain.provider
+        self._url = str(getattr(chain.provider, "endpoint_uri", ""))
+
+    def read_chain_id(self) -> int:
+        """Return the chain's EIP-155 ID."""
+        return self._request("eth_chainId", _parse_number)
+
+    def read_head(self) -> Head:
+        """Return the latest block."""
+        return self._request("eth_getBlockByNumber", _parse_head, "latest", False)
+
+    def read_balance(self, address: str, block: Block) -> int:
+        """Return an account's balance in wei."""
+        return self._request("eth_getBalance", _parse_number, address, _format_block(block))
+
+    def read_nonce(self, address: str, block: Block) -> int:
+        """Return the number of an account's mined transactions."""
+        method = "eth_getTransactionCount"
+        return self._request(method, _parse_number, address, _format_block(block))
+
+    def read_tip(self) -> int:
+        """Return the suggested priority fee per gas, in wei."""
+        return self._request("eth_maxPriorityFeePerGas", _parse_number)
+
+    def read_gas_price(self) -> int:
+        """Return the suggested price per gas of a legacy transaction, in wei."""
+        return self._request("eth_gasPrice", _parse_number)
+
+    def read_receipt(self, hash_: bytes) -> Receipt | None:
+        """Return a transaction's receipt, or None if it is not mined."""
+        return self._request("eth_getTransactionReceipt", _parse_receipt, f"0x{hash_.hex()}")
+
+    def call(self, to: str | None, data: bytes, block: Block) -> bytes:
+        """Return the output of a call. Without `to`, `data` is creation code."""
+        return self._request("eth_call", _parse_bytes, _make_call(to, data), _format_block(block))
+
+    def estimate_gas(self, sender: str, to: str | None, data: bytes) -> int:
+        """Return the gas that a call needs in the latest block."""
+        call = {"from": sender, **_make_call(to, data)}
+        return self._request("eth_estimateGas", _parse_number, call, "latest")
+
+    def send(self, raw: bytes) -> None:
+        """Broadcast a signed transaction."""
+        self._request("eth_sendRawTransaction", _parse_bytes, f"0x{raw.hex()}")
+
+    def _request(self, method: str, parse: Callable[[Any], _T], *params: object) -> _T:
+        try:
+            response: Any = self._provider.make_request(RPCEndpoint(method), list(params))
+        except RpcError:
+            raise
+        except Exception as error:  # noqa: BLE001  # other providers' errors quote the URL
+            raise RpcError(Cause.UNAVAILABLE, f"{method}: {type(error).__name__}") from None
+        try:
+            if response.get("error") is not None:
+                raise self._explain(method, response["error"])
+            return parse(response["result"])
+        except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
+            raise RpcError(Cause.UNAVAILABLE, f"{method}: malformed response") from None
+
+    def _explain(self, method: str, error: Any) -> RpcError:
+        fields = error if isinstance(error, dict) else {"message": error}
+        message = str(fields.get("message"))[: 10 * _MESSAGE_LENGTH_MAX]
+        whole = f"{message} {str(fields.get('data') or '')[:_MESSAGE_LENGTH_MAX]}"
+        cause = classify(fields.get("code"), whole)
+        if cause is Cause.REVERTED and (name := find_contract_error(whole)):
+            return RpcError(cause, f"the contract reverts with {name}", contract_error=name)
+        printable = "".join(char if char.isprintable() else " " for char in message)
+        shown = redact_url(printable, self._url)[:_MESSAGE_LENGTH_MAX]
+        return RpcError(cause, f"{method}: {shown}")
+
+
+def _make_call(to: str | None, data: bytes) -> dict[str, str]:
+    return {**({} if to is None else {"to": to}), "data": f"0x{data.hex()}"}
+
+
+def _format_block(block: Block) -> str:
+    return hex(block) if isinstance(block, int) else block
+
+
+def _parse_number(value: Any) -> int:
+    number = value if isinstance(value, int) else int(value, 16)
+    if not 0 <= number < 2**256:
+        raise ValueError(number)
+    return number
+
+
+def _parse_optional(value: Any) -> int | None:
+    return None if value is None else _parse_number(value)
+
+
+def _parse_bytes(value: Any) -> bytes:
+    return bytes.fromhex(value.removeprefix("0x"))
+
+
+def _parse_head(block: Any) -> Head:
+    number, time, gas_limit = (_parse_number(block[n]) for n in ("number", "timestamp", "gasLimit"))
+    return Head(number, time, gas_limit, _parse_optional(block.get("baseFeePerGas")))
+
+
+def _parse_receipt(receipt: Any) -> Receipt | None:
+    # Some clients return a receipt without a block for a pending transaction.
+    if receipt is None or receipt["blockNumber"] is None:
+        return None
+    address = receipt.get("contractAddress")
+    return Receipt(
+        succeeded=_parse_number(receipt["status"]) == 1,
+        gas=_parse_number(receipt["gasUsed"]),
+        price=_parse_optional(receipt.get("effectiveGasPrice")),
+        l1_fee=_parse_optional(receipt.get("l1Fee")) or 0,
+        address=Web3.to_checksum_address(address) if address else None,
+    )

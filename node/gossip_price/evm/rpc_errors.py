@@ -1,0 +1,101 @@
+"""Classifies the errors of JSON-RPC endpoints by what the sender should do next.
+
+Clients agree on neither codes nor wording, so the class comes from the message. The patterns cover
+geth and its forks (OP Stack, Arbitrum Nitro, Bor, BNB Chain), Nethermind, Besu, Erigon, Reth and
+anvil.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, auto
+from typing import Final
+
+from gossip_price.crypto import keccak256
+from gossip_price.evm.contracts import read_contracts
+
+
+class Cause(Enum):
+    """The class of a failed request."""
+
+    #: No valid response arrived. A transaction may have been accepted all the same.
+    UNAVAILABLE = auto()
+    RATE_LIMITED = auto()
+    #: The endpoint does not have the requested block.
+    BEHIND = auto()
+    REVERTED = auto()
+    ALREADY_KNOWN = auto()
+    NONCE_USED = auto()
+    #: Another transaction with this nonce is pending, and the new one does not outbid it.
+    REPLACEMENT_UNDERPRICED = auto()
+    UNDERPRICED = auto()
+    INSUFFICIENT_FUNDS = auto()
+    #: The transaction exceeds a limit on its gas, size or total fee.
+    TOO_LARGE = auto()
+    GAS_TOO_LOW = auto()
+    TYPE_UNSUPPORTED = auto()
+    OTHER = auto()
+
+
+#: Causes that say nothing about the request itself.
+TRANSIENT: Final = frozenset({Cause.UNAVAILABLE, Cause.RATE_LIMITED, Cause.BEHIND})
+
+#: The first match wins. Messages are matched in lower case and with only their letters, because
+#: clients write the same error as `InsufficientFunds`, `INSUFFICIENT_FUNDS` or in words.
+_PATTERNS: Final = {
+    Cause.REVERTED: "revert|invalidopcode|invalidfeopcode|badinstruction",
+    Cause.ALREADY_KNOWN: "alreadyknown|(?<!un)knowntransaction|alreadyimported|withsamehash",
+    Cause.NONCE_USED: "nonce(is)?toolow|oldnonce|invalidtransactionnonce",
+    Cause.REPLACEMENT_UNDERPRICED: "replacement|couldnotreplace|ownnoncealreadyused|samenonce",
+    Cause.INSUFFICIENT_FUNDS: "insufficient(sender)?(funds|balance)|upfrontcost|notenoughfunds"
+    "|overdraft|outoffunds",
+    Cause.UNDERPRICED: "underpriced|feetoolow|gasprice(is)?(toolow|below)|lessthanblockbasefee"
+    "|tipcap.*minimum|priorityfeebelow|belowminimum|premium(is)?(negative|toolow)",
+    Cause.TOO_LARGE: "exceedsblockgaslimit|gaslimit(is)?(toohigh|reached|exceeded|capexceeded)"
+    "|gastoohigh|exceeds(max|transaction).*gaslimit|oversized|toolarge|toobig|rlptoolong"
+    "|sizeexceeded|gasrequiredexceeds|outofgas|exceedstheconfiguredcap|feecapexceeded",
+    Cause.GAS_TOO_LOW: "intrinsicgas|floordatagas",
+    Cause.TYPE_UNSUPPORTED: "type(is)?not(supported|activated)|(unsupported|invalid)transactiontype"
+    "|notsupportedtxtype|notsupportedbythecurrenthardfork|typedtransaction|rlpexpected",
+    Cause.RATE_LIMITED: "ratelimit|toomanyrequests|requestlimit|requestrate|requestcount|quota"
+    "|computeunits|^limitexceeded",
+    Cause.BEHIND: "(header|block)(forhash)?notfound|unknownblock|missingtrienode|blockoutofrange"
+    "|couldnotbefound|state(is)?(un|not)available|nostateavailable|syncing|(sync|indexing)is",
+    Cause.UNAVAILABLE: "timeout|timedout|deadlineexceeded|badgateway|unavailable|unreachable",
+}
+
+
+class RpcError(Exception):
+    """A request to the chain failed. The message contains no part of the endpoint's URL.
+
+    `contract_error` names the custom error of a revert, if the endpoint reported one.
+    """
+
+    def __init__(
+        self, cause: Cause, detail: str, *, retry_after_s: int = 0, contract_error: str = ""
+    ) -> None:
+        super().__init__(detail)
+        self.cause = cause
+        self.retry_after_s = retry_after_s
+        self.contract_error = contract_error
+
+
+def classify(code: object, message: str) -> Cause:
+    """Return the class of a JSON-RPC error. `message` should include the error's `data`."""
+    if code == 3:  # EIP-1474
+        return Cause.REVERTED
+    if code == 429:
+        return Cause.RATE_LIMITED
+    letters = re.sub("[^a-z]", "", message.lower())
+    return next((cause for cause, one in _PATTERNS.items() if re.search(one, letters)), Cause.OTHER)
+
+
+def find_contract_error(message: str) -> str:
+    """Return the PriceNetwork error whose selector or name is in `message`, or an empty string."""
+    for item in read_contracts()["PriceNetwork"].abi:
+        if item["type"] == "error":
+            name: str = item["name"]
+            signature = f"{name}({','.join(one['type'] for one in item['inputs'])})"
+            if name in message or f"0x{keccak256(signature.encode())[:4].hex()}" in message:
+                return name
+    return ""

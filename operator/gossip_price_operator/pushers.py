@@ -26,9 +26,7 @@ from gossip_price_operator.values import Blocker, Inputs, Manifest, PusherAccess
 from gossip_price_operator.workloads import get_labels, is_owned, read_workload
 
 #: What earlier releases print: their images lack the command, its packages or `--chain-file`.
-_OUTDATED: Final = re.compile(
-    r"invalid choice: 'push'|push: needs |unrecognized arguments|required: --chain\b"
-)
+_OUTDATED: Final = re.compile(r"invalid choice: 'push'|push: needs |required: --chain\b")
 _SUSPENDED: Final = Blocker(
     "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
 )

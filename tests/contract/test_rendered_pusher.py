@@ -1,0 +1,53 @@
+"""`gossip-price push` understands the arguments that the operator renders."""
+
+from __future__ import annotations
+
+import argparse
+from typing import Any
+
+from gossip_price.cli import push
+from gossip_price_operator.resources.pusher import render_pusher
+from support.kube.operator_cases import make_inputs
+from support.kube.pusher_cases import ACCEPTED, CONTRACT, make_pusher
+from support.kube.rendered import ACCESS
+
+
+def parse(entry: dict[str, Any]) -> argparse.Namespace:
+    """Return the pusher's options, asserting that the files which they name are mounted."""
+    inputs = make_inputs({"pushers": [entry]})
+    _, deployment = render_pusher(inputs, inputs.spec.pushers[0], ACCESS)
+    pod = deployment["spec"]["template"]["spec"]
+    ((container,), (volume,)) = pod["containers"], pod["volumes"]
+    parser = argparse.ArgumentParser(allow_abbrev=False)
+    push.configure(parser)
+    options = parser.parse_args(container["args"][1:])
+    items = (source["secret"]["items"][0] for source in volume["projected"]["sources"])
+    directory = container["volumeMounts"][0]["mountPath"]
+    mounted = {item["key"]: f"{directory}/{item['path']}" for item in items}
+    assert mounted == {"url": str(options.chain_file), "key": str(options.key)}
+    assert options.metrics == container["ports"][0]["containerPort"]
+    return options
+
+
+def test_every_field_reaches_the_pusher_in_its_unit() -> None:
+    fields = {"chainId": 10, "pairs": ["ETH-USD", "BTC-USD"], "deviation": "1.25%"}
+    fields |= {"heartbeat": "2h", "standby": "1m", "pollInterval": 7, "maxFee": "0.05 gwei"}
+    options = parse(make_pusher(**fields))
+    assert (options.contract, options.chain_id) == (CONTRACT, 10)
+    assert options.pairs == ["BTC-USD", "ETH-USD"]
+    assert (options.deviation, options.fee_max) == (125, 50_000_000)
+    assert (options.heartbeat, options.standby, options.every) == (7200, 60, 7)
+
+
+def test_spec_has_the_defaults_of_the_command() -> None:
+    parser = argparse.ArgumentParser()
+    push.configure(parser)
+    options = parse(make_pusher())
+    for name in ("chain_id", "pairs", "deviation", "heartbeat", "standby", "every", "fee_max"):
+        assert getattr(options, name) == parser.get_default(name)
+
+
+def test_values_at_the_limits_are_accepted() -> None:
+    for pushers in ACCEPTED:
+        for entry in pushers[:2]:
+            assert parse(entry).contract == entry["contract"]

@@ -35,11 +35,11 @@ from gossip_price.readmodel.archive import (
     TooManyStreamsError,
 )
 
-#: Maximum signatures in an event, which is encoded in one step.
+#: Maximum signatures in an event, which shortens events in large networks.
 EVENT_SIGNATURES_MAX: Final = 512
 #: Maximum total size of the epoch documents in an event.
 EVENT_DOCUMENT_BYTES_MAX: Final = 1024 * 1024
-#: Maximum size of the events kept for sharing, not counting their references to epoch documents.
+#: No further events are kept for sharing once they have this size, without epoch documents.
 SHARED_BYTES_MAX: Final = 16 * 1024 * 1024
 #: Streams of at most this many pairs have priority, for this long after a round is proven.
 PRIORITY_PAIRS_MAX: Final = 100
@@ -47,28 +47,60 @@ PRIORITY_MS: Final = 100
 _T = TypeVar("_T")
 
 
+class _Event:
+    """An event that is encoded in short steps, by whichever of its subscribers is running."""
+
+    def __init__(self, prices: Iterable[FoundPrice], options: PriceOptions) -> None:
+        self._parts: list[bytes] = []
+        #: The size without epoch documents, which are not copied. It is 0 until encoding ends.
+        self.size = 0
+        self._steps = self._run(prices, options)
+
+    async def encode(self) -> bytes:
+        """Finish encoding the event, and return it."""
+        for _ in self._steps:
+            await asyncio.sleep(0)
+        if not self._parts:
+            raise RuntimeError("cannot send the event: encoding it failed for another subscriber")
+        return b"".join(self._parts)
+
+    def _run(self, prices: Iterable[FoundPrice], options: PriceOptions) -> Iterator[None]:
+        found, encoded = [], []
+        for price in prices:
+            found.append(price)
+            encoded.append(encode_price(price, is_brief=options.is_brief))
+            yield
+        rest = {"calldata": list(iter_updates(found))} if options.has_calldata else {}
+        self._parts = [b"event: prices\ndata: ", *encode_list(encoded, rest), b"\n\n"]
+        documents = 0 if options.is_brief else sum(len(one.document.canonical) for one in found)
+        self.size = sum(map(len, self._parts)) - documents
+
+
 class SharedEvents:
     """Encodes events, and keeps those of the newest report for other subscribers."""
 
     def __init__(self) -> None:
         self._report: ProvenReport | None = None
-        self._events: dict[tuple[object, ...], list[bytes]] = {}
+        self._events: dict[tuple[object, ...], _Event] = {}
         self._size = 0
 
-    def encode(self, report: ProvenReport, pairs: Sequence[str], options: PriceOptions) -> bytes:
+    async def encode(
+        self, report: ProvenReport, pairs: Sequence[str], options: PriceOptions
+    ) -> bytes:
         """Return the event with the prices of `pairs` in `report`."""
         if self._report is None or report.rank > self._report.rank:
             self._report, self._events, self._size = report, {}, 0
         progress = (report.is_settled, report.stored_ms)
         key = (report.number, progress, options.is_brief, options.has_calldata, *pairs)
-        parts = self._events.get(key)
-        if parts is None:
-            parts = _encode_event([report.make_price(pair) for pair in pairs], options)
-            size = sum(len(part) for part in parts if part is not report.document.canonical)
-            if report is self._report and self._size + size <= SHARED_BYTES_MAX:
-                self._events[key] = parts
-                self._size += size
-        return b"".join(parts)
+        if key in self._events:
+            return await self._events[key].encode()
+        event = _Event(map(report.make_price, pairs), options)
+        if report is self._report and self._size < SHARED_BYTES_MAX:
+            self._events[key] = event
+        data = await event.encode()
+        if self._events.get(key) is event:
+            self._size += event.size
+        return data
 
 
 class PriceStream:
@@ -133,7 +165,7 @@ class PriceStream:
         for part in _split(prices, self._archive.get_documents(), options):
             if self._is_over(stream):
                 return
-            await stream.write(b"".join(_encode_event(part, options)))
+            await stream.write(await _Event(part, options).encode())
             await asyncio.sleep(0)
 
     async def _send_reports(
@@ -144,7 +176,7 @@ class PriceStream:
                 if self._is_over(stream):
                     return
                 if not options.is_too_old(report.round, self._proven.wall_ms()):
-                    await stream.write(self._shared.encode(report, part, options))
+                    await stream.write(await self._shared.encode(report, part, options))
                     await asyncio.sleep(0)
 
     def _is_over(self, stream: Stream) -> bool:
@@ -161,9 +193,3 @@ def _split(
         if not options.is_brief:
             size = min(size, max(1, EVENT_DOCUMENT_BYTES_MAX // len(document.canonical)))
     return (items[first : first + size] for first in range(0, len(items), size))
-
-
-def _encode_event(prices: Sequence[FoundPrice], options: PriceOptions) -> list[bytes]:
-    rest = {"calldata": list(iter_updates(prices))} if options.has_calldata else {}
-    encoded = [encode_price(price, is_brief=options.is_brief) for price in prices]
-    return [b"event: prices\ndata: ", *encode_list(encoded, rest), b"\n\n"]

@@ -1,9 +1,10 @@
-"""Load a pair's verified prices from a running network into pandas, and plot them.
+"""Load a pair's price history from a running network into pandas, and plot them.
 
     pip install pandas matplotlib
     python examples/dataframe.py http://127.0.0.1:8081 ETH-USD prices.png
 
-Further arguments go to `gossip-price export`, such as --since TIME or --trust HASH.
+Further arguments go to `gossip-price export`, such as --since TIME or --trust HASH. Without
+--trust, the prices are verified only against the epochs that the same node supplies.
 """
 
 import io

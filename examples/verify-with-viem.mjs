@@ -1,5 +1,9 @@
-// Recover the signers of a price using only viem: node examples/verify-with-viem.mjs < price.json
-// This is not a full verification. The package in verifier/ also checks the proof and the quorum.
+// Recover the signers of a price's report using only viem:
+//
+//     node examples/verify-with-viem.mjs < price.json
+//
+// This does not verify the price. It does not check that the price belongs to the report, that the
+// signers are a quorum of the active epoch, or that the round is recent. The client in verifier/ does.
 import { readFileSync } from "node:fs";
 import { recoverTypedDataAddress } from "viem";
 

@@ -1,9 +1,9 @@
-"""Recover the signers of a price using only eth-account.
+"""Recover the signers of a price's report using only eth-account.
 
     python examples/verify_with_eth_account.py < price.json
 
-This is not a full verification. `gossip_price.verifier` also checks that the price belongs to the
-report and that the signers are a quorum of members.
+This does not verify the price. It does not check that the price belongs to the report, that the
+signers are a quorum of the active epoch, or that the round is recent. `gossip_price.client` does.
 """
 
 import json

@@ -131,7 +131,7 @@ async def test_cors_lets_pages_resume_events_and_read_retry_after() -> None:
     }
     assert (await client.options("/api/v1/hello", headers=preflight)).status_code == 200
     response = await client.get("/api/v1/hello")
-    assert response.headers["access-control-expose-headers"] == "Retry-After"
+    assert response.headers["access-control-expose-headers"] == "Retry-After, ETag"
 
 
 @pytest.mark.parametrize(

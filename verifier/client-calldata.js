@@ -9,7 +9,8 @@ const UPDATE =
 const SELECTOR = bytesToHex(keccak_256(utf8ToBytes(UPDATE)).slice(0, 4));
 
 const word = (number) => BigInt(number).toString(16).padStart(64, "0");
-const list = (items, encode = word) => word(items.length) + items.map((one) => encode(one)).join("");
+const list = (items, encode = word) =>
+  word(items.length) + items.map((one) => encode(one)).join("");
 
 /** Encode a tuple. A bigint is a static word, and a string is dynamic data in hex. */
 function join(...parts) {
@@ -41,6 +42,9 @@ export function encodeUpdate(document, { pair, price, proof, report, signatures 
     join(...terms, list(addresses)),
     BigInt(report.round),
     word(1) + join(join(name, parsePrice(price), list(proof))),
-    join(members, list(chosen, ({ signature }) => compact(signature))),
+    join(
+      members,
+      list(chosen, ({ signature }) => compact(signature)),
+    ),
   )}`;
 }

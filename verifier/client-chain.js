@@ -77,7 +77,8 @@ export class TrustedChain {
   restore(saved) {
     const pinned = this.listPinned();
     const at = pinned.findIndex(({ hash }, index) => saved[index] && saved[index].hash !== hash);
-    if (at > 0) this.#fork = { position: at - 1, signed: `both ${pinned[at].hash} and ${saved[at].hash}` };
+    if (at > 0)
+      this.#fork = { position: at - 1, signed: `both ${pinned[at].hash} and ${saved[at].hash}` };
     if (at > 0 || saved.length <= pinned.length) return;
     this.#pinned = saved.length - 1;
     if (this.#epochs[this.#pinned]?.hash !== saved.at(-1).hash) {
@@ -97,7 +98,10 @@ export class TrustedChain {
       throw new NodeError(`invalid list of epochs: ${error.message}`);
     }
     if (!this.#known.some(({ hash }) => byHash.has(hash)))
-      throw new Unproven("epoch_untrusted", "the node does not list the trusted epoch; check hash and URL");
+      throw new Unproven(
+        "epoch_untrusted",
+        "the node does not list the trusted epoch; check hash and URL",
+      );
   }
 
   #extendBackward(byHash) {
@@ -115,7 +119,11 @@ export class TrustedChain {
   #extendForward(entries) {
     const successors = groupBy(entries, (one) => one.document?.previous);
     const copies = groupBy(entries, (one) => one.hash);
-    for (let position = this.#pinned; position < (this.#fork?.position ?? this.#epochs.length); position++) {
+    for (
+      let position = this.#pinned;
+      position < (this.#fork?.position ?? this.#epochs.length);
+      position++
+    ) {
       const epoch = this.#epochs[position];
       const handover = (copies.get(epoch.hash) ?? []).flatMap((one) => one.handover ?? []);
       const candidates = successors.get(epoch.hash) ?? [];
@@ -129,7 +137,9 @@ export class TrustedChain {
         if (verdict === "unsigned") continue;
         if (known || verdict === "invalid") {
           const { hash } = following;
-          const signed = known ? `both ${known.hash} and ${hash}` : `${hash}, which cannot follow it`;
+          const signed = known
+            ? `both ${known.hash} and ${hash}`
+            : `${hash}, which cannot follow it`;
           this.#fork = { position, signed };
           return;
         }

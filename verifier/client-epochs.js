@@ -50,7 +50,8 @@ export class EpochTracker {
     if (this.#scope.isClosed) throw new ClientError("unavailable", "the client is closed");
     if (this.#error) throw this.#error;
     this.chain.checkConflict();
-    if (this.#refreshed === before) throw summarize("no node provided the trusted epochs", this.#failures);
+    if (this.#refreshed === before)
+      throw summarize("no node provided the trusted epochs", this.#failures);
   }
 
   #start() {

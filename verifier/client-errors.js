@@ -25,7 +25,11 @@ export class NodeError extends Unproven {
 export function summarize(detail, failures) {
   const refusal = [...failures.values()].find((one) => !(one instanceof NodeError));
   const causes = [...failures].map(([node, error]) => [node.name, node.describe(error)]);
-  return new ClientError(refusal?.reason ?? "unavailable", detail, Object.fromEntries(causes.sort()));
+  return new ClientError(
+    refusal?.reason ?? "unavailable",
+    detail,
+    Object.fromEntries(causes.sort()),
+  );
 }
 
 /** Return a caught failure of a node or a price. Anything else is a bug, and is thrown again. */

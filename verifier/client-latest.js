@@ -31,7 +31,9 @@ export class LatestPrices {
     for (;;) {
       const { prices, failures } = await this.#collect(pair);
       this.#chain.checkConflict();
-      for (const [node, price] of [...prices].sort(([, one], [, other]) => other.round - one.round)) {
+      for (const [node, price] of [...prices].sort(
+        ([, one], [, other]) => other.round - one.round,
+      )) {
         try {
           this.#checker.recheck(price);
           return price;
@@ -53,14 +55,19 @@ export class LatestPrices {
       const scope = new Scope();
       const done = this.#scope
         .run(() => this.#request(node, pair, scope), scope)
-        .then((price) => prices.set(node, price), (error) => failures.set(node, error))
+        .then(
+          (price) => prices.set(node, price),
+          (error) => failures.set(node, error),
+        )
         .finally(() => pending.delete(node));
       pending.set(node, { scope, done });
     }
-    const isOfThisRound = ({ round }) => round + this.#chain.listLive()[0].interval > Date.now() / 1000;
+    const isOfThisRound = ({ round }) =>
+      round + this.#chain.listLive()[0].interval > Date.now() / 1000;
     while (pending.size > 0 && ![...prices.values()].some(isOfThisRound)) {
       const next = Promise.race([...pending.values()].map(({ done }) => done));
-      const isOptional = prices.size > 0 && [...pending.keys()].every((node) => node.timedOut.size > 0);
+      const isOptional =
+        prices.size > 0 && [...pending.keys()].every((node) => node.timedOut.size > 0);
       if (!(await (isOptional ? within(GRACE_S, next) : next))) break;
     }
     for (const [node, { scope, done }] of pending) {

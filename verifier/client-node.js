@@ -61,7 +61,10 @@ export class RemoteNode {
       const response = await this.#open(path, query, etag ? { "If-None-Match": etag } : {}, signal);
       if (response.status === 304) return { text: null, etag };
       const tag = response.headers.get("ETag") ?? "";
-      return { text: await read(response, BYTES_MAX), etag: /^[!-~]{1,200}$/.test(tag) ? tag : null };
+      return {
+        text: await read(response, BYTES_MAX),
+        etag: /^[!-~]{1,200}$/.test(tag) ? tag : null,
+      };
     };
     try {
       return await scope.run(request, controller);
@@ -95,7 +98,10 @@ export class RemoteNode {
     };
     scope.add(controller);
     try {
-      const [query, headers] = [{ pair: pairs.join(), brief: true }, { Accept: "text/event-stream" }];
+      const [query, headers] = [
+        { pair: pairs.join(), brief: true },
+        { Accept: "text/event-stream" },
+      ];
       const opening = this.#open("prices/stream", query, headers, controller.signal);
       const reader = (await limit(this.#timeoutS, opening)).body.getReader();
       let [name, data] = ["", ""];
@@ -129,7 +135,10 @@ export class RemoteNode {
     const detail = await read(response, PROBLEM_BYTES_MAX)
       .then((text) => JSON.parse(text).detail)
       .catch(() => null);
-    throw new NodeError(`status ${status}${typeof detail === "string" ? `: ${detail}` : ""}`, status);
+    throw new NodeError(
+      `status ${status}${typeof detail === "string" ? `: ${detail}` : ""}`,
+      status,
+    );
   }
 }
 
@@ -168,7 +177,9 @@ function parseUrl(text, number) {
 
 function wrap(error) {
   if (error instanceof NodeError) return error;
-  return new NodeError(`request failed: ${error.cause?.message || error.cause?.code || error.message}`);
+  return new NodeError(
+    `request failed: ${error.cause?.message || error.cause?.code || error.message}`,
+  );
 }
 
 async function read(response, limit) {

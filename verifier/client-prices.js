@@ -18,19 +18,24 @@ const matches = (pattern, value) => typeof value === "string" && pattern.test(va
 
 /** Parse the signed fields of a response or event, without verifying them. Throws NodeError. */
 export function readPrices(text) {
-  return parseList(text, "prices", PRICES_MAX).map(({ id, pair, price, report, proof, signatures }) => {
-    const { epoch, round, prices } = report ?? {};
-    const isWellFormed =
-      typeof pair === "string" &&
-      matches(PRICE, price) &&
-      Number.isSafeInteger(round) &&
-      isList(proof, PROOF_HASHES_MAX) &&
-      [id, epoch, prices, ...proof].every((one) => matches(HASH, one)) &&
-      isList(signatures, MEMBERS_MAX) &&
-      signatures.every((one) => typeof one?.signer === "string" && matches(SIGNATURE, one.signature));
-    if (!isWellFormed) throw new NodeError("invalid list of prices: a field is missing or malformed");
-    return { id, pair, price, report: { epoch, round, prices }, proof, signatures };
-  });
+  return parseList(text, "prices", PRICES_MAX).map(
+    ({ id, pair, price, report, proof, signatures }) => {
+      const { epoch, round, prices } = report ?? {};
+      const isWellFormed =
+        typeof pair === "string" &&
+        matches(PRICE, price) &&
+        Number.isSafeInteger(round) &&
+        isList(proof, PROOF_HASHES_MAX) &&
+        [id, epoch, prices, ...proof].every((one) => matches(HASH, one)) &&
+        isList(signatures, MEMBERS_MAX) &&
+        signatures.every(
+          (one) => typeof one?.signer === "string" && matches(SIGNATURE, one.signature),
+        );
+      if (!isWellFormed)
+        throw new NodeError("invalid list of prices: a field is missing or malformed");
+      return { id, pair, price, report: { epoch, round, prices }, proof, signatures };
+    },
+  );
 }
 
 /** Verifies current prices (VERIFY-3). An undefined `maxAge` selects the rule's default. */
@@ -69,7 +74,9 @@ export class PriceChecker {
       time: new Date(1000 * round),
       round,
       epoch,
-      signers: signatures.map(({ signer }) => signer).sort((one, other) => (BigInt(one) < BigInt(other) ? -1 : 1)),
+      signers: signatures
+        .map(({ signer }) => signer)
+        .sort((one, other) => (BigInt(one) < BigInt(other) ? -1 : 1)),
       calldata: encodeUpdate(view[0].document, { ...given, signatures }),
     };
   }
@@ -78,7 +85,10 @@ export class PriceChecker {
   recheck({ epoch, round }) {
     const view = this.epochs.chain.view(epoch);
     if (view === null)
-      throw new Unproven("epoch_untrusted", `no signed handover leads from the trusted epoch to ${epoch}`);
+      throw new Unproven(
+        "epoch_untrusted",
+        `no signed handover leads from the trusted epoch to ${epoch}`,
+      );
     const book = openBook([view.at(-1).hash], view);
     book.checkValid({ epoch, round });
     book.checkCurrent({ epoch, round }, { nowS: Date.now() / 1000, maxAge: this.maxAge });
@@ -89,11 +99,18 @@ export class PriceChecker {
     const { pair, price, proof, report } = given;
     const { networkId, pairs } = view[0].document;
     const key = JSON.stringify(report);
-    const isInReport = () => toHex(computeRoot(computeLeaf(pair, parsePrice(price)), proof)) === report.prices;
-    if (this.#reports.has(key) && pairs.includes(pair) && isInReport()) return this.#reports.get(key);
-    const { signers } = verifyCurrentPrice({ ...given, networkId }, view.at(-1).hash, view, { maxAge: this.maxAge });
+    const isInReport = () =>
+      toHex(computeRoot(computeLeaf(pair, parsePrice(price)), proof)) === report.prices;
+    if (this.#reports.has(key) && pairs.includes(pair) && isInReport())
+      return this.#reports.get(key);
+    const { signers } = verifyCurrentPrice({ ...given, networkId }, view.at(-1).hash, view, {
+      maxAge: this.maxAge,
+    });
     if (this.#reports.size >= REPORTS_MAX) this.#reports.clear();
-    this.#reports.set(key, given.signatures.map(({ signature }, at) => ({ signer: signers[at], signature })));
+    this.#reports.set(
+      key,
+      given.signatures.map(({ signature }, at) => ({ signer: signers[at], signature })),
+    );
     return this.#reports.get(key);
   }
 }

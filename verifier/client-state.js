@@ -9,7 +9,8 @@ export function webStorage(key, area = globalThis.localStorage) {
   return {
     load: () => area.getItem(key),
     save: (text) => area.setItem(key, text),
-    lock: (action) => globalThis.navigator?.locks?.request(`gossip-price ${key}`, action) ?? action(),
+    lock: (action) =>
+      globalThis.navigator?.locks?.request(`gossip-price ${key}`, action) ?? action(),
   };
 }
 
@@ -30,10 +31,16 @@ export class SavedState {
   async advance(epochs) {
     const extend = async () => {
       const saved = await this.#load();
-      const isBehind = saved.length < epochs.length && saved.every(({ hash }, at) => hash === epochs[at].hash);
+      const isBehind =
+        saved.length < epochs.length && saved.every(({ hash }, at) => hash === epochs[at].hash);
       if (!isBehind) return saved;
       const documents = epochs.map((one) => one.document);
-      const state = { format: 1, trust: this.#trust, newest: epochs.at(-1).hash, epochs: documents };
+      const state = {
+        format: 1,
+        trust: this.#trust,
+        newest: epochs.at(-1).hash,
+        epochs: documents,
+      };
       await this.#storage.save(`${JSON.stringify(state)}\n`);
       return epochs;
     };
@@ -49,7 +56,8 @@ export class SavedState {
 
   async #load() {
     const text = (await this.#storage.load()) ?? null;
-    if (text !== this.#cached.text) this.#cached = { text, epochs: text === null ? [] : this.#parse(text) };
+    if (text !== this.#cached.text)
+      this.#cached = { text, epochs: text === null ? [] : this.#parse(text) };
     return this.#cached.epochs;
   }
 
@@ -74,8 +82,12 @@ function readState(text) {
   try {
     const { format, trust, newest, epochs: documents } = JSON.parse(text);
     const epochs = documents.map(readEpoch);
-    const isLinked = epochs.slice(1).every(({ document }, at) => document.previous === epochs[at].hash);
-    return format === 1 && isLinked && epochs[0].hash === trust && epochs.at(-1).hash === newest ? epochs : null;
+    const isLinked = epochs
+      .slice(1)
+      .every(({ document }, at) => document.previous === epochs[at].hash);
+    return format === 1 && isLinked && epochs[0].hash === trust && epochs.at(-1).hash === newest
+      ? epochs
+      : null;
   } catch {
     return null;
   }

@@ -89,11 +89,17 @@ export class Subscription {
   /** Whether even the round after the last price would be too old by now. */
   #isOverdue() {
     const interval = this.#checker.epochs.chain.listLive()[0]?.interval ?? 0;
-    return monotonicS() - this.#arrivedAt > interval + (this.#checker.maxAge ?? interval + AGE_MARGIN_S);
+    return (
+      monotonicS() - this.#arrivedAt > interval + (this.#checker.maxAge ?? interval + AGE_MARGIN_S)
+    );
   }
 
   async #follow(node) {
-    for (let backoff = BACKOFF_MIN_S; !this.#scope.isClosed; backoff = Math.min(2 * backoff, BACKOFF_MAX_S)) {
+    for (
+      let backoff = BACKOFF_MIN_S;
+      !this.#scope.isClosed;
+      backoff = Math.min(2 * backoff, BACKOFF_MAX_S)
+    ) {
       const started = monotonicS();
       await this.#listen(node).catch((error) => this.#failures.set(node, asFailure(error)));
       if (monotonicS() - started > BACKOFF_MAX_S) backoff = BACKOFF_MIN_S;
@@ -103,7 +109,8 @@ export class Subscription {
 
   async #listen(node) {
     try {
-      for await (const event of node.streamPrices(this.#scope, this.#pairs)) await this.#accept(node, event);
+      for await (const event of node.streamPrices(this.#scope, this.#pairs))
+        await this.#accept(node, event);
     } catch (error) {
       // An earlier release has no stream, and 503 means that the node has too many readers.
       if (![400, 404, 503].includes(error.status)) throw error;
@@ -134,7 +141,8 @@ export class Subscription {
   async #accept(node, text) {
     const refused = new Set();
     for (const given of readPrices(text)) {
-      if (!this.#rounds.has(given.pair)) throw new NodeError("it sent a pair that was not requested");
+      if (!this.#rounds.has(given.pair))
+        throw new NodeError("it sent a pair that was not requested");
       const report = JSON.stringify(given.report);
       const isNewer = () => given.report.round > this.#rounds.get(given.pair);
       if (!isNewer() || refused.has(report) || this.#scope.isClosed) continue;

@@ -31,7 +31,8 @@ export class Client {
 
   constructor({ nodes, trust, storage, maxAge, timeout = 3, ...others } = {}) {
     const [unknown] = Object.keys(others);
-    if (unknown) throw new TypeError("expected the options nodes, trust, storage, maxAge and timeout");
+    if (unknown)
+      throw new TypeError("expected the options nodes, trust, storage, maxAge and timeout");
     const urls = [nodes ?? []].flat();
     if (urls.length < 1 || urls.length > NODES_MAX)
       throw new TypeError(`nodes: expected 1 to ${NODES_MAX} URLs, got ${urls.length}`);
@@ -40,10 +41,15 @@ export class Client {
       throw new TypeError("trust: expected an epoch hash, 0x and 64 hex digits");
     checkSeconds("timeout", timeout);
     if (maxAge !== undefined) checkSeconds("maxAge", maxAge);
-    this.#nodes = urls.map((url, at) => new RemoteNode(url, at + 1, Math.min(timeout, TIMEOUT_MAX_S)));
+    this.#nodes = urls.map(
+      (url, at) => new RemoteNode(url, at + 1, Math.min(timeout, TIMEOUT_MAX_S)),
+    );
     this.#chain = new TrustedChain(hash);
     const state = storage === undefined ? null : new SavedState(storage, hash);
-    this.#checker = new PriceChecker(new EpochTracker(this.#nodes, this.#chain, state, this.#scope), maxAge);
+    this.#checker = new PriceChecker(
+      new EpochTracker(this.#nodes, this.#chain, state, this.#scope),
+      maxAge,
+    );
     this.#latest = new LatestPrices(this.#nodes, this.#checker, this.#scope);
   }
 
@@ -61,8 +67,13 @@ export class Client {
     const scope = new Scope();
     this.#scope.add(scope);
     try {
-      const subscription = new Subscription(this.#nodes, this.#checker, [...new Set(pairs)].sort(), scope);
-      for (let price; (price = await subscription.take()); ) yield price;
+      const subscription = new Subscription(
+        this.#nodes,
+        this.#checker,
+        [...new Set(pairs)].sort(),
+        scope,
+      );
+      for (let price; (price = await subscription.take());) yield price;
     } finally {
       this.#scope.remove(scope);
     }
@@ -78,7 +89,9 @@ export class Client {
       throw new TypeError(`expected 1 to ${PAIRS_MAX} pairs, got ${pairs.length}`);
     for (const pair of pairs)
       if (typeof pair !== "string" || !PAIR.test(pair))
-        throw new TypeError(`expected a pair such as ETH-USD per argument, got ${String(pair).slice(0, 80)}`);
+        throw new TypeError(
+          `expected a pair such as ETH-USD per argument, got ${String(pair).slice(0, 80)}`,
+        );
   }
 }
 

@@ -103,8 +103,12 @@ class AsyncClient:
     async def close(self) -> None:
         """Stop all requests and close the connections."""
         self._is_closed = True
-        for part in (*self._subscriptions, self._latest, self._epochs, *self._nodes):
-            await part.close()
+        for subscription in list(self._subscriptions):
+            await subscription.close()
+        await self._latest.close()
+        await self._epochs.close()
+        for node in self._nodes:
+            await node.close()
 
     def _check_call(self, *pairs: str) -> None:
         if self._is_closed:

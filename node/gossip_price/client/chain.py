@@ -9,8 +9,8 @@ from typing import Annotated, Final
 import msgspec
 
 from gossip_price.client.errors import ClientError, NodeError
-from gossip_price.core.handovers import count_handover_signers
 from gossip_price.core.epoch_book import EpochBook
+from gossip_price.core.handovers import count_handover_signers
 from gossip_price.network.document import MEMBERS_MAX, Document, DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.verifier import UnprovenError

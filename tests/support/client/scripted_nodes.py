@@ -1,4 +1,4 @@
-"""HTTP servers that play honest, outdated and Byzantine nodes of a network that rotated its keys."""
+"""HTTP servers that act as honest, outdated and Byzantine nodes after a key rotation."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ FORGED = 10**18
 
 @cache
 def make_rotation():
-    """Return the epochs that replace all four keys. Rounds last 1 s, and all epochs have started."""
+    """Return past epochs that replace all four keys. Rounds last 1 s."""
     old = make_network(4, interval=1, pairs=PAIRS, start=int(time.time()) - 86_400)
     new = make_network(4, seed="new")
     wanted = replace(old.document, members=new.document.members)

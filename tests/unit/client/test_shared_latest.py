@@ -87,7 +87,9 @@ def test_faulty_nodes_neither_block_nor_go_unexplained(connect, serve, honest):
     assert client.latest("ETH-USD").price == PRICE
     honest.prices = []
     causes = list(fail(client).causes.values())
-    assert [text for (_, text), cause in zip(faults, causes, strict=False) if text not in cause] == []
+    assert [
+        text for (_, text), cause in zip(faults, causes, strict=False) if text not in cause
+    ] == []
     assert honest.requests["redirected"] == 0
 
 

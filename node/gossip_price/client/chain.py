@@ -76,7 +76,7 @@ class TrustedChain:
         return known[max(0, sum(one.start <= now_s for one in known) - 1) :]
 
     def check_conflict(self) -> None:
-        """Raise ClientError if a quorum has signed two successors of an epoch, or an invalid one."""
+        """Raise ClientError if a quorum signed two successors of an epoch, or an invalid one."""
         if self._fork is not None:
             position, signed = self._fork
             raise ClientError(

@@ -20,6 +20,18 @@ OVERFLOWING = """() => {
     .filter((one) => one.getBoundingClientRect().right > end(one.closest(".card")) + 0.5)
     .map((one) => one.outerHTML.slice(0, 120));
 }"""
+#: Returns as soon as an element has a text, or after a second. Playwright's assertions retry only
+#: every 500 ms after the first few attempts, so they oversleep most updates.
+_WAIT_FOR_TEXT = """([selector, text]) => new Promise((resolve) => {
+  const squeeze = (one) => one.replace(/\\s+/g, " ");
+  const finish = () => resolve(observer.disconnect());
+  const read = () => document.querySelector(selector)?.textContent ?? "";
+  const check = () => squeeze(read()).includes(squeeze(text)) && finish();
+  const observer = new MutationObserver(check);
+  observer.observe(document, { subtree: true, childList: true, characterData: true });
+  setTimeout(finish, 1000);
+  check();
+})"""
 
 
 async def expect_no_overflow(page: Page) -> None:
@@ -33,4 +45,6 @@ async def expect_no_overflow(page: Page) -> None:
 
 
 async def expect_text(page: Page, selector: str, text: str) -> None:
+    if ">>" not in selector:
+        await page.evaluate(_WAIT_FOR_TEXT, [selector, text])
     await expect(page.locator(selector)).to_contain_text(text)

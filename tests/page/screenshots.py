@@ -18,7 +18,7 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / 
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
-from page.chromium import launch_chromium, make_clock_script
+from page.chromium import TIMEOUT_MS, launch_chromium, make_clock_script
 from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode
 
 WIDE = {"width": 1200, "height": 1530}
@@ -136,6 +136,7 @@ def save_small(png: bytes, path: Path) -> None:
 
 async def main(directory: Path) -> None:
     """Take all screenshots."""
+    expect.set_options(timeout=TIMEOUT_MS)
     async with launch_chromium() as browser:
         for shot in SCREENSHOTS:
             await capture(browser, shot, directory)

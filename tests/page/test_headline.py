@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 from playwright.async_api import Page, expect
+from starlette.responses import JSONResponse
 
 from gossip_price import crypto
 from gossip_price.core.handovers import Handover, compute_handover_digest
+from gossip_price.formats.price_json import make_epochs
 from page.checks import MARKUP, expect_no_overflow, expect_text
 from page.chromium import OpenPage
 from support.api.fake_history import make_problem
@@ -56,7 +58,7 @@ async def test_follows_a_price_from_proven_to_stored(node: FakeNode, open_page: 
     streams: list[str] = []
     page.on("request", lambda one: one.resource_type == "eventsource" and streams.append(one.url))
     await page.goto(node.url)
-    await expect_price(page, node.proven[0], "Verified in your browser as current, against this")
+    await expect_price(page, node.proven[0], "Verified in your browser as a current price")
     await expect_text(page, "#price-facts", "ago, round 17:19:45 UTC, proven, not yet settled")
     await expect(page.locator("#notices > *")).to_have_count(0)
     await page.evaluate(RECORD_VERDICTS)
@@ -166,7 +168,7 @@ async def test_epoch_change_raises_no_alarm_but_retired_keys_do(
     await expect(page.locator(ROW_PRICE)).to_have_attribute("title", first["price"])
 
 
-async def test_database_outage_does_not_stop_verification(
+async def test_outages_do_not_look_like_forgeries(
     node: FakeNode, open_page: OpenPage, expected_errors: list[str]
 ) -> None:
     expected_errors.append("503")
@@ -180,5 +182,9 @@ async def test_database_outage_does_not_stop_verification(
     # Only the epoch list can show whether a trusted hash is still current.
     await page.locator("#trusted").fill("0x" + node.document.hash.hex())
     await expect_price(page, node.proven[0], f"Not checked: cannot load the epoch list: {MARKUP}")
-    node.responses.clear()
-    await expect_text(page, VERDICT, "as current, against your trusted epoch hash")
+    node.responses["epochs"] = JSONResponse(make_epochs(node.epochs) | {"partial": True})
+    await expect_text(page, VERDICT, "current price, against your trusted epoch hash")
+    await page.locator("#trusted").fill("0x" + "ab" * 32)
+    await expect_price(page, node.proven[0], "Not checked: cannot load the epoch list: the oldest")
+    await page.locator("[data-verify]").first.press("Enter")
+    await expect(page.locator("[data-verify]").first).to_have_text("Not checked")

@@ -8,6 +8,7 @@ import math
 import zlib
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import cache
 from string import ascii_uppercase
 from typing import Any, Final
 
@@ -117,6 +118,7 @@ class FakeHistory:
         return {"pair": pair} | quote | self.quotes.get(pair, {})
 
 
+@cache  # most tests request the same candles
 def _compute_price(pair: str, age_s: float) -> float:
     """Return a sum of waves that looks like a random walk at every time scale."""
     seed = zlib.crc32(pair.encode())

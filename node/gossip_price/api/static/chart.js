@@ -32,7 +32,8 @@ export function drawChart(series) {
     return;
   }
   const { runs, gaps, stepS, toS, newestRound, tip } = series;
-  const endS = tip === null ? toS : Math.min(newestRound, toS);
+  // The open candle ends at its latest price, which leaves room for the tip.
+  const endS = tip === null ? toS : Math.max(newestRound, runs.at(-1).at(-1).startS);
   points = runs.flatMap((run) => [
     { timeS: run[0].startS - 1 },
     { timeS: run[0].startS, price: run[0].open, candle: run[0] },

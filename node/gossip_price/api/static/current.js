@@ -4,7 +4,7 @@
 // reported as a clock problem, and the first moments of a new epoch are reported as a wait.
 
 import { formatDuration, formatTime } from "./format.js";
-import { hasEpoch, OBSTACLES } from "./trust.js";
+import { hasEpoch, lacksTrusted, OBSTACLES } from "./trust.js";
 import { findVouched, Undecided, verifyCurrentPrice } from "./verify.js";
 
 /** Clocks that differ by less agree. The node's time is known only up to the request latency. */
@@ -51,12 +51,14 @@ function findTrust(state, { report, document }, trusted) {
   const { epochs, epochsProblem, network } = state;
   const isListed = hasEpoch(state, report.epoch) && hasEpoch(state, network.epoch.hash);
   const isLoaded = isListed || (epochs.length > 0 && epochsProblem === null);
-  if (trusted.length > 0)
-    return isLoaded ? { hashes: trusted, epochs, source: "your trusted epoch hash" } : null;
+  if (trusted.length > 0) {
+    if (!isLoaded || lacksTrusted(state, trusted)) return null;
+    return { hashes: trusted, epochs, source: "your trusted epoch hash" };
+  }
   const source = "this node’s member list";
   // The newest epoch vouches for all earlier ones, so no handover is needed.
   if (isLoaded) return { hashes: [epochs.at(-1).hash], epochs, source };
-  // The list can depend on the database, but a price of the active epoch does not need it.
+  // If the list failed to load, a price of the active epoch can do without it.
   if (epochsProblem === null || report.epoch !== network.epoch.hash) return null;
   return { hashes: [report.epoch], epochs: [{ hash: report.epoch, document }], source };
 }
@@ -64,7 +66,8 @@ function findTrust(state, { report, document }, trusted) {
 function checkAt(price, trust, nowMs) {
   try {
     verifyCurrentPrice(price, trust.hashes, trust.epochs, { now: nowMs });
-    return makeVerdict("current", `Verified in your browser as current, against ${trust.source}.`, true);
+    const text = `Verified in your browser as a current price, against ${trust.source}.`;
+    return makeVerdict("current", text, true);
   } catch (error) {
     if (error instanceof Undecided)
       return makeVerdict("undecided", `Undecided: ${error.message}.`);

@@ -46,7 +46,6 @@ export function drawHistory(state) {
   setText(find("chart-summary"), summary);
   setText(find("chart-coverage"), series ? describeCoverage(loaded, range, series.gaps) : "");
   find("chart-gaps").hidden = !series?.gaps.length;
-  find("chart-tip").hidden = tip === null;
   chart?.drawChart(series && { ...series, ...loaded, stepS: range.stepS, tip });
 }
 

@@ -17,7 +17,7 @@ export function makeState(view) {
     latest: makeLatest(),
     signed: new Map(), // pair → its newest price whose signatures this browser has verified
     epochs: [], // the latest /epochs response
-    epochsProblem: null, // why the latest /epochs request failed
+    epochsProblem: null, // why that list may be incomplete
     prices: [], // settled prices
     sources: null, // this node's latest source results for the pair
     next: null, // pagination cursor for older prices

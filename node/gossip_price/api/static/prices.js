@@ -3,7 +3,7 @@
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
 import { formatPrice, formatTime, shorten } from "./format.js";
 import { findJump, getNow, getVerdict } from "./model.js";
-import { hasEpoch, loadVerifier, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
+import { hasEpoch, lacksTrusted, loadVerifier, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 
 const COLUMNS = ["Round", "Price", "Signatures", "State", "ID", "Proof"];
 const INITIAL_ROWS = 12;
@@ -163,6 +163,7 @@ async function checkPrice(state, price) {
   } catch (error) {
     return skip(OBSTACLES.epochs(error.message));
   }
+  if (lacksTrusted(state, trusted)) return skip(OBSTACLES.epochs(state.epochsProblem));
   try {
     const isDirectlyTrusted = trusted.includes(price.report.epoch);
     return { proven: true, isDirectlyTrusted, ...verifyPrice(price, trusted, state.epochs) };

@@ -4,6 +4,7 @@ import { fetchJson, importWithRetry } from "./connection.js";
 import { find } from "./dom.js";
 
 const HASH = /^0x[0-9a-f]{64}$/;
+const PARTIAL = "the oldest epochs are in the node’s database, which is unavailable";
 /** Why verification cannot run. */
 export const OBSTACLES = {
   verifier: "the verifier failed to load; reload the page",
@@ -35,12 +36,18 @@ export function readTrusted() {
 
 export const hasEpoch = ({ epochs }, hash) => epochs.some((one) => one.hash === hash);
 
+/** Whether a trusted hash may be missing from the list only because the list is incomplete. */
+export const lacksTrusted = (state, trusted) =>
+  state.epochsProblem !== null && !trusted.every((hash) => hasEpoch(state, hash));
+
 /** Reload `state.epochs`. The verifier caches its work per list, so an unchanged list is kept. */
 export async function refreshEpochs(state) {
   try {
-    const { epochs } = await fetchJson("epochs", { cache: "no-cache" });
+    const response = await fetchJson("epochs", { cache: "no-cache" });
+    const older = state.epochs.filter(({ hash }) => response.partial && !hasEpoch(response, hash));
+    const epochs = [...older, ...response.epochs];
     if (JSON.stringify(epochs) !== JSON.stringify(state.epochs)) state.epochs = epochs;
-    state.epochsProblem = null;
+    state.epochsProblem = response.partial ? PARTIAL : null;
   } catch (error) {
     state.epochsProblem = error.message;
     throw error;

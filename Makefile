@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-latency bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -98,6 +98,12 @@ screenshots: .venv/.ready ## regenerate the dashboard screenshots in docs/assets
 bench-events: .venv/.ready ## measure node load and event latency with 200 event stream subscribers
 	@exec .venv/bin/python benchmarks/events.py $(ARGS)
 
+bench-latency: .venv/.ready ## measure the time from round start to the clients and to anvil (needs Node.js)
+	@scripts/check-prerequisites js >/dev/null
+	@cd tests/chain && npm ci --silent --ignore-scripts
+	@cd verifier && sh copy.sh
+	@exec .venv/bin/python benchmarks/latency.py $(ARGS)
+
 bench-history: .venv/.ready ## measure restarts, storage, charts and exports with generated history, then a soak
 	@exec .venv/bin/python benchmarks/history/run.py $(ARGS)
 
@@ -114,10 +120,10 @@ docs: .venv/.ready ## regenerate the reference pages from the code
 	.venv/bin/python scripts/sizing_page.py docs/sizing.md
 	.venv/bin/python scripts/chart_page.py charts/gossip-price/README.md
 
-test-js: .venv/.ready ## test the verifier's npm package and the viem example (needs Node.js)
+test-js: .venv/.ready ## test the npm package's verifier and client, and the viem example (needs Node.js)
 	@exec scripts/test-js
 
-test-chain: .venv/.ready ## test on-chain sources on anvil with Uniswap's contracts (needs Node.js)
+test-chain: .venv/.ready ## test the feeds, the pusher and on-chain sources on anvil (needs Node.js)
 	@scripts/check-prerequisites js >/dev/null
 	@cd tests/chain && npm ci --silent --ignore-scripts
 	@exec .venv/bin/python -m pytest tests/chain $(ARGS)

@@ -32,8 +32,8 @@ print(json.dumps(results | {"node": attempt(run, ["node"]), "operator": attempt(
 if "libp2p" not in sys.argv:
     import gossip_price.runtime.member
 """
-#: No command needs `parquet` in order to load.
-CHOICES = [extra for extra in RUNTIME_EXTRAS if extra != "parquet"]
+#: No command needs `parquet` or `client` in order to load.
+CHOICES = [extra for extra in RUNTIME_EXTRAS if extra not in ("parquet", "client")]
 SUBSETS = [one for size in range(len(CHOICES)) for one in combinations(CHOICES, size)]
 NEEDS = EXTRAS | {"verify": (), "operator": ("operator",)}
 

@@ -32,6 +32,7 @@ from gossip_price.network.spec import (
     parse_network,
 )
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
+from gossip_price.network.spec_pushers import warn_of_local_pushers
 from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 #: The option that sets each PriceNetwork field.
@@ -194,7 +195,8 @@ class Overrides:
         return [text for path, text in _compare(wanted, existing) if path in self.given]
 
     def _warn(self, spec: NetworkSpec) -> None:
-        for warning in (*find_deprecations(spec), *find_unpriced(spec)):
+        local = warn_of_local_pushers(spec.pushers)
+        for warning in (*find_deprecations(spec), *find_unpriced(spec), *local):
             print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 
     def _name(self, problem: Problem) -> Problem:

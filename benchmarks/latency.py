@@ -79,7 +79,7 @@ class Arrivals:
 @contextlib.contextmanager
 def start(*command: str | Path) -> Iterator[Iterator[str]]:
     """Run a process in the background and yield its lines of output."""
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:  # noqa: S603  our own commands
         try:
             yield iter(process.stdout or ())
         finally:

@@ -2,8 +2,17 @@
 
 import { ClientError, NodeError } from "./client-errors.js";
 import { isList, parseList } from "./client-node.js";
-import { DOCUMENT_FIELDS, hashCanonical, readDocument } from "./verify-encoding.js";
-import { openBook } from "./verify-epochs.js";
+import {
+  ADDRESS,
+  DOCUMENT_FIELDS,
+  HASH,
+  computeHandover,
+  hashCanonical,
+  readDocument,
+  readSignatures,
+  verifySignature,
+} from "./verify-encoding.js";
+import { isLink } from "./verify-epochs.js";
 import { Unproven } from "./verify-errors.js";
 
 export const MEMBERS_MAX = 256;
@@ -11,6 +20,11 @@ const EPOCHS_MAX = 10_000;
 const PAIRS_MAX = 50_000;
 /** An honest node lists one successor of an epoch. The limit bounds the signature checks. */
 const SUCCESSORS_MAX = 4;
+// Hashing and signature checks block the event loop, so one list could make honest nodes time out.
+/** A document with the most pairs and members is smaller than this. */
+const DOCUMENT_CHARS_MAX = 1_500_000;
+/** An honest node lists only valid signatures. */
+const INVALID_SIGNATURES_MAX = 8;
 
 /**
  * The epoch with the hash `trust`, its predecessors, and the successors that quorums signed. Each
@@ -32,6 +46,11 @@ export class TrustedChain {
 
   get #known() {
     return [...this.#earlier, ...this.#epochs];
+  }
+
+  /** The hash of the last epoch, or null. After it changes, a list can prove more. */
+  get tip() {
+    return this.#epochs.at(-1)?.hash ?? null;
   }
 
   /** Return the epoch with this hash and the two after it, which suffice to verify its prices. */
@@ -132,10 +151,9 @@ export class TrustedChain {
       for (const candidate of candidates) {
         const known = this.#epochs[position + 1];
         if (known && known.hash === candidate.hash) continue;
+        if (!isHandedOver(epoch, handover, candidate)) continue;
         const following = readEntry(candidate);
-        const verdict = checkHandover(epoch, handover, following);
-        if (verdict === "unsigned") continue;
-        if (known || verdict === "invalid") {
+        if (known || !isLink(epoch.document, following.document)) {
           const { hash } = following;
           const signed = known
             ? `both ${known.hash} and ${hash}`
@@ -152,6 +170,11 @@ export class TrustedChain {
 
 /** Return {hash, document} for an unverified document. Throws if it has the wrong shape. */
 export function readEpoch(given) {
+  const document = readBounded(given);
+  return { hash: hashCanonical(document), document };
+}
+
+function readBounded(given) {
   if (!isList(given?.members, MEMBERS_MAX) || !isList(given.pairs, PAIRS_MAX))
     throw new Error("a document's members or pairs are missing or too many");
   if (given.members.some(Array.isArray) || given.pairs.some((one) => typeof one !== "string"))
@@ -159,7 +182,9 @@ export function readEpoch(given) {
   const document = readDocument(given, "document");
   if (!Object.keys(DOCUMENT_FIELDS).every((field) => field in document))
     throw new Error("a document is incomplete");
-  return { hash: hashCanonical(document), document };
+  if (JSON.stringify(document).length > DOCUMENT_CHARS_MAX)
+    throw new Error(`a document has over ${DOCUMENT_CHARS_MAX} characters`);
+  return document;
 }
 
 function groupBy(items, getKey) {
@@ -177,18 +202,27 @@ function readEntry(entry) {
   return epoch;
 }
 
-/** Return "valid", "unsigned", or "invalid" if a quorum signed an epoch that breaks EPOCH-1. */
-function checkHandover({ hash, document }, signatures, following) {
-  const handover = signatures.map(({ signer, signature }) => ({ signer, signature }));
-  if (handover.length > SUCCESSORS_MAX * document.members.length)
+/** Whether a quorum of an epoch signed the hash that `entry` claims, which is cheaper to check. */
+function isHandedOver({ hash, document }, signatures, entry) {
+  if (signatures.length > SUCCESSORS_MAX * document.members.length)
     throw new Error(`epoch ${document.epoch} has too many signatures`);
-  const book = openBook([hash], [{ document, handover }, following]);
-  if (book.trusted.has(following.hash)) return "valid";
-  try {
-    book.checkCurrent({ epoch: hash, round: document.start }, { nowS: document.start });
-  } catch (error) {
-    if (error.reason !== "epoch_conflict") throw error;
-    return "invalid";
+  const { start, members, minimumSigners } = readBounded(entry.document);
+  if (!HASH.test(entry.hash)) throw new Error("a document does not match its hash");
+  const signers = members.map(({ address }) => address);
+  if (!signers.every((one) => ADDRESS.test(one))) throw new Error("an address is invalid");
+  if (![start, minimumSigners].every(Number.isSafeInteger)) throw new Error("a number is invalid");
+  const terms = { epoch: hash, next: entry.hash, start, signers, minimumSigners };
+  const digest = computeHandover(terms, document.networkId);
+  const unsigned = new Set(document.members.map(({ address }) => address));
+  let invalid = 0;
+  for (const { signer, signature } of readSignatures(signatures, "handover")) {
+    try {
+      if (unsigned.has(signer)) unsigned.delete(verifySignature(digest, signer, signature));
+    } catch {
+      if (++invalid > INVALID_SIGNATURES_MAX)
+        throw new Error(`epoch ${document.epoch} has too many invalid signatures`);
+    }
+    if (document.members.length - unsigned.size >= document.minimumSigners) return true;
   }
-  return "unsigned";
+  return false;
 }

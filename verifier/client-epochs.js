@@ -17,7 +17,8 @@ export class EpochTracker {
   #nodes;
   #state;
   #scope;
-  #etags = new Map();
+  /** Each node's latest epoch list as {text, etag}, and the chain's `tip` after its last merge. */
+  #lists = new Map();
   #failures = new Map();
   /** The failure of the saved state, or a bug, in the last refresh. */
   #error = null;
@@ -77,7 +78,7 @@ export class EpochTracker {
     const responses = new Map();
     const isExpected = this.#nodes.map((node) => !node.timedOut.has("epochs"));
     const requests = this.#nodes.map(async (node) => {
-      const request = node.get(this.#scope, "epochs", {}, this.#etags.get(node));
+      const request = node.get(this.#scope, "epochs", {}, this.#lists.get(node)?.etag);
       responses.set(node, await request.catch(asFailure));
     });
     await within(GRACE_S, Promise.all(requests));
@@ -98,22 +99,30 @@ export class EpochTracker {
 
   /** Remove and merge the responses. Return whether any was usable. */
   #merge(responses) {
-    let isUsable = false;
     // After closing, the responses of the slower nodes are missing.
-    for (const [node, response] of this.#scope.isClosed ? [] : responses) {
-      try {
-        if (response instanceof Error) throw response;
-        if (response.text !== null) this.chain.merge(response.text);
-        this.#etags.set(node, response.etag);
-        this.#failures.delete(node);
-        isUsable = true;
-      } catch (error) {
-        this.#etags.delete(node);
-        this.#failures.set(node, asFailure(error));
-      }
+    if (this.#scope.isClosed) return false;
+    const answered = [...responses.keys()];
+    for (const [node, response] of responses) {
+      if (response instanceof Error) {
+        this.#failures.set(node, response);
+        this.#lists.delete(node);
+      } else if (response.text !== null) this.#lists.set(node, response);
     }
     responses.clear();
-    return isUsable;
+    // One list can supply a link that another lacks, so repeat until the chain stops growing.
+    const listStale = () => [...this.#lists].filter(([, { tip }]) => tip !== this.chain.tip);
+    for (let stale; (stale = listStale()).length > 0; ) {
+      for (const [node, list] of stale) {
+        try {
+          this.chain.merge(list.text);
+          this.#failures.delete(node);
+        } catch (error) {
+          this.#failures.set(node, asFailure(error));
+        }
+        list.tip = this.chain.tip;
+      }
+    }
+    return answered.some((node) => !this.#failures.has(node));
   }
 
   async #synchronize() {

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from gossip_price.core.epoch_book import check_max_age
 from gossip_price.core.proof import UndecidedError, UnprovenError, format_price
 from gossip_price.formats.format1_json import read_any_price
-from gossip_price.formats.json_values import read_hex
+from gossip_price.formats.json_values import read_hex, show
 from gossip_price.formats.price_json import GivenPrice, PriceFormatError, read_epochs, verify_given
 from gossip_price.legacy.prices import Format1Price, verify_format1
 from gossip_price.legacy.trust import Epochs, MixedEpochBook
@@ -65,7 +65,7 @@ def verify(
 def verify_current(
     price: str | bytes | Mapping[str, Any],
     trust: str,
-    epochs: bytes | str,
+    epochs: bytes | str | Mapping[str, Any],
     *,
     max_age: timedelta | float | None = None,
     now: datetime | None = None,
@@ -77,7 +77,7 @@ def verify_current(
     the epoch's interval plus 60 s. `now` needs a time zone and defaults to the system clock.
 
     Raises:
-        ValueError: `max_age` or `now` is invalid.
+        ValueError: `max_age` or `now` is invalid, or `epochs` is missing.
         UnprovenError: As `verify`, or with the reason `epoch_conflict`, `epoch_retired`, `too_old`
             or `from_future`.
     """
@@ -85,6 +85,8 @@ def verify_current(
     check_max_age(max_age_s)
     if now is not None and (not isinstance(now, datetime) or now.utcoffset() is None):
         raise ValueError(f"now: expected a datetime with a time zone, got {now!r}")
+    if not isinstance(epochs, bytes | str | Mapping):
+        raise ValueError(f"epochs: expected a response of /api/v1/epochs, got {show(epochs)}")
     given = read_any_price(price)
     book = _open_book(given, trust, epochs)
     proven = _prove(given, book)
@@ -94,7 +96,9 @@ def verify_current(
     return proven
 
 
-def _open_book(given: GivenPrice | Format1Price, trust: str, epochs: bytes | str) -> MixedEpochBook:
+def _open_book(
+    given: GivenPrice | Format1Price, trust: str, epochs: bytes | str | Mapping[str, Any]
+) -> MixedEpochBook:
     known: Epochs = dict(read_epochs(epochs).items()) if epochs else {}
     if given.document is not None:
         known.setdefault(given.document, None)

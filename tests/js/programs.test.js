@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Undecided, Unproven, verifyPrice } from "gossip-price-verify";
+import { Undecided, Unproven, findNewestTrusted, verifyCurrentPrice, verifyPrice } from "gossip-price-verify";
 
 const { price, short, late, trust, epochs, reserialised } = JSON.parse(readFileSync(new URL("sample.json", import.meta.url), "utf8"));
 
@@ -21,6 +21,18 @@ test("reports the reason for a failed verification", () => {
   const isWrong = (error) => error instanceof Unproven && error.reason === "wrong_root";
   assert.throws(() => verifyPrice({ ...price, price: "1" }, [trust]), isWrong);
   assert.throws(() => verifyPrice(price, [`0x${"7".repeat(64)}`]), { reason: "epoch_untrusted" });
+});
+
+test("rejects a maximum age that it would otherwise ignore", () => {
+  for (const options of [90, { max_age: 90 }])
+    assert.throws(() => verifyCurrentPrice(price, trust, epochs, options), /TypeError: options/);
+});
+
+test("names the epoch list if it is missing or still wrapped", () => {
+  for (const given of [undefined, { epochs }]) {
+    assert.throws(() => verifyCurrentPrice(price, trust, given), /TypeError: epochs/);
+    assert.throws(() => findNewestTrusted(trust, given), /TypeError: epochs/);
+  }
 });
 
 test("rejects a price signed by an expired epoch", () => {

@@ -70,6 +70,11 @@ class TrustedChain:
             self._book = EpochBook(known, [self.documents[-1].hash])
         return self._book
 
+    @property
+    def tip(self) -> bytes:
+        """The hash of the last epoch, or nothing. After it changes, a list can prove more."""
+        return self.documents[-1].hash if self.documents else b""
+
     def list_live(self, now_s: float) -> list[Document]:
         """Return the active epoch, followed by those that are announced."""
         known = [*self._earlier, *self.documents]

@@ -10,6 +10,7 @@ import asyncio
 import math
 import time
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from gossip_price.client.chain import TrustedChain
@@ -26,6 +27,15 @@ PAUSE_S: Final = 1.0
 _Response = tuple[bytes | None, str | None] | NodeError
 
 
+@dataclass
+class _NodeList:
+    """A node's latest epoch list, and the chain's tip after it was last merged."""
+
+    body: bytes
+    etag: str | None
+    tip: bytes | None = None
+
+
 class EpochTracker:
     """Refreshes `chain` from `nodes`, and saves it in `state` if that is given."""
 
@@ -33,7 +43,7 @@ class EpochTracker:
         self.chain = chain
         self._nodes = nodes
         self._state = state
-        self._etags: dict[Node, str | None] = {}
+        self._lists: dict[Node, _NodeList] = {}
         self._failures: dict[Node, UnprovenError] = {}
         self._state_error: ClientError | None = None
         self._started = -math.inf
@@ -113,29 +123,34 @@ class EpochTracker:
             await asyncio.gather(*requests, return_exceptions=True)
 
     async def _request(self, node: Node) -> _Response:
+        listed = self._lists.get(node)
         try:
-            return await node.get("epochs", {}, self._etags.get(node))
+            return await node.get("epochs", {}, listed.etag if listed else None)
         except NodeError as error:
             return error
 
     def _merge(self, requests: dict[asyncio.Task[_Response], Node]) -> bool:
         """Remove and merge the finished requests. Return whether any was usable."""
-        is_usable = False
+        answered = []
         for task in [one for one in requests if one.done()]:
             node, response = requests.pop(task), task.result()
+            answered.append(node)
             if isinstance(response, NodeError):
                 self._failures[node] = response
-                continue
-            body, etag = response
-            try:
-                if body is not None:
-                    self.chain.merge(body)
-            except UnprovenError as error:
-                self._failures[node], self._etags[node] = error, None
-            else:
-                self._failures.pop(node, None)
-                self._etags[node], is_usable = etag, True
-        return is_usable
+                self._lists.pop(node, None)
+            elif response[0] is not None:
+                self._lists[node] = _NodeList(response[0], response[1])
+        # One list can supply a link that another lacks, so repeat until the chain stops growing.
+        while stale := [node for node, one in self._lists.items() if one.tip != self.chain.tip]:
+            for node in stale:
+                try:
+                    self.chain.merge(self._lists[node].body)
+                except UnprovenError as error:
+                    self._failures[node] = error
+                else:
+                    self._failures.pop(node, None)
+                self._lists[node].tip = self.chain.tip
+        return any(node not in self._failures for node in answered)
 
     async def _synchronize(self) -> None:
         if self._state is not None:

@@ -236,7 +236,7 @@ def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
     )
 
 
-def read_epochs(raw: bytes | str) -> dict[Document, Handover | None]:
+def read_epochs(raw: bytes | str | Mapping[str, Any]) -> dict[Document, Handover | None]:
     """Parse the JSON written by `make_epochs`. Raises PriceFormatError naming the invalid field."""
     epochs: dict[Document, Handover | None] = {}
     for position, one in enumerate(_decode(raw, _EpochsJson).epochs):

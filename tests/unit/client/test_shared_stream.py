@@ -108,4 +108,4 @@ def test_examples_accept_honest_prices_and_refuse_retired_keys(
         code = re.sub(r"http://127.0.0.1:(\d+)", lambda found, urls=urls: urls[found[1]], example)
         lines = run_example(re.sub(r"0x\w{64}", get_hash(way[0]), code), js_directory, tmp_path)
         assert all("2500.123456789012345678" in line for line in lines), lines
-        (tmp_path / "epochs.json").unlink()
+        (tmp_path / "client-state.json").unlink()

@@ -60,6 +60,24 @@ def test_successor_without_a_quorum_is_ignored(connect, rival, honest, way):
     assert connect(rival, honest).latest("ETH-USD").epoch == get_hash(way[-1])
 
 
+@pytest.mark.parametrize("gap", ["handover", "document"])
+def test_link_from_a_later_node_completes_an_earlier_list(connect, serve, honest, way, now, gap):
+    honest.epochs = honest.epochs[1:]
+    if gap == "handover":
+        honest.epochs = list_epochs(way[0]) + honest.epochs
+    forger = serve(list_epochs(*way[:2]), sign_prices(way[1], now + 5, FORGED))
+    assert connect(honest, forger).latest("ETH-USD").epoch == get_hash(way[-1])
+
+
+def test_oversized_document_is_refused(connect, honest, way, now, js_directory):
+    listed = list_epochs(*way, follow(way[-1], now + 3600))
+    huge = {"hash": "0x" + "1" * 64, "document": way[-1].document.to_mapping()}
+    huge["document"] |= {"previous": get_hash(way[-1]), "pairs": ["A" * 2_000_000]}
+    honest.epochs = [*listed[:-1], huge]
+    with pytest.raises(ClientError, match="characters" if js_directory else "invalid epoch list"):
+        connect(honest).latest("ETH-USD")
+
+
 def test_rival_before_the_pinned_epoch_is_ignored(connect, rival, honest, way, state, advance):
     listed, rival.epochs = rival.epochs, honest.epochs
     first = connect(rival, honest, state=state)

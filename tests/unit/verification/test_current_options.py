@@ -22,6 +22,7 @@ from support.verification.rotation import EPOCHS, NOW, OLD, hash_of, make_entry,
 
 LIVE = make_network(4, start=1_500_000_000)
 TRUST = ("--trust", hash_of(LIVE))
+LISTED = {"epochs": [make_entry(LIVE)]}
 Verify = Callable[..., tuple[int, str]]
 
 
@@ -115,9 +116,9 @@ def test_a_second_epochs_file_adds_to_the_first(verify: Verify) -> None:
 
 def test_python_uses_the_system_clock_and_takes_a_timedelta() -> None:
     price = sign_aged(3600)
-    assert verify_current(price, hash_of(LIVE), b"", max_age=timedelta(days=1)).price == 2500
+    assert verify_current(price, hash_of(LIVE), LISTED, max_age=timedelta(days=1)).price == 2500
     with pytest.raises(UnprovenError, match="too_old"):
-        verify_current(price, hash_of(LIVE), b"")
+        verify_current(price, hash_of(LIVE), LISTED)
 
 
 @pytest.mark.parametrize(
@@ -132,7 +133,13 @@ def test_python_uses_the_system_clock_and_takes_a_timedelta() -> None:
 )
 def test_python_rejects_invalid_limits(options: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match=f"{next(iter(options))}: expected"):
-        verify_current(sign_aged(0), hash_of(LIVE), b"", **options)
+        verify_current(sign_aged(0), hash_of(LIVE), LISTED, **options)
+
+
+@pytest.mark.parametrize("epochs", [None, []])
+def test_python_needs_an_epoch_list(epochs: Any) -> None:
+    with pytest.raises(ValueError, match="epochs: expected"):
+        verify_current(sign_aged(0), hash_of(LIVE), epochs)
 
 
 def test_a_format_1_price_is_never_current() -> None:

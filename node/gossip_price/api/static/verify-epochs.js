@@ -206,7 +206,7 @@ class EpochBook {
 }
 
 /** Whether `after`, which names `before` as its predecessor, may follow it (EPOCH-1). */
-function isLink(before, after) {
+export function isLink(before, after) {
   const members = new Set([...before.members, ...after.members].map(({ address }) => address));
   const faulty = Math.max(before.faulty, after.faulty);
   return (

@@ -91,12 +91,14 @@ export function verifyPrice(price, trusted = [], epochs = []) {
  * Throws as verifyPrice does, or with the reason epoch_conflict, epoch_retired, too_old or
  * from_future. Throws TypeError if an argument other than the price is missing or invalid.
  */
-export function verifyCurrentPrice(price, trust, epochs, { maxAge, now = Date.now() } = {}) {
+export function verifyCurrentPrice(price, trust, epochs, options = {}) {
+  const { maxAge, now = Date.now(), ...others } = options ?? {};
+  if (typeof options !== "object" || Object.keys(others).length > 0)
+    throw new TypeError("options: expected an object with maxAge or now, such as { maxAge: 90 }");
   const trusted = readTrust(trust ?? []);
   if (trusted.length === 0 || !trusted.every((one) => HASH.test(one)))
     throw new TypeError("trust: expected the hash of a trusted epoch, 0x and 64 hex digits");
-  if (typeof epochs !== "object" || epochs === null)
-    throw new TypeError("epochs: expected the list from /api/v1/epochs");
+  requireEpochs(epochs);
   if (maxAge !== undefined && !(typeof maxAge === "number" && maxAge >= 0))
     throw new TypeError(`maxAge: expected 0 or more seconds, got ${maxAge}`);
   const nowMs = now instanceof Date ? now.getTime() : now;
@@ -121,9 +123,15 @@ export function findVouched(trusted, epochs) {
 
 /** Return {hash, document} of the trusted epoch that starts last, or null if none is listed. */
 export function findNewestTrusted(trust, epochs) {
+  requireEpochs(epochs);
   const found = readingInput(() => [...openBook(readTrust(trust), epochs).trusted]);
   const [newest] = found.sort(([, one], [, other]) => other.start - one.start);
   return newest ? { hash: newest[0], document: structuredClone(newest[1]) } : null;
+}
+
+function requireEpochs(epochs) {
+  if (typeof epochs !== "object" || epochs === null || "epochs" in epochs)
+    throw new TypeError("epochs: expected the list in the `epochs` field of /api/v1/epochs");
 }
 
 const readTrust = (trust) =>

@@ -15,7 +15,6 @@ from gossip_price.evm.state import TERMS_MAX, Answer, ContractState
 from gossip_price.network.document import Document
 from gossip_price.network.durations import format_duration
 
-_PRICE_MAX: Final = 2**96 - 1
 #: An epoch's prices are not sent this close to its end, because they might be mined after it.
 _END_MARGIN_S: Final = 15
 #: Time that the nodes get, beyond two intervals and settling, before their prices count as stale.
@@ -106,7 +105,7 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
         for end in [min(ends[one], state.ends.get(hash_terms(one), 0))]
         if now_s < end - min(_END_MARGIN_S, one.interval / 2)
     }
-    due, too_large = [], []
+    due = []
     for pair in wanted.pairs:
         for document, end in reversed(usable.items()):
             price = situation.prices.get((document.hash, pair))
@@ -114,17 +113,9 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
                 continue
             start = document.start if situation.version > 1 else 0
             old, new = state.answers[pair], Answer(price.price, price.report.round, start)
-            if price.price > _PRICE_MAX:
-                too_large.append(pair)
-            elif why := explain_due(old, new, policy):
+            if why := explain_due(old, new, policy):
                 due.append(Update(price, document, old, new, f"{pair} {why}"))
             break
-    if too_large:
-        status.add(
-            "price_too_large",
-            f"the price of {list_names(too_large)} exceeds the contract's maximum of"
-            f" {format_price(_PRICE_MAX)}; select the other pairs with --pair",
-        )
     return sorted(due, key=lambda update: (update.old.round, update.price.pair))
 
 

@@ -58,8 +58,9 @@ class NodeSource:
         self.retry_after_s = 0
         self._epochs_body = b""
         self._settled_until = float("-inf")
-        #: Groups of pairs whose request failed. They are kept out of the other pairs' requests.
-        self._suspects: deque[list[str]] = deque()
+        #: Pairs that fail a request, and groups that may contain one. They are requested apart.
+        self._failing: deque[str] = deque()
+        self._suspects: list[list[str]] = []
 
     async def refresh_epochs(self) -> None:
         """Fetch the node's epochs. After a failure, the previous ones are kept."""
@@ -105,35 +106,27 @@ class NodeSource:
     async def _fetch_all(self, pairs: Sequence[str], accept: Accept) -> None:
         wanted = set(pairs)
         groups = ([pair for pair in group if pair in wanted] for group in self._suspects)
-        self._suspects = deque(filter(None, groups))
-        suspected = {pair for group in self._suspects for pair in group}
-        healthy = [pair for pair in pairs if pair not in suspected]
+        self._suspects = list(filter(None, groups))
+        self._failing = deque(pair for pair in self._failing if pair in wanted)
+        for _ in range(min(_RETRIES_MAX, len(self._failing))):
+            if await self._fetch([self._failing[0]], accept):
+                self._failing.clear()  # the others have probably recovered as well
+                break
+            self._failing.rotate(-1)
+        excluded = set(self._failing).union(*self._suspects)
+        healthy = [pair for pair in pairs if pair not in excluded]
         for at in range(0, len(healthy), PAIRS_MAX):
             if not await self._fetch(healthy[at : at + PAIRS_MAX], accept):
                 self._suspect(healthy[at : at + PAIRS_MAX])
-        retries = 0
         for _ in range(_SEARCHES_MAX):
-            if not self._suspects:
-                return
-            group = self._suspects[0]
-            if len(group) == 1 and suspected.issuperset(group):
-                retries += 1
-                if retries > min(_RETRIES_MAX, len(self._suspects)):
-                    return
-            succeeded = await self._fetch(group, accept)
-            self._suspects.popleft()
-            if not succeeded:
-                suspected.update(group if len(group) == 1 else ())
+            if self._suspects and not await self._fetch(group := self._suspects.pop(), accept):
                 self._suspect(group)
-            elif retries:
-                self._suspects.clear()  # the others have probably recovered as well
 
     def _suspect(self, group: list[str]) -> None:
-        """Queue a failed group's halves for the next requests, or a single pair for later."""
         if len(group) == 1:
-            self._suspects.append(group)
+            self._failing += group
         else:
-            self._suspects.extendleft((group[len(group) // 2 :], group[: len(group) // 2]))
+            self._suspects += (group[len(group) // 2 :], group[: len(group) // 2])
 
     async def _fetch(self, pairs: Sequence[str], accept: Accept) -> bool:
         """Fetch some pairs' prices. Return False if one pair may have failed the request."""

@@ -19,6 +19,7 @@ log = logging.getLogger(__name__)
 _HUNG_S: Final = 600
 #: The first delay before a receipt is checked or a failed poll is repeated. It then doubles.
 _FIRST_DELAY_S: Final = 0.1
+_PENDING_DELAY_MAX_S: Final = 2
 _BACKOFF_MAX_S: Final = 30
 _RETRY_AFTER_MAX_S: Final = 300
 
@@ -74,8 +75,10 @@ class PushLoop:
             return max(self._backoff_s, min(error.retry_after_s, _RETRY_AFTER_MAX_S)), False
         self._backoff_s = 0
         if sent is None:
-            return self._every_s, True
-        return min(max(self._mono_s() - sent.sent_at, _FIRST_DELAY_S), self._every_s), True
+            is_troubled = bool(self.pusher.status.problems)
+            return min(self._every_s, _BACKOFF_MAX_S) if is_troubled else self._every_s, True
+        pending_s = max(self._mono_s() - sent.sent_at, _FIRST_DELAY_S)
+        return min(pending_s, _PENDING_DELAY_MAX_S, self._every_s), True
 
     @property
     def is_hung(self) -> bool:

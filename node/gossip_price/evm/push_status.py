@@ -21,7 +21,6 @@ PROBLEMS: Final = {
     "no_prices": "no_answer",
     "stale_prices": "stale_prices",
     "unknown_pair": "unknown_pair",
-    "price_too_large": "refused",
     "future_round": "future_round",
     "left_behind": "left_behind",
     "epoch_conflict": "epoch_conflict",

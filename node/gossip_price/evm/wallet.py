@@ -23,8 +23,9 @@ from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 
 #: A transaction that is still pending after this many seconds may be replaced.
 STUCK_S: Final = 60
-#: How often a pending transaction is broadcast again, in case the pool has dropped it.
-_REBROADCAST_S: Final = 15
+#: A pending transaction is broadcast again in case the pool has dropped it, first after this many
+#: seconds and then at doubling intervals.
+_REBROADCAST_S: Final = 3
 #: How long to wait for a receipt after the nonce has moved on. Some endpoints index them late.
 _RECEIPT_WAIT_S: Final = 15
 #: How many replaced transactions are remembered. Any of them may still be mined.
@@ -163,7 +164,7 @@ class Wallet:
             try:
                 return self._broadcast(fields, offer, before)
             except RpcError as error:
-                if error.cause is Cause.TYPE_UNSUPPORTED and offer.tip is not None:
+                if error.cause is Cause.TYPE_UNSUPPORTED and not self._is_legacy:
                     self._is_legacy = True
                     return self.send(data, gas, to, head=head)
                 if error.cause not in (Cause.UNDERPRICED, Cause.REPLACEMENT_UNDERPRICED):
@@ -178,9 +179,9 @@ class Wallet:
 
     def rebroadcast(self) -> None:
         """Broadcast the pending transaction again, unless that was done recently."""
-        sent = self.sent
-        if sent is not None and sent.used_at is None and self._mono_s() >= sent.rebroadcast_at:
-            sent.rebroadcast_at = self._mono_s() + _REBROADCAST_S
+        sent, now = self.sent, self._mono_s()
+        if sent is not None and sent.used_at is None and now >= sent.rebroadcast_at:
+            sent.rebroadcast_at = now + max(now - sent.sent_at, _REBROADCAST_S)
             with suppress(RpcError):  # usually the pool has it; the replacement reports the rest
                 self._rpc.send(sent.raw)
 

@@ -1,0 +1,112 @@
+"""`gossip-price push` with bad options and against endpoints that misbehave."""
+
+from __future__ import annotations
+
+import json
+import threading
+from collections.abc import Callable, Iterator
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+
+import pytest
+
+from gossip_price.cli import push, run
+
+KEY = "zqxjKey-withoutDigs"
+Push = Callable[..., tuple[int, str]]
+
+
+class Endpoint(HTTPServer):
+    """Answers every request with `status`, and with `body` after inserting the request's path."""
+
+    status, body = 200, ""
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://me:{KEY}@127.0.0.1:{self.server_address[1]}/v2/{KEY}?apikey={KEY}"
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers.get("content-length", 0)))
+        self.send_response(self.server.status)
+        self.send_header("location", self.path)
+        self.end_headers()
+        self.wfile.write(self.server.body.replace("PATH", self.path).encode())
+
+    do_GET = do_POST  # noqa: N815
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+@pytest.fixture(scope="module")
+def endpoint() -> Iterator[Endpoint]:
+    with Endpoint() as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def dry_run(tmp_path: Path, endpoint: Endpoint, capsys, monkeypatch) -> Push:
+    monkeypatch.setattr(push, "configure_logs", lambda *_: None)
+    (tmp_path / "key").write_text("01" * 32)
+    options = ["--key", str(tmp_path / "key"), "--contract", "0x" + "12" * 20, "--dry-run"]
+
+    def start(*more: str) -> tuple[int, str]:
+        try:
+            code = run(["push", *options, "--node", endpoint.url, *more])
+        except SystemExit as exit_:
+            code = exit_.code
+        output = "".join(capsys.readouterr())
+        assert "zqxj" not in output
+        assert "no update is due" not in output
+        return code, output
+
+    return start
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "cause"),
+    [
+        (200, "<html>PATH", "not JSON-RPC"),
+        (200, '{"result": [7]}', "malformed response"),
+        (200, "[" * 100_000, "not JSON-RPC"),
+        (200, json.dumps({"error": {"message": "bad key in PATH"}}), "bad key in /***/***"),
+        (400, json.dumps({"error": f"unknown key {KEY[:9]}..."}), "unknown key ***"),
+        (401, "PATH", "status 401"),
+        (429, "PATH", "rate limited"),
+        (307, "PATH", "TooManyRedirects"),
+    ],
+    ids=lambda value: str(value)[:20],
+)
+def test_failing_endpoint_fails_a_dry_run_without_leaking_its_key(
+    dry_run: Push, endpoint: Endpoint, tmp_path: Path, status: int, body: str, cause: str
+) -> None:
+    endpoint.status, endpoint.body = status, body
+    (tmp_path / "url").write_text(f"{endpoint.url}\n")
+    code, output = dry_run("--chain-file", str(tmp_path / "url"))
+    assert (code, cause in output) == (1, True), output
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--chain URL --chian URL", "unrecognized arguments"),
+        ("--cha=URL", "ambiguous option"),
+        ("--chain URL --chain-id URL", "invalid chain ID"),
+        ("--chain URL --metrics 70000", "invalid port"),
+        ("--chain URL --contract URL", "expected an address"),
+        ("--chain URL --key URL", "--key: No such file"),
+        ("--chain-file URL", "--chain-file: No such file"),
+        (f"--chain 127.0.0.1/{KEY}", "starts with http://"),
+        (f"--chain http://127.0.0.1:{KEY}", "starts with http://"),
+        (f"--chain URL --node ws://127.0.0.1/{KEY}", "--node: expected"),
+    ],
+)
+def test_bad_option_is_a_usage_error_that_quotes_no_url(
+    dry_run: Push, endpoint: Endpoint, options: str, message: str
+) -> None:
+    code, output = dry_run(*options.replace("URL", endpoint.url).split())
+    assert (code, message in output) == (2, True), output

@@ -24,7 +24,7 @@ from gossip_price_operator.values import Blocker, Inputs, Manifest, PusherAccess
 
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
 _LABEL: Final = "[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
-_URL: Final = "the chain's JSON-RPC URL, which starts with http:// or https://"
+_URL: Final = "the chain's JSON-RPC URL (http or https)"
 _KEY: Final = "the wallet's private key as 64 hexadecimal digits"
 
 

@@ -255,7 +255,8 @@ class Pusher:
     def _check_readiness(self, head: Head, status: Status) -> None:
         """Report what would keep the next update from being sent, even if none is due."""
         is_waiting = any(node.prices_error is None for node in self.reader.nodes)
-        if is_waiting and status.problems.pop("no_prices", None):
+        if is_waiting and "no_prices" in status.problems:
+            del status.problems["no_prices"]
             status.add("starting", _STARTING)
         if empty := [pair for pair, answer in self.on_chain.items() if not answer.round]:
             status.add("never_pushed", f"the contract has no price of {list_names(empty)} yet")

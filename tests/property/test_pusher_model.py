@@ -1,0 +1,285 @@
+"""Seeded runs of pushers against a chain that drops, delays, reorganises and reprices.
+
+At all times no fee exceeds the limit, no retired epoch's price is sent, and no pusher claims to be
+healthy while a price is overdue. Paid reverts are bounded, and once the faults end, every due price
+lands. Set PUSHER_SEEDS to run more seeds.
+"""
+
+from __future__ import annotations
+
+import os
+import random
+from collections import Counter
+from collections.abc import Callable
+from contextlib import closing, suppress
+
+import pytest
+
+from gossip_price.evm import attempts, due, fees, pusher, sender, wallet
+from gossip_price.evm.calldata import encode_follow, hash_terms
+from gossip_price.evm.rpc import Rpc
+from gossip_price.evm.state import list_state_calls
+from support.evm.evm_chain import Chain, RevertedError
+from support.evm.evm_rpc import GWEI, RpcError
+from support.evm.model_contract import ModelContract, parse_call
+from support.evm.push_world import FEE_MAX, PushWorld, name_pairs
+
+SEEDS = range(int(os.environ.get("PUSHER_SEEDS", "4")))
+TICK_S = 30
+FAULTY_TICKS = 40
+#: The longest backoff, and some minutes for the transactions that follow it.
+RECOVERY_TICKS = 70
+#: A healthy pusher may wait for a standby delay, another pusher, and the batches before a pair's.
+OVERDUE_TICKS = 14
+FAULTS = (
+    *("drop", "delay", "halt", "reorganise", "reprice", "reprice", "minimum_tip", "lag"),
+    *("stale_calls", "lose_responses", "rate_limit", "empty_wallet", "nodes_down"),
+    *("restart", "competitor", "handover"),
+)
+#: Faults after which a transaction may revert although the pusher did nothing wrong.
+EXCUSES = {"reorganise", "lag", "stale_calls", "restart", "competitor", "handover"}
+
+
+class Run:
+    def __init__(self, seed: int) -> None:
+        self.random = random.Random(seed)  # noqa: S311
+        self.world = PushWorld(name_pairs(3), 1 + seed % 2, interval=TICK_S)
+        self.chain = chain = self.world.chain
+        chain.auto_mine, chain.has_mempool = False, self.random.random() < 0.7
+        chain.gas_limit = self.random.choice([300_000, 30_000_000])  # one pair per batch, or all
+        self.is_legacy = seed % 4 == 3
+        self.pushers = [self.start(0), *([self.start(1)] if seed % 3 == 2 else [])]
+        self.faults: Counter[str] = Counter()
+        self.dollars, self.calls = 3000, []
+        self.overdue: Counter[str] = Counter()
+        self.heal()
+
+    def start(self, index: int) -> pusher.Pusher:
+        return self.world.start(index + 1, standby_s=90 * index)
+
+    def heal(self) -> None:
+        chain = self.chain
+        chain.base_fee = None if self.is_legacy else 10 * GWEI
+        chain.tip, chain.balance = GWEI, 10**21
+        chain.lag = chain.call_lag = chain.block_tip_min = 0
+        chain.overrides.clear()
+        self.is_mining = self.world.are_nodes_up = True
+
+    def inject(self, fault: str) -> None:  # noqa: PLR0912
+        chain, world, choose = self.chain, self.world, self.random.choice
+        self.faults[fault] += 1
+        match fault:
+            case "drop":
+                chain.pool.clear()
+            case "delay":
+                chain.ignored |= {one.hash for one in chain.pool.values()}
+            case "halt":
+                self.is_mining = False
+            case "reorganise":
+                chain.reorganise(choose([1, 2, 4]), requeue=choose([True, False]))
+            case "reprice":
+                fee = choose([1, 30, 60, 95, 300]) * GWEI
+                setattr(chain, "tip" if self.is_legacy else "base_fee", fee)
+            case "minimum_tip":
+                chain.block_tip_min = choose([2, 200]) * GWEI
+            case "lag":
+                chain.lag = choose([1, 3, 50])
+            case "stale_calls":
+                chain.call_lag = choose([2, 50])
+            case "lose_responses":
+                chain.overrides["eth_sendRawTransaction"] = self.lose_response
+            case "rate_limit":
+                chain.overrides["*"] = self.limit_rate
+            case "empty_wallet":
+                chain.balance = 0
+            case "nodes_down":
+                world.are_nodes_up = False
+            case "restart":
+                self.pushers[0] = self.start(0)
+            case "competitor" if self.calls:
+                with suppress(RevertedError):
+                    chain.submit(choose(self.calls[-3:]))
+            case "handover":
+                renamed = tuple(f"{pair[:4]}-E{len(world.networks)}" for pair in name_pairs(3))
+                world.hand_over(choose([60, 150]), **choose([{}, {"pairs": renamed}]))
+
+    def lose_response(self, send: Callable[[str], str], raw: str) -> None:
+        if self.random.random() < 0.5:
+            send(raw)
+        raise TimeoutError
+
+    def limit_rate(self, handle: Callable[..., object], *params: object) -> object:
+        if self.random.random() < 0.2:
+            raise RpcError("rate limit exceeded")
+        return handle(*params)
+
+    def tick(self, *, moves: bool, is_proven: bool = True) -> list[str]:
+        """Play one round, and return the pairs that were not given its price or a later one."""
+        world = self.world
+        world.now += TICK_S
+        self.dollars += 100 * moves
+        if is_proven:
+            self.calls.append(world.prove(self.dollars))
+        if self.is_mining:
+            self.chain.mine()
+        before = {pair: world.read(pair) for pair in world.active.document.pairs}
+        for one in self.pushers:
+            one.poll()
+        behind = [pair for pair in before if world.dollars(pair) != self.dollars]
+        is_quiet = not self.pushers[0].status.problems and not self.chain.lag + self.chain.call_lag
+        self.overdue = Counter(
+            {(pair, before[pair]): self.overdue[pair, before[pair]] + is_quiet for pair in behind}
+        )
+        assert max(self.overdue.values(), default=0) <= OVERDUE_TICKS, "overdue but healthy"
+        return behind
+
+    def play(self) -> None:
+        for _ in range(FAULTY_TICKS):
+            if self.random.random() < 0.15:
+                self.heal()
+            if self.random.random() < 0.5:
+                self.inject(self.random.choice(FAULTS))
+            # Without a new round, a pusher that believes stale state repeats itself.
+            is_proven = self.chain.call_lag < 50
+            self.tick(moves=self.random.random() < 0.7 and is_proven, is_proven=is_proven)
+        self.heal()
+        if self.random.random() < 0.5:
+            self.inject("delay")
+            self.inject("restart")
+        assert any(self.is_settled() for _ in range(RECOVERY_TICKS)), "prices never land"
+        self.check_transactions()
+
+    def is_settled(self) -> bool:
+        behind, newest = self.tick(moves=False), hash_terms(self.world.networks[-1].document)
+        problems = [one.status.problems for one in self.pushers]
+        return not behind and self.chain.contract.newest == newest and not any(problems)
+
+    def check_transactions(self) -> None:
+        documents = [one.document for one in self.world.networks]
+        ends = {bytes.fromhex(one.previous[2:]): one.start for one in documents}
+        for sent in self.chain.received:
+            assert sent.tip <= sent.fee <= FEE_MAX, "fee above the limit"
+            name, arguments = parse_call(sent.data)
+            if name == "update" and not self.faults["nodes_down"]:
+                assert sent.time < ends.get(arguments[0][0], 2**64), "retired epoch's price"
+        reverted = self.chain.list_mined(succeeded=False)
+        repeats = len(reverted) - len({(one.sender, one.data) for one in reverted})
+        assert repeats <= self.faults["restart"] + self.faults["reorganise"], "paid twice"
+        excuses = sum(self.faults[fault] for fault in EXCUSES) + 3 * (len(self.pushers) - 1)
+        assert len(reverted) <= 2 * excuses, "too many paid reverts"
+
+
+def play(seed: int) -> None:
+    run = Run(seed)
+    with closing(run.world):
+        run.play()
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_every_due_price_lands_once_the_faults_end(seed: int) -> None:
+    play(seed)
+
+
+def never_resend(patch: pytest.MonkeyPatch) -> None:
+    def outbid_or_give_up(before: fees.Offer, market: fees.Offer, limit: int) -> fees.Offer:
+        fees.make_offer(None, before.fee * 9 // 8, limit)  # raises above the limit
+        return fees.outbid(before, market, limit)
+
+    patch.setattr(wallet.Wallet, "rebroadcast", lambda _: None)
+    patch.setattr(wallet, "outbid", outbid_or_give_up)
+
+
+def ignore_fee_limit(patch: pytest.MonkeyPatch) -> None:
+    outbid = wallet.outbid
+    patch.setattr(wallet, "outbid", lambda before, market, _: outbid(before, market, 10**30))
+
+
+def trust_pending_state(patch: pytest.MonkeyPatch) -> None:
+    call = Rpc.call
+    patch.setattr(Rpc, "call", lambda rpc, to, data, _: call(rpc, to, data, "pending"))
+
+
+def require_base_fee(patch: pytest.MonkeyPatch) -> None:
+    make = wallet.make_offer
+    patch.setattr(
+        wallet, "make_offer", lambda base, *a: make(2 * FEE_MAX if base is None else base, *a)
+    )
+
+
+def sort_by_name(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(pusher, "find_due", lambda *a: sorted(due.find_due(*a), key=lambda one: one.why))
+
+
+def follow_only_for_known_pairs(patch: pytest.MonkeyPatch) -> None:
+    make = pusher.make_handover_step
+    patch.setattr(
+        pusher,
+        "make_handover_step",
+        lambda one: make(one) if one.documents[-1].pairs == one.documents[0].pairs else None,
+    )
+
+
+def forget_mistakes(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(attempts.Attempts, "find_hold", lambda *_: None)
+    patch.setattr(sender.Sender, "find_hidden", lambda *_: {})
+
+
+def hide_problems(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(pusher.Status, "add", lambda *_: None)
+
+
+#: Each mutant with a seed that exposes it. Search again after changing the random choices.
+MUTANTS = {
+    never_resend: 28,
+    ignore_fee_limit: 13,
+    trust_pending_state: 3,
+    require_base_fee: 3,
+    sort_by_name: 36,
+    follow_only_for_known_pairs: 0,
+    forget_mistakes: 26,
+    hide_problems: 1,
+}
+
+
+@pytest.mark.parametrize("mutate", MUTANTS)
+def test_model_finds_mutant(mutate: Callable, monkeypatch: pytest.MonkeyPatch) -> None:
+    mutate(monkeypatch)
+    with pytest.raises(AssertionError):
+        play(MUTANTS[mutate])
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_modelled_contract_agrees_with_the_real_one(version: int) -> None:
+    world = PushWorld(name_pairs(2))
+    first, chain = world.active, Chain(time=world.now)
+    deploy = chain.deploy_network if version == 2 else chain.deploy_released_network
+    address, model = deploy(first.document), ModelContract.deploy(first.document, version)
+    second = world.hand_over(300)
+    follow = encode_follow(first.document, second.document, dict(world.epochs[first.document]))
+    calls = [
+        (10, world.prove(1)),
+        (20, world.prove(1)),
+        (30, world.prove(2, ahead_s=4000)),
+        (40, world.prove(3, network=second, ahead_s=300)),
+        (50, world.prove(4, 0, ahead_s=600)),
+        (60, follow),
+        (70, follow),
+        (310, world.prove(5, ahead_s=285)),
+        (320, world.prove(6, network=second, ahead_s=300)),
+    ]
+    terms = [hash_terms(first.document), hash_terms(second.document)]
+    (read,) = list_state_calls(address, version, terms, name_pairs(2))
+    for offset, call in calls:
+        chain.set_time(world.now + offset)
+        errors = ["", ""]
+        try:
+            model, _ = model.execute(call, chain.time)
+        except RevertedError as error:
+            errors[0] = str(error)
+        try:
+            chain.send(address, call)
+        except RevertedError as error:
+            errors[1] = str(error)
+        assert errors[0] == errors[1], offset
+    viewed = model.view(read.data, chain.time, is_creation=read.to is None)
+    assert read.decode(viewed) == read.decode(chain.run(read.to, read.data))

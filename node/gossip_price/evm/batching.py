@@ -89,11 +89,11 @@ class Batcher:
         document, following = lineage.documents[lineage.position : lineage.position + 2]
         data = encode_follow(document, following, lineage.handover)
         try:
-            gas = self._rpc.estimate_gas(self._sender, self._contract, data) + GAS_MARGIN
+            gas = self._rpc.estimate_gas(self._sender, self._contract, data)
         except RpcError as error:
             self._refuse({HANDOVER: step}, error, status)
         else:
-            limit = min(gas * self._gas_factor, head.gas_limit, _GAS_MAX)
+            limit = min((gas + GAS_MARGIN) * self._gas_factor, head.gas_limit, _GAS_MAX)
             yield PlannedCall(
                 data, f"handover to epoch {following.epoch}", gas, limit, {HANDOVER: step}
             )
@@ -124,7 +124,8 @@ class Batcher:
                 self._refuse(steps, error, status)
             else:
                 empty = sum(update.old.round == 0 for update in batch)
-                limit = (gas + gas // 10 + empty * _EMPTY_PAIR_GAS) * self._gas_factor
+                margin = gas // 10 + GAS_MARGIN + empty * _EMPTY_PAIR_GAS
+                limit = (gas + margin) * self._gas_factor
                 if limit > batch_max and len(batch) > 1:
                     size = max(1, min(len(batch) - 1, int(0.95 * len(batch) * batch_max / limit)))
                     continue
@@ -147,7 +148,7 @@ class Batcher:
             # Use an upper bound; unused gas is not charged.
             signers = batch[0].document.minimum_signers
             return 100_000 + 40 * len(data) + 10_000 * signers + 100_000 * len(batch)
-        return self._rpc.estimate_gas(self._sender, self._contract, data) + GAS_MARGIN
+        return self._rpc.estimate_gas(self._sender, self._contract, data)
 
     def _refuse(self, steps: Mapping[str, Step], error: RpcError, status: Status) -> None:
         if error.cause in TRANSIENT:

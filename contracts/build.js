@@ -12,7 +12,8 @@ const input = {
   language: "Solidity",
   sources: Object.fromEntries(NAMES.map((name) => [`${name}.sol`, { content: read(`${name}.sol`) }])),
   settings: {
-    evmVersion: "shanghai",
+    // Later versions use PUSH0, which some chains lack.
+    evmVersion: "paris",
     optimizer: { enabled: true, runs: 1000000 },
     outputSelection: { "*": { "*": ["abi", "evm.bytecode.object", "metadata"] } },
   },

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import AsyncIterator, Iterator
-from contextlib import ExitStack, asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 
 import pytest
@@ -29,9 +29,9 @@ KEY = (7).to_bytes(32)
 
 
 @contextmanager
-def start_anvil() -> Iterator[Web3]:
+def start_anvil(*options: str) -> Iterator[Web3]:
     (program,) = Path(__file__).parent.glob("node_modules/@foundry-rs/anvil-*/bin/anvil")
-    command = [program, "--host", "127.0.0.1", "--port", "0"]
+    command = [program, "--host", "127.0.0.1", "--port", "0", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             address = next(line for line in process.stdout if "Listening on" in line).split()[-1]
@@ -44,11 +44,8 @@ def start_anvil() -> Iterator[Web3]:
             process.terminate()
 
 
-class Legacy:
-    """Shows anvil as a proof-of-authority chain without a base fee.
-
-    anvil's own forks from before EIP-1559 lack opcodes that the contracts use.
-    """
+class ProofOfAuthority:
+    """Gives anvil's blocks the long `extraData` of a proof-of-authority chain."""
 
     def __init__(self, web3: Web3) -> None:
         self._provider = web3.provider
@@ -58,7 +55,6 @@ class Legacy:
         if "error" in response:
             raise RpcError(response["error"]["message"])
         if method == "eth_getBlockByNumber":
-            del response["result"]["baseFeePerGas"]
             response["result"]["extraData"] = "0x" + "ab" * 97
         return response["result"]
 
@@ -94,17 +90,15 @@ async def start_pusher(*options: str) -> AsyncIterator[Command]:
     assert process.returncode == 0
 
 
-@pytest.mark.parametrize(("version", "is_legacy"), [(2, False), (1, True)])
+@pytest.mark.parametrize(("version", "is_legacy"), [(1, False), (2, True)])
 async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_legacy: bool) -> None:
     first = make_network(4, start=int(time.time()) // 15 * 15 - 45)
     second = first.follow(start_index=1)
     node = ApiNode(second, tmp_path, chain=EpochChain([first.document, second.document]))
     node.handovers[first.document.hash] = hand_over(first, second, range(3))
     (tmp_path / "key").write_text(KEY.hex())
-    with start_anvil() as web3, ExitStack() as stack:
-        chain = (
-            stack.enter_context(serve(Legacy(web3))) if is_legacy else web3.provider.endpoint_uri
-        )
+    fork = ("--hardfork", "berlin") if is_legacy else ()
+    with start_anvil(*fork) as web3, serve(ProofOfAuthority(web3)) as chain:
         code = (make_network_code if version == 2 else make_released_network_code)(first.document)
         deployment = {"from": web3.eth.accounts[0], "data": code, "gasPrice": 10**10}
         receipt = web3.eth.wait_for_transaction_receipt(web3.eth.send_transaction(deployment))

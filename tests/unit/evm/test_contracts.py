@@ -59,7 +59,7 @@ def test_rejects_round_far_in_the_future() -> None:
         deployed.update(sign(NETWORK, PAIR, 10**18, index))
 
 
-GAS = {(3, 4, 1): 58_553, (7, 10, 1): 84_235, (3, 4, 10): 187_045}
+GAS = {(3, 4, 1): 58_639, (7, 10, 1): 84_385, (3, 4, 10): 187_325}
 
 
 def measure_gas(network: SampleNetwork, *, keeps_history: bool = False) -> list[int]:

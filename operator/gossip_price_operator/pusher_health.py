@@ -18,6 +18,16 @@ from gossip_price_operator.values import Blocker, PusherHealth
 
 DETAIL_LENGTH_MAX: Final = 400
 _REASON: Final = re.compile(r"[a-z][a-z0-9_]{0,63}")
+#: The pusher's remedies name its options, which a user of the operator sets through these fields.
+_FIELDS: Final = {
+    "--chain-id": "chainId",
+    "--contract": "the field contract",
+    "--every": "pollInterval",
+    "--fee-max": "maxFee",
+    "--node": "the network policies",
+    "--pair": "the field pairs",
+}
+_OPTION: Final = re.compile(r"--[a-z][-a-z]*")
 
 _Number = Annotated[int, Meta(ge=0, le=CHAIN_ID_MAX)]
 
@@ -54,7 +64,13 @@ def _convert(findings: Iterable[_Finding]) -> tuple[Blocker, ...]:
     return tuple(
         Blocker(
             one.reason.title().replace("_", "") if _REASON.fullmatch(one.reason) else "Failing",
-            shorten(make_printable(one.detail[: 2 * DETAIL_LENGTH_MAX]), DETAIL_LENGTH_MAX),
+            _convert_detail(one.detail),
         )
         for one in findings
     )
+
+
+def _convert_detail(detail: str) -> str:
+    text = make_printable(detail[: 2 * DETAIL_LENGTH_MAX])
+    text = _OPTION.sub(lambda found: _FIELDS.get(found[0], found[0]), text)
+    return shorten(text, DETAIL_LENGTH_MAX)

@@ -17,6 +17,7 @@ from gossip_price.crypto import get_address
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address, parse_secret
 from gossip_price.network.source_mapping import SecretKey
 from gossip_price.network.spec_pushers import SHARED_WALLET_REMEDY, PusherPart
+from gossip_price.user_files import UserFileError, decode
 from gossip_price_operator import kube as k
 from gossip_price_operator.kube import Kube
 from gossip_price_operator.resources.metadata import compute_hash
@@ -26,6 +27,8 @@ _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
 _LABEL: Final = "[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?"
 _URL: Final = "the chain's JSON-RPC URL (http or https)"
 _KEY: Final = "the wallet's private key as 64 hexadecimal digits"
+#: A URL or private key, written where the name of a Secret's key belongs.
+_MISPLACED: Final = re.compile(r"[:/]|[0-9a-fA-F]{64}")
 
 
 class _UnusableError(Exception):
@@ -83,13 +86,19 @@ def _check(
 def _read(reference: SecretKey, secrets: Mapping[str, Manifest | None], content: str) -> str:
     live = secrets[reference.name]
     raw = ((live or {}).get("data") or {}).get(reference.key)
+    if raw is None and _MISPLACED.search(reference.key):
+        raise _UnusableError(
+            "SecretMissing",
+            f"the spec seems to contain {content} itself; remedy: treat it as exposed, store a new"
+            " one in a Secret, and set name and key to the names of that Secret and its entry",
+        )
     if raw is None:
         lack = "does not exist" if live is None else f"has no key {reference.key}"
         remedy = f"store {content} under the key {reference.key}"
         raise _UnusableError("SecretMissing", f"Secret {reference.name} {lack}; remedy: {remedy}")
     try:
-        return base64.b64decode(raw).decode("utf-8-sig").strip()
-    except ValueError:
+        return decode(base64.b64decode(raw), windows_1252="nowhere").strip()  # as the pusher does
+    except (ValueError, UserFileError):
         raise _make_invalid_error(reference, content) from None
 
 

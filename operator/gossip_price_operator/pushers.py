@@ -30,6 +30,10 @@ _OUTDATED: Final = re.compile(r"invalid choice: 'push'|push: needs |required: --
 _SUSPENDED: Final = Blocker(
     "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
 )
+_NOT_DELETED: Final = Blocker(
+    "Retrying",
+    "a removed pusher's Deployment is not deleted yet; remedy: see the Ready condition",
+)
 
 
 def is_pusher_object(live: Manifest) -> bool:
@@ -76,14 +80,17 @@ class Pushers:
             blocker = found if isinstance(found, Blocker) else await self._update(part, found)
             pusher = replace(self._observe(part), wallet=wallet, health=health.get(part.name))
             observed.append(_add_failures(pusher, blocker, shared_failure))
-        return observed
+        return [*observed, *self._observe_removed()]
 
     async def _update(self, part: PusherPart, access: PusherAccess) -> Blocker | None:
         *_, deployment = manifests = render_pusher(self.inputs, part, access)
-        if self.may_write:
-            return await self._apply(manifests, stops_at_failure=True)
         live = self.gathered.get(*get_key(deployment)) or {}
-        return None if get_template_hash(live) == get_template_hash(deployment) else _SUSPENDED
+        is_changed = get_template_hash(live) != get_template_hash(deployment)
+        if not self.may_write:
+            return _SUSPENDED if is_changed else None
+        if is_changed and self._observe_removed():
+            return _NOT_DELETED  # it may have taken over the wallet
+        return await self._apply(manifests, stops_at_failure=True)
 
     async def _apply(
         self, manifests: Sequence[Manifest], *, stops_at_failure: bool
@@ -99,10 +106,7 @@ class Pushers:
         return next((Blocker(wait.reason, wait.message) for wait in writer.waits), None)
 
     async def _prune(self, shared: Iterable[Manifest]) -> None:
-        """Delete the objects of removed pushers.
-
-        A failure is reported for the network, because no pusher is left to report it.
-        """
+        """Delete the objects of removed pushers. A failure is reported for the network."""
         kept = set(map(get_key, shared))
         for part in self.inputs.spec.pushers:
             name = names.pusher(self.inputs.name, part.name)
@@ -110,6 +114,19 @@ class Pushers:
         for key, live in list(self.gathered.objects.items()):
             if is_pusher_object(live) and key not in kept and is_owned(live, self.inputs.uid):
                 await self.writer.delete(live, "the spec no longer requires it")
+
+    def _observe_removed(self) -> list[ObservedPusher]:
+        """Return the pushers that have left the spec but still have a Deployment."""
+        wanted = {part.name for part in self.inputs.spec.pushers}
+        cause = _NOT_DELETED if self.may_write else _SUSPENDED
+        blocker = replace(cause, message=f"removed from the spec, but running: {cause.message}")
+        removed = []
+        for live in filter(is_pusher_object, self.gathered.find(k.DEPLOYMENT)):
+            name = live["spec"]["selector"].get("matchLabels", {}).get(names.PUSHER_LABEL)
+            is_deleted = live["metadata"].get("deletionTimestamp")
+            if name and name not in wanted and not is_deleted and is_owned(live, self.inputs.uid):
+                removed.append(ObservedPusher(name, live["metadata"]["name"], blocker=blocker))
+        return removed
 
     def _observe(self, part: PusherPart) -> ObservedPusher:
         name = names.pusher(self.inputs.name, part.name)

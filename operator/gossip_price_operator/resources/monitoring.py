@@ -5,6 +5,7 @@ They are rendered only if the spec enables them and their CRDs exist. `alerts` d
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from gossip_price.network.quantities import parse_quantity
@@ -14,6 +15,7 @@ from gossip_price_operator.resources.alerts import (
     DATABASE_SIZE,
     NETWORK_ALERTS,
     RECORDED_FREE,
+    Alert,
     Scope,
     render_alerts,
 )
@@ -68,7 +70,8 @@ def make_rules(inputs: Inputs) -> Manifest:
     name = f"gossip-price-{inputs.namespace}-{inputs.name}"
     groups = [{"name": name, "rules": render_alerts(NETWORK_ALERTS, make_scope(inputs))}]
     if inputs.spec.pushers:
-        rules = render_alerts(PUSHER_ALERTS, make_pusher_scope(inputs))
+        alerts = (_expect_pushers(inputs, alert) for alert in PUSHER_ALERTS)
+        rules = render_alerts(alerts, make_pusher_scope(inputs))
         groups.append({"name": f"{name}-pushers", "rules": rules})
     return {
         "apiVersion": "monitoring.coreos.com/v1",
@@ -91,7 +94,6 @@ def make_scope(inputs: Inputs) -> Scope:
 
 def make_pusher_scope(inputs: Inputs) -> Scope:
     """Return a Scope that selects a network's pushers, and alerts for each of them separately."""
-    # Listing the names keeps a removed pusher from being reported as absent.
     listed = "|".join(sorted(part.name for part in inputs.spec.pushers))
     return Scope(
         selector=f'{_select(inputs, names.PUSHER)},gossip_price_io_pusher=~"{listed}"',
@@ -99,6 +101,18 @@ def make_pusher_scope(inputs: Inputs) -> Scope:
         node="gossip_price_io_pusher",
         runbooks=inputs.defaults.runbooks,
     )
+
+
+def _expect_pushers(inputs: Inputs, alert: Alert) -> Alert:
+    """Make the absence alert fire for every listed pusher, even if it has never started."""
+    if alert.name != "GossipPricePusherAbsent":
+        return alert
+    absent = " or ".join(
+        f"absent(gossip_price_push_price_age_max_seconds{{{_select(inputs, names.PUSHER)},"
+        f'gossip_price_io_pusher="{name}"}})'
+        for name in sorted(part.name for part in inputs.spec.pushers)
+    )
+    return replace(alert, expr=f"max by ($by) ({absent})", summary="The pusher exports no metrics.")
 
 
 def _select(inputs: Inputs, component: str) -> str:

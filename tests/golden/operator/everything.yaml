@@ -3792,13 +3792,12 @@ spec:
         description: The pusher's /status route and its log give the cause and the fix.
         runbook_url: docs/runbooks/GossipPricePusherFailing.md
     - alert: GossipPricePusherAbsent
-      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (max_over_time(gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"}[1d]))
-        unless max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (absent(gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher="base"}))
       for: 5m
       labels:
         severity: critical
       annotations:
-        summary: The pusher has stopped exporting metrics.
+        summary: The pusher exports no metrics.
         description: The pusher is down or cannot be scraped, so its other alerts cannot fire.
         runbook_url: docs/runbooks/GossipPricePusherAbsent.md
     - alert: GossipPriceContractOutdated

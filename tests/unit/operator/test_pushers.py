@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from typing import Any
 
@@ -105,6 +106,13 @@ async def test_changed_secret_restarts_the_pusher(secret: dict[str, str]) -> Non
     [
         ({}, {"name": "other"}, "SecretMissing", "Secret base does not exist; remedy"),
         ({"walletSecret": {"name": "base", "key": "k"}}, {}, "SecretMissing", "has no key k"),
+        *(
+            ({field: reference}, {}, "SecretMissing", "treat it as exposed")
+            for field, reference in (
+                ("walletSecret", {"name": "base", "key": f"secret{KEY}"}),
+                ("rpcUrlSecret", {"name": "base", "key": "https://rpc.example/secret"}),
+            )
+        ),
         ({}, {"key": "secret words"}, "SecretInvalid", "key key of Secret base"),
         *(
             ({}, {"url": url}, "SecretInvalid", "key url of Secret base")
@@ -123,6 +131,29 @@ async def test_unusable_pusher_is_not_started(
     assert NAME not in cluster.server.find(k.DEPLOYMENT)
     assert list_warnings(cluster) == [reason]
     assert not (await cluster.reconcile()).is_settled
+
+
+async def test_secret_from_a_utf16_file_is_read_as_the_pusher_reads_it() -> None:
+    cluster, secret = await start(), make_pusher_secret()
+    secret["data"]["url"] = base64.b64encode(f"{URL}\r\n".encode("utf-16")).decode()
+    cluster.server.put(secret, manager="kubectl")
+    await cluster.reconcile()
+    assert read_state(cluster) == ("True", "Ready")
+
+
+@pytest.mark.parametrize(("is_paused", "reason"), [(True, "Suspended"), (False, "Retrying")])
+async def test_removed_pusher_is_reported_and_keeps_its_wallet_until_deleted(
+    is_paused: bool, reason: str
+) -> None:
+    cluster = await start()
+    cluster.server.refuse = lambda *write: (
+        RefusedError("delete", 403, "denied") if write == ("delete", "Deployment", NAME) else None
+    )
+    change(cluster, paused=is_paused, pushers=[make_pusher("renamed", "base")])
+    await cluster.reconcile(2)
+    assert "eth-pusher-renamed" not in cluster.server.find(k.DEPLOYMENT)
+    entries = cluster.server.objects[k.NETWORK, "eth"]["status"]["pushers"]
+    assert {one["name"]: one["reason"] for one in entries} == {"renamed": reason, "base": reason}
 
 
 async def test_deleted_secret_leaves_the_running_pusher_alone() -> None:
@@ -225,7 +256,11 @@ def test_monitoring_keeps_pushers_and_nodes_apart() -> None:
     nodes, pushers = make_rules(inputs)["spec"]["groups"]
     assert all('component="pusher"' not in rule["expr"] for rule in nodes["rules"])
     selector = 'component="pusher",gossip_price_io_pusher=~"arbitrum|base"'
-    assert all(selector in rule["expr"] for rule in pushers["rules"])
+    expressions = {rule["alert"]: rule["expr"] for rule in pushers["rules"]}
+    absent = expressions.pop("GossipPricePusherAbsent")
+    assert all(selector in expression for expression in expressions.values())
+    assert absent.count("absent(") == 2, "a pusher that has never started must alert"
+    assert all(f'gossip_price_io_pusher="{name}"' in absent for name in ("arbitrum", "base"))
     assert len(make_rules(make_inputs())["spec"]["groups"]) == 1
 
 
@@ -250,6 +285,13 @@ def test_untrusted_response_is_bounded_and_printable() -> None:
     health = parse_pusher_health(json.dumps({"problems": problems, "chainId": 2**63}).encode())
     assert health == PusherHealth(
         (Blocker("WalletEmpty", "a [2J b"), Blocker("Failing", "x" * (DETAIL_LENGTH_MAX - 1) + "…"))
+    )
+
+
+def test_remedy_names_fields_instead_of_options() -> None:
+    problems = [{"reason": "stuck", "detail": "raise --fee-max or --every; see deploy --help"}]
+    assert parse_pusher_health(json.dumps({"problems": problems}).encode()) == PusherHealth(
+        (Blocker("Stuck", "raise maxFee or pollInterval; see deploy --help"),)
     )
 
 

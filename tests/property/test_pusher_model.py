@@ -146,6 +146,11 @@ class Run:
         if self.random.random() < 0.5:
             self.inject("delay")
             self.inject("restart")
+        elif not self.is_legacy:  # the pool drops a transaction at the fee limit
+            self.chain.base_fee = 95 * GWEI
+            self.tick(moves=True)
+            self.inject("drop")
+            self.heal()
         assert any(self.is_settled() for _ in range(RECOVERY_TICKS)), "prices never land"
         self.check_transactions()
 
@@ -230,11 +235,11 @@ def hide_problems(patch: pytest.MonkeyPatch) -> None:
 
 #: Each mutant with a seed that exposes it. Search again after changing the random choices.
 MUTANTS = {
-    never_resend: 28,
-    ignore_fee_limit: 13,
+    never_resend: 8,
+    ignore_fee_limit: 17,
     trust_pending_state: 3,
     require_base_fee: 3,
-    sort_by_name: 36,
+    sort_by_name: 78,
     follow_only_for_known_pairs: 0,
     forget_mistakes: 26,
     hide_problems: 1,

@@ -7,7 +7,7 @@ import logging
 import re
 import signal
 import sys
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from decimal import Decimal, DecimalException
 from functools import partial
 from pathlib import Path
@@ -201,11 +201,20 @@ def run(options: argparse.Namespace) -> int:
             detail = f"cannot listen on port {options.metrics}: {error.strerror}; use another port"
             print(f"gossip-price push: --metrics: {detail}", file=sys.stderr)
             return USAGE_ERROR
-        for number in (signal.SIGTERM, signal.SIGINT):
-            signal.signal(number, lambda *_: loop.stop())
-        log.info("pushing", extra={"contract": pusher.contract.address, "wallet": wallet.address})
-        loop.run()
+        with suppress(KeyboardInterrupt):
+            for number in (signal.SIGTERM, signal.SIGINT):
+                signal.signal(number, _interrupt)
+            contract = pusher.contract.address
+            log.info("pushing", extra={"contract": contract, "wallet": wallet.address})
+            loop.run()
     return SUCCESS
+
+
+def _interrupt(*_: object) -> None:
+    """End the loop even during a request. A second signal must not interrupt the cleanup."""
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, lambda *_: None)
+    raise KeyboardInterrupt
 
 
 def _check_options(contract: str, nodes: list[str]) -> None:

@@ -159,7 +159,7 @@ def _check_prices(situation: Situation, active: Document, status: Status) -> Non
         if price is not None:
             if wall_s - price.report.round > age_max:
                 ages[pair] = int(wall_s - price.report.round)
-        elif not (old.round and wall_s - active.start <= age_max):
+        elif not (old.round and abs(wall_s - active.start) <= age_max):
             missing.append(pair)  # a new epoch gets some time for its first price
         if old.round > situation.now_s + AHEAD_MAX_S and old.epoch_start >= start:
             future.append(pair)

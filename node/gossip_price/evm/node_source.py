@@ -14,6 +14,7 @@ import msgspec
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch
 from gossip_price.adapters.sources.response import SourceError
 from gossip_price.evm.lineage import NodeEpochs
+from gossip_price.evm.provider import DISCONNECTS
 from gossip_price.evm.redaction import redact_url
 from gossip_price.formats.price_json import read_epochs
 
@@ -153,7 +154,13 @@ class NodeSource:
         return 200
 
     async def _get(self, path: str) -> bytes:
-        return (await fetch(self._client, f"{self._url}/api/v1/{path}", _TIMEOUT_S)).body
+        url = f"{self._url}/api/v1/{path}"
+        try:
+            return (await fetch(self._client, url, _TIMEOUT_S)).body
+        except SourceError as error:
+            if not isinstance(error.__cause__, DISCONNECTS):
+                raise
+        return (await fetch(self._client, url, _TIMEOUT_S)).body
 
 
 def _read_prices(body: bytes) -> Sequence[msgspec.Raw]:

@@ -21,6 +21,8 @@ from gossip_price.evm.redaction import redact_url
 from gossip_price.evm.rpc_errors import Cause, RpcError
 
 _TIMEOUT_S: Final = 10
+#: A server may close an idle connection just as it is reused, so these errors get one more attempt.
+DISCONNECTS: Final = (httpx.RemoteProtocolError, httpx.ReadError, httpx.WriteError)
 
 
 def check_url(url: str) -> None:
@@ -35,7 +37,7 @@ def check_url(url: str) -> None:
 
 
 class BoundedProvider(JSONBaseProvider):
-    """Sends each request once. Raises ValueError if the URL or the environment is invalid."""
+    """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid."""
 
     def __init__(self, url: str) -> None:
         super().__init__()
@@ -63,8 +65,12 @@ class BoundedProvider(JSONBaseProvider):
 
     def make_request(self, method: RPCEndpoint, params: Any) -> RPCResponse:
         """Return the decoded response. Raises RpcError if there is no JSON-RPC response."""
+        request = self.encode_rpc_request(method, params)
         try:
-            response, body = self._post(self.encode_rpc_request(method, params))
+            try:
+                response, body = self._post(request)
+            except DISCONNECTS:
+                response, body = self._post(request)
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
             # Only the operating system's message is certain not to quote the peer.
             reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""

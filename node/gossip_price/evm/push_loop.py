@@ -25,7 +25,7 @@ _RETRY_AFTER_MAX_S: Final = 300
 
 
 class PushLoop:
-    """Runs `pusher` until `stop` is called. `redact` removes credentials from a traceback."""
+    """Runs `pusher` until interrupted. `redact` removes credentials from a traceback."""
 
     def __init__(
         self,
@@ -36,23 +36,16 @@ class PushLoop:
     ) -> None:
         self.pusher, self._redact, self._mono_s = pusher, redact, mono_s
         self._every_s = max(every_s, _FIRST_DELAY_S)
-        # Unlike an Event, a SimpleQueue is safe to use in a signal handler.
         self._wakes: SimpleQueue[None] = SimpleQueue()
-        self._is_stopped = False
         self._polling_since: float | None = None
         self._backoff_s = 0.0
 
     def run(self) -> None:
-        """Poll until stopped."""
+        """Poll until KeyboardInterrupt, which may come at any point: no state is stored."""
         self.pusher.reader.watch(self._every_s, self._wake)
-        while not self._is_stopped:
+        while True:
             self.poll()
             self._wait(*self.choose_delay())
-
-    def stop(self) -> None:
-        """End `run` after the current poll."""
-        self._is_stopped = True
-        self._wakes.put(None)
 
     def poll(self) -> None:
         """Poll once. A bug is reported instead of raised, because the next poll may avoid it."""
@@ -103,7 +96,7 @@ class PushLoop:
     def _wait(self, delay_s: float, is_wakeable: bool) -> None:
         deadline = self._mono_s() + delay_s
         with suppress(Empty):
-            while not self._is_stopped:
+            while True:
                 self._wakes.get(timeout=max(0, deadline - self._mono_s()))
                 if is_wakeable:
                     return

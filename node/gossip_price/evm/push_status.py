@@ -39,6 +39,7 @@ WARNINGS: Final = {
     "node_failing": "node_failing",
     "unproven": "unproven",
     "never_pushed": "",
+    "chain_ahead": "chain_ahead",
 }
 #: How often a lasting problem or warning is logged again.
 _REPEAT_S: Final = 3600

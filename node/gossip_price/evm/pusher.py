@@ -41,10 +41,13 @@ from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.evm.sender import UPDATE_GAS, Sender
 from gossip_price.evm.state import Answer, ContractState
 from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
+from gossip_price.network.durations import format_duration
 
 _CHAIN_CHECK_S: Final = 60
 #: How long a head below an earlier one counts as a lagging backend rather than a reorganisation.
 _LAG_MAX_S: Final = 15
+#: How far a block's timestamp may be ahead of this host's clock without a warning.
+_SKEW_MAX_S: Final = 60
 _STARTING: Final = "the first poll has not finished"
 
 
@@ -116,6 +119,8 @@ class Pusher:
         with self._reporting() as status:
             if (work := self._observe(status)) is not None:
                 self._push(work, status)
+                if work.steps:
+                    self.sender.check_acknowledged(status)
         self.report(self.status)
 
     def plan(self) -> list[tuple[PlannedCall, int]]:
@@ -260,6 +265,12 @@ class Pusher:
             status.add("starting", _STARTING)
         if empty := [pair for pair, answer in self.on_chain.items() if not answer.round]:
             status.add("never_pushed", f"the contract has no price of {list_names(empty)} yet")
+        if (ahead_s := int(head.time - self.wall_s())) > _SKEW_MAX_S:
+            status.add(
+                "chain_ahead",
+                f"the chain's clock is {format_duration(ahead_s)} ahead of this host's, so prices"
+                " may look that much older to consumers; check both clocks",
+            )
         balance = self.balance or 0
         if balance < UPDATE_GAS * self.wallet.fee_max:
             fee = head.base_fee or self._rpc.read_gas_price()

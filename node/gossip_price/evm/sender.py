@@ -164,6 +164,16 @@ class Sender:
                 self._waiting_since = self._mono_s()
             log.info("sent", extra={"transaction": sent.hash, "why": call.why})
 
+    def check_acknowledged(self, status: Status) -> None:
+        """Report a pending transaction that the endpoint has not acknowledged."""
+        if (sent := self._wallet.sent) is not None and sent.send_error:
+            status.problems.pop("stuck", None)  # neither the chain nor the fee is the cause
+            status.add(
+                "rpc_unavailable",
+                f"the RPC endpoint failed to accept a transaction ({sent.send_error}); check that"
+                " the provider and the credentials allow eth_sendRawTransaction",
+            )
+
     def _check_stuck(self, transaction: bytes, now: float, status: Status) -> None:
         if self._waiting_since is None:
             self._waiting_since = now

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -23,8 +22,11 @@ from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 
 #: A transaction that is still pending after this many seconds may be replaced.
 STUCK_S: Final = 60
+#: Each replacement waits this many times longer while no block appears. A higher fee rarely helps
+#: then, and would be paid when the chain resumes.
+_HALTED_FACTOR: Final = 4
 #: A pending transaction is broadcast again in case the pool has dropped it, first after this many
-#: seconds and then at doubling intervals.
+#: seconds and then at doubling intervals of at most STUCK_S.
 _REBROADCAST_S: Final = 3
 #: How long to wait for a receipt after the nonce has moved on. Some endpoints index them late.
 _RECEIPT_WAIT_S: Final = 15
@@ -58,6 +60,11 @@ class PendingTransaction:
     versions: dict[bytes, int]
     #: When the nonce was first seen as used although there was no receipt.
     used_at: float | None = None
+    #: The latest block when it was sent, if known, and how long until it may be replaced.
+    block: int | None = None
+    patience_s: int = STUCK_S
+    #: Why the endpoint has not acknowledged it, or an empty string once it has.
+    send_error: str = ""
 
 
 @dataclass(frozen=True)
@@ -159,10 +166,14 @@ class Wallet:
         if to is not None:
             fields["to"] = Web3.to_checksum_address(to)
         before = self.sent if self.sent and self.sent.nonce == fields["nonce"] else None
-        first = outbid(before.offer, market, self.fee_max) if before and before.offer else market
+        first, patience_s, block = market, STUCK_S, head.number if head else None
+        if before and before.offer and not before.send_error:
+            first = outbid(before.offer, market, self.fee_max)
+            if block is not None and block == before.block:
+                patience_s = before.patience_s * _HALTED_FACTOR
         for offer in list_offers(first, self.fee_max):
             try:
-                return self._broadcast(fields, offer, before)
+                sent = self._broadcast(fields, offer, before)
             except RpcError as error:
                 if error.cause is Cause.TYPE_UNSUPPORTED and not self._is_legacy:
                     self._is_legacy = True
@@ -172,6 +183,9 @@ class Wallet:
                         before.offer = None  # the raised fee itself may be the cause
                     raise
                 rejection = str(error)
+            else:
+                sent.block, sent.patience_s = block, patience_s
+                return sent
         raise FeeLimitError(
             f"no fee up to the limit is accepted ({rejection}); raise --fee-max, or wait until any"
             " pending transaction of this wallet is mined or dropped"
@@ -181,9 +195,13 @@ class Wallet:
         """Broadcast the pending transaction again, unless that was done recently."""
         sent, now = self.sent, self._mono_s()
         if sent is not None and sent.used_at is None and now >= sent.rebroadcast_at:
-            sent.rebroadcast_at = now + max(now - sent.sent_at, _REBROADCAST_S)
-            with suppress(RpcError):  # usually the pool has it; the replacement reports the rest
+            sent.rebroadcast_at = now + min(max(now - sent.sent_at, _REBROADCAST_S), STUCK_S)
+            try:
                 self._rpc.send(sent.raw)
+            except RpcError as error:  # usually the pool has it; the replacement reports the rest
+                if error.cause in TRANSIENT:
+                    return
+            sent.send_error = ""
 
     def find_mined(self, head: Head | None = None) -> MinedTransaction | None:
         """Return the outcome of the pending transaction once it is mined, and stop tracking it.
@@ -193,11 +211,13 @@ class Wallet:
         sent = self.sent
         if sent is None:
             return None
+        if head is not None and head.number != sent.block:
+            sent.patience_s = STUCK_S
         if self.read_nonce(head) <= sent.nonce:
             sent.used_at = None
             return None
         if sent.used_at is None:
-            sent.used_at = self._mono_s()
+            sent.used_at, sent.send_error = self._mono_s(), ""
         for hash_, fee in reversed(sent.versions.items()):
             try:
                 receipt = self._rpc.read_receipt(hash_)
@@ -222,9 +242,9 @@ class Wallet:
 
     @property
     def is_stuck(self) -> bool:
-        """Whether a transaction has been pending for at least STUCK_S seconds."""
-        sent = self.sent
-        return bool(sent and sent.used_at is None and self._mono_s() - sent.sent_at >= STUCK_S)
+        """Whether a transaction has been pending long enough to be replaced."""
+        sent, now = self.sent, self._mono_s()
+        return bool(sent and sent.used_at is None and now - sent.sent_at >= sent.patience_s)
 
     def _broadcast(
         self, fields: dict[str, Any], offer: Offer, before: PendingTransaction | None
@@ -234,19 +254,22 @@ class Wallet:
         else:
             fees = {"type": 2, "maxFeePerGas": offer.fee, "maxPriorityFeePerGas": offer.tip}
         raw = self._sign({**fields, **fees, "chainId": self._chain_id, "value": 0})
-        delay_s = _REBROADCAST_S
+        delay_s, send_error = _REBROADCAST_S, ""
         try:
             self._rpc.send(raw)
         except RpcError as error:
             if error.cause is Cause.UNAVAILABLE:
-                delay_s = 0  # only the response may be lost, so track it and repeat it soon
+                # Only the response may be lost, so track the transaction and repeat it soon.
+                delay_s, send_error = 0, str(error)
             elif error.cause is not Cause.ALREADY_KNOWN:
                 raise
         hash_, now = keccak256(raw), self._mono_s()
         versions = dict(list(before.versions.items())[1 - _VERSIONS_MAX :] if before else ())
         versions[hash_] = offer.fee
         nonce = fields["nonce"]
-        self.sent = PendingTransaction(hash_, raw, nonce, offer, now, now + delay_s, versions)
+        self.sent = PendingTransaction(
+            hash_, raw, nonce, offer, now, now + delay_s, versions, send_error=send_error
+        )
         return self.sent
 
     def _sign(self, transaction: dict[str, Any]) -> bytes:

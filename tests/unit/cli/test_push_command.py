@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+import signal
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
@@ -20,6 +22,8 @@ class Endpoint(HTTPServer):
     """Answers every request with `status`, and with `body` after inserting the request's path."""
 
     status, body = 200, ""
+    #: How many of the next requests get no response.
+    disconnects = 0
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
@@ -29,6 +33,9 @@ class Endpoint(HTTPServer):
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers.get("content-length", 0)))
+        if self.server.disconnects:
+            self.server.disconnects -= 1
+            return
         self.send_response(self.server.status)
         self.send_header("location", self.path)
         self.end_headers()
@@ -110,3 +117,31 @@ def test_bad_option_is_a_usage_error_that_quotes_no_url(
 ) -> None:
     code, output = dry_run(*options.replace("URL", endpoint.url).split())
     assert (code, message in output) == (2, True), output
+
+
+def test_request_is_repeated_once_after_a_disconnect(endpoint: Endpoint) -> None:
+    endpoint.status, endpoint.body, endpoint.disconnects = 200, '{"result": "0x1"}', 3
+    with closing(push.BoundedProvider(endpoint.url)) as provider:
+        with pytest.raises(push.RpcError):
+            provider.make_request("eth_chainId", [])
+        assert provider.make_request("eth_chainId", []) == {"result": "0x1"}
+
+
+def test_sigterm_ends_a_hung_request(tmp_path: Path, endpoint: Endpoint, monkeypatch) -> None:
+    finished = []
+
+    def hang(*_: object) -> None:
+        signal.raise_signal(signal.SIGTERM)
+        finished.append(True)
+
+    monkeypatch.setattr(push, "configure_logs", lambda *_: None)
+    monkeypatch.setattr(push.BoundedProvider, "_post", hang)
+    (tmp_path / "key").write_text("01" * 32)
+    options = ["--key", str(tmp_path / "key"), "--contract", "0x" + "12" * 20]
+    handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGINT)}
+    try:
+        code = run(["push", *options, "--chain", endpoint.url, "--node", endpoint.url])
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+    assert (code, finished) == (0, [])

@@ -6,6 +6,7 @@ import asyncio
 import math
 import re
 from collections.abc import Callable
+from itertools import cycle
 from pathlib import Path
 
 import httpx
@@ -71,6 +72,14 @@ def test_empty_wallet_is_reported_while_nothing_is_due(world: PushWorld) -> None
     world.run(pusher, 2)
     world.chain.balance = 10**6
     assert world.run(pusher) == {"insufficient_funds"}
+
+
+def test_chain_clock_far_ahead_is_reported(world: PushWorld) -> None:
+    world.chain.now_s = lambda: world.now + 86_400
+    pusher = world.start()
+    assert (world.run(pusher, 2), set(pusher.status.warnings)) == (set(), {"chain_ahead"})
+    world.hand_over(3600)
+    assert world.run(pusher, 2) == {"no_prices"}, "the chain has already ended the signing epoch"
 
 
 def test_sends_nothing_after_the_endpoint_changes_chains(world: PushWorld) -> None:
@@ -155,6 +164,18 @@ def test_loop_backs_off_from_a_failing_endpoint(world: PushWorld) -> None:
     assert loop.choose_delay() == (0.1, True), "a receipt is awaited"
     loop.poll()
     assert loop.choose_delay() == (5, True)
+
+
+def test_closed_idle_connection_to_a_node_is_no_problem(world: PushWorld) -> None:
+    respond, closes = world.respond, cycle([True, False])
+
+    def close_or_respond(request: httpx.Request) -> httpx.Response:
+        if next(closes):
+            raise httpx.RemoteProtocolError("Server disconnected without sending a response.")
+        return respond(request)
+
+    world.respond = close_or_respond
+    assert (world.run(world.start()), world.dollars()) == (set(), 3000)
 
 
 def test_node_credentials_are_not_reported(world: PushWorld) -> None:

@@ -84,6 +84,31 @@ def test_send_without_a_response_is_tracked_and_repeated(world: PushWorld, has_a
     assert pusher.sender.outcomes["succeeded"] == 1
 
 
+def test_endpoint_that_takes_no_transactions_is_reported_and_raises_no_fee(world) -> None:
+    chain, pusher = world.chain, world.start()
+    chain.fail("eth_sendRawTransaction", "service unavailable")
+    assert world.run(pusher) == {"rpc_unavailable"}
+    for _ in range(15):
+        chain.mine()
+        world.prove(3000)
+        assert world.run(pusher, seconds=STUCK_S) == {"rpc_unavailable"}
+    chain.overrides.clear()
+    assert (world.run(pusher, 2), world.dollars()) == (set(), 3000)
+    assert [one.tip for one in chain.received] == [GWEI]
+
+
+def test_fee_rises_slowly_while_the_chain_is_halted(world: PushWorld) -> None:
+    chain, pusher = world.chain, world.start()
+    chain.auto_mine = False
+    world.run(pusher, 60, STUCK_S)
+    assert max(one.tip for one in chain.received) < 4 * GWEI
+    chain.pool.clear()
+    chain.mine()
+    chain.auto_mine = True
+    world.prove(3100)
+    assert (world.run(pusher, 2), world.dollars()) == (set(), 3100)
+
+
 def test_continues_after_someone_else_used_the_nonce(world: PushWorld) -> None:
     chain, pusher = world.chain, world.start()
     chain.auto_mine = False

@@ -59,7 +59,7 @@ class Settings(BaseModel):
 
     node_image: str = Field(
         alias="GPO_NODE_IMAGE",
-        description="Default image for nodes, bootstraps and migrations. Required.",
+        description="Default image for nodes, bootstraps, migrations and pushers. Required.",
     )
     postgres_image: str = Field(
         default="postgres:17",

@@ -15,7 +15,7 @@ image:
 
 # The default image for networks whose spec does not set one.
 nodeImage:
-  # -- Repository of the default image for nodes, bootstraps and migrations.
+  # -- Repository of the default image for nodes, bootstraps, migrations and pushers.
   repository: ghcr.io/gossip-price/node
   # -- Tag of the node image. Empty means the chart's appVersion. A change rolls out to networks that set no image.
   tag: ""

@@ -20,7 +20,8 @@ from gossip_price.cli.push import (
 )
 from gossip_price.evm.contracts import make_feed_code, make_network_code
 from gossip_price.evm.fees import ETHER
-from gossip_price.evm.wallet import MinedTransaction, Wallet
+from gossip_price.evm.rpc_errors import RpcError
+from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
@@ -29,6 +30,8 @@ from gossip_price.network.keys import KeyFormatError
 DECIMALS: Final = 8
 _DECIMALS_BY_QUOTE: Final = {"ETH": 18, "WETH": 18}
 _DEADLINE_S: Final = 600
+#: After this long, a failure of the endpoint ends the wait.
+_FAILING_S: Final = 30
 _POLL_INTERVAL_S: Final = 1.0
 
 
@@ -98,8 +101,7 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> str:
     Raises OSError if the transaction fails or is not mined in time.
     """
     gas, _ = wallet.estimate(code)
-    wallet.send(code, gas)
-    mined = _wait(wallet)
+    mined = _wait(wallet, wallet.send(code, gas))
     if not mined.succeeded or mined.address is None:
         raise OSError(f"cannot deploy {name}: transaction 0x{mined.hash.hex()} failed")
     print(f"{name} {mined.address}", flush=True)
@@ -107,14 +109,21 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> str:
     return mined.address
 
 
-def _wait(wallet: Wallet) -> MinedTransaction:
-    deadline = time.monotonic() + _DEADLINE_S
-    while time.monotonic() < deadline:
-        mined = wallet.find_mined()
-        if mined is not None:
-            return mined
+def _wait(wallet: Wallet, sent: PendingTransaction) -> MinedTransaction:
+    """Return the outcome of `sent`. A failed request is repeated, because it may be mined."""
+    started_at, name = time.monotonic(), f"transaction 0x{sent.hash.hex()}"
+    while time.monotonic() - started_at < _DEADLINE_S:
+        try:
+            if (mined := wallet.find_mined()) is not None:
+                return mined
+            wallet.rebroadcast()
+            failure = sent.send_error
+        except RpcError as error:
+            failure = str(error)
+        if failure and time.monotonic() - started_at > _FAILING_S:
+            raise OSError(f"the RPC endpoint failed ({failure}); check whether {name} was mined")
         time.sleep(_POLL_INTERVAL_S)
-    raise OSError(f"transaction not mined within {_DEADLINE_S} s; retry with a higher --fee-max")
+    raise OSError(f"{name} not mined within {_DEADLINE_S} s; retry with a higher --fee-max")
 
 
 def parse_feed(text: str) -> tuple[str, int]:

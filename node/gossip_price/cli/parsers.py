@@ -8,9 +8,12 @@ import re
 import sys
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import Any, NoReturn
+from typing import Any, Final, NoReturn
 
 from gossip_price.network.durations import parse_duration
+
+#: A URL from its scheme's end, or from the path if it starts with a host name or a port.
+_URL: Final = re.compile(r"(://|(?:^|(?<==))[\w-]+[.:][\w.:-]+/(?!/)).+", re.DOTALL)
 
 
 class Parser(argparse.ArgumentParser):
@@ -34,9 +37,10 @@ class Parser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         """Exit with a usage error, hiding the URLs among the arguments: they often contain keys."""
-        urls = [one for word in self._arguments for one in re.findall("://.+", word, re.DOTALL)]
-        for url in sorted(urls, key=len, reverse=True):
-            message = message.replace(url, "://***").replace(repr(url)[1:-1], "://***")
+        found = (_URL.search(word) for word in self._arguments)
+        for url in sorted(filter(None, found), key=lambda one: -len(one[0])):
+            for form in (url[0], repr(url[0])[1:-1]):
+                message = message.replace(form, f"{url[1]}***")
         super().error(message)
 
 

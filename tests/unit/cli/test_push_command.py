@@ -101,6 +101,8 @@ def test_failing_endpoint_fails_a_dry_run_without_leaking_its_key(
     ("options", "message"),
     [
         ("--chain URL --chian URL", "unrecognized arguments"),
+        (f"--chain URL --rpc rpc.example/v2/{KEY}", "unrecognized arguments: --rpc rpc.example/"),
+        (f"--chain URL --rpc=localhost:8545/{KEY}", "unrecognized arguments"),
         ("--cha=URL", "ambiguous option"),
         ("--chain URL --chain-id URL", "invalid chain ID"),
         ("--chain URL --metrics 70000", "invalid port"),

@@ -43,7 +43,7 @@ _UPDATED: Final = "0x" + keccak256(b"Updated(bytes32,uint256,uint64)").hex()
 _JAVASCRIPT: Final = """
 const [module, trust, nodes, pairs] = process.argv.slice(1);
 const { Client } = await import(module);
-const client = new Client(nodes.split(","), trust);
+const client = new Client({ nodes: nodes.split(","), trust });
 for await (const price of client.stream(...pairs.split(","))) console.log(price.round);
 """
 

@@ -15,6 +15,7 @@ from gossip_price.cli.push import (
     SUCCESS,
     USAGE_ERROR,
     add_wallet,
+    close_chain,
     format_error,
     open_wallet,
 )
@@ -73,12 +74,12 @@ def run(options: argparse.Namespace) -> int:
         # Trust the active epoch rather than the newest: a future epoch has no prices yet, and the
         # contract can adopt it later through a handover.
         document = chain.get_active(int(time.time())) or chain.documents[0]
-        _, wallet = open_wallet(options)
         unknown = [pair for pair, _ in options.feed if pair not in document.pairs]
         if unknown:
             raise ValueError(
                 f"--feed: unknown pair {unknown[0]!r}; use one of {', '.join(document.pairs)}"
             )
+        web3, wallet = open_wallet(options)
     except (OSError, DocumentError, KeyFormatError, ValueError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return USAGE_ERROR
@@ -91,6 +92,8 @@ def run(options: argparse.Namespace) -> int:
     except REMOTE_ERRORS as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
         return FAILED
+    finally:
+        close_chain(web3)
     print(f"the contract trusts epoch {document.epoch} (0x{document.hash.hex()})", file=sys.stderr)
     return SUCCESS
 

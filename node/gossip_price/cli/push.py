@@ -94,6 +94,12 @@ def open_wallet(options: argparse.Namespace) -> tuple[Web3, Wallet]:
     return chain, Wallet(chain, key, options.fee_max, chain_id=options.chain_id)
 
 
+def close_chain(chain: Web3) -> None:
+    """Close the connections of a chain client from `open_wallet`."""
+    if isinstance(chain.provider, BoundedProvider):
+        chain.provider.close()
+
+
 def _read_option(option: str, path: Path) -> str:
     try:
         return read_secret(path)
@@ -186,8 +192,7 @@ def run(options: argparse.Namespace) -> int:
         except (OSError, KeyFormatError, ValueError) as error:
             print(f"gossip-price push: {error}", file=sys.stderr)
             return USAGE_ERROR
-        if isinstance(chain.provider, BoundedProvider):
-            stack.callback(chain.provider.close)
+        stack.callback(close_chain, chain)
         policy = UpdatePolicy(options.deviation, options.heartbeat, options.standby)
         pusher = Pusher(chain, options.contract, wallet, policy, nodes=nodes, pairs=options.pairs)
         stack.callback(pusher.close)

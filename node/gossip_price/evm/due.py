@@ -6,10 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
+from gossip_price.core.epoch_book import AHEAD_MAX_S
 from gossip_price.core.proof import Price, format_price
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.lineage import Lineage
-from gossip_price.evm.node_reader import AHEAD_MAX_S, Wanted
+from gossip_price.evm.node_reader import Wanted
 from gossip_price.evm.push_status import Status, list_names
 from gossip_price.evm.state import TERMS_MAX, Answer, ContractState
 from gossip_price.network.document import Document

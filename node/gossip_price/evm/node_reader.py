@@ -16,13 +16,12 @@ from typing import Final, NamedTuple
 import httpx
 import msgspec
 
+from gossip_price.core.epoch_book import AHEAD_MAX_S
 from gossip_price.core.proof import Price, verify_price
 from gossip_price.evm.node_source import NODE_ERRORS, PAIRS_MAX, NodeSource
 from gossip_price.formats.price_json import read_price
 from gossip_price.network.document import Document
 
-#: A round further ahead of the clock is ignored, because it would block the honest ones.
-AHEAD_MAX_S: Final = 30
 _DELAY_MAX_S: Final = 60
 
 
@@ -124,6 +123,7 @@ class NodeReader:
                 known = newer.get(key) or self.prices.get(key)
                 if known is not None and claim.report.round <= known.report.round:
                     continue
+                # Keeping a future round would block the honest ones.
                 if claim.report.round > self._now_s() + AHEAD_MAX_S:
                     raise ValueError("a round is in the future; check this host's clock")
                 price = read_price(bytes(raw)).price

@@ -42,7 +42,7 @@ EXCUSES = {"reorganise", "lag", "stale_calls", "restart", "competitor", "handove
 
 class Run:
     def __init__(self, seed: int) -> None:
-        self.random = random.Random(seed)  # noqa: S311
+        self.random = random.Random(seed)  # noqa: S311  seeded, for repeatable runs
         self.world = PushWorld(name_pairs(3), 1 + seed % 2, interval=TICK_S)
         self.chain = chain = self.world.chain
         chain.auto_mine, chain.has_mempool = False, self.random.random() < 0.7
@@ -65,7 +65,7 @@ class Run:
         chain.overrides.clear()
         self.is_mining = self.world.are_nodes_up = True
 
-    def inject(self, fault: str) -> None:  # noqa: PLR0912
+    def inject(self, fault: str) -> None:  # noqa: PLR0912  one branch per fault
         chain, world, choose = self.chain, self.world, self.random.choice
         self.faults[fault] += 1
         match fault:

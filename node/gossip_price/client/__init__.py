@@ -7,7 +7,7 @@ with Client(["https://a.example", "https://b.example"], trust="0x5a97…") as cl
 from __future__ import annotations
 
 try:
-    import httpx  # noqa: F401
+    import httpx  # noqa: F401  imported only to report a missing extra
 except ModuleNotFoundError as error:
     from gossip_price.extras import describe_missing
 

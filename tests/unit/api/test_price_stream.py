@@ -176,12 +176,12 @@ async def test_follows_an_epoch_that_renames_a_pair(node: ApiNode) -> None:
 async def test_slow_reader_skips_to_the_newest_and_delays_nobody(node: ApiNode) -> None:
     app = node.make_app()
     async with listen(app) as slow, listen(app) as fast:
-        slow.on_write = slow.is_reading.clear  # type: ignore[method-assign]
+        slow.on_write = slow.is_reading.clear
         for index in range(4):
             node.prove(make_report(index, btc=0 if index == 3 else PRICE))
             assert (await fast.read_rounds())[ETH] == index
             await slow.is_blocked.wait()
-        slow.on_write = slow.is_reading.set  # type: ignore[method-assign]
+        slow.on_write = slow.is_reading.set
         slow.is_reading.set()
         rounds = [await slow.read_rounds() for _ in range(3)]
         assert rounds == [{BTC: 0, ETH: 0}, {ETH: 3}, {BTC: 2}]

@@ -41,7 +41,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(self.server.body.replace("PATH", self.path).encode())
 
-    do_GET = do_POST  # noqa: N815
+    do_GET = do_POST  # noqa: N815  named by http.server
 
     def log_message(self, *_: object) -> None:
         pass

@@ -92,7 +92,7 @@ def run_example(code, js_directory, directory):
             raise _EnoughError
 
     with pytest.raises(_EnoughError):
-        exec(code, {"print": record})  # noqa: S102
+        exec(code, {"print": record})  # noqa: S102  a snippet from our docs
     return lines
 
 

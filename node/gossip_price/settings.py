@@ -63,6 +63,7 @@ from gossip_price.network.source_mapping import SOURCES_MAX, parse_sources
 from gossip_price.network.sources import Source
 from gossip_price.network.spec_access import Access
 from gossip_price.network.spec_parts import Weights
+from gossip_price.network.spec_transport import TransportName
 from gossip_price.network.spec_values import DerivedPairs, check_proxy
 from gossip_price.network.strict_yaml import load_mapping
 from gossip_price.setting_paths import (
@@ -348,6 +349,12 @@ class Settings(SourceSettings):
         alias="GP_RETENTION",
         description="Age at which stored prices are permanently deleted, such as `365d`; at least"
         " `8d`, and more than `GP_COMPACT_AFTER`. By default, prices are kept forever.",
+    )
+    transport: Annotated[TransportName, BeforeValidator(_lower)] = Field(
+        default=TransportName.BUILTIN,
+        alias="GP_TRANSPORT",
+        description="The libp2p [implementation](networking.md#transports): `builtin` or"
+        " `py-libp2p`. Nodes of one network may differ.",
     )
     connection_addr: Annotated[StrictStr, AfterValidator(check_listen)] = Field(
         default="/ip4/0.0.0.0/tcp/8000",

@@ -16,6 +16,7 @@ from gossip_price.localnet.overrides import (
     Overrides,
     add_history_options,
     add_override_options,
+    add_transport_option,
     read_resource,
 )
 from gossip_price.network.database_url import DatabaseUrl
@@ -56,6 +57,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="store prices in this PostgreSQL database (default: an embedded server)",
     )
     add_history_options(parser)
+    add_transport_option(parser)
     add(
         "--port",
         type=_parse_port,

@@ -213,6 +213,7 @@ class Launch:
                 **make_history_variables(wanted.spec.history),
             },
             access=wanted.spec.access.mode.value,
+            transport=wanted.spec.transport,
         ):
             self._supervisor.start(child)
         await asyncio.wait([configuration_error], timeout=self._options.duration_s)
@@ -245,7 +246,7 @@ class Launch:
         if existing is not None:
             document = existing.file.epochs[-1]
             if options.resource is None:
-                wanted = options.overrides.select_history().apply_to(make_resource({}))
+                wanted = options.overrides.select_runtime().apply_to(make_resource({}))
                 differences = options.overrides.find_differences(document)
             else:
                 wanted = options.overrides.apply_to(options.resource)

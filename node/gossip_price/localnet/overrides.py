@@ -33,6 +33,7 @@ from gossip_price.network.spec import (
 )
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
 from gossip_price.network.spec_pushers import warn_of_local_pushers
+from gossip_price.network.spec_transport import TransportChoice, TransportName
 from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 #: The option that sets each PriceNetwork field.
@@ -46,6 +47,13 @@ _OPTION_BY_FIELD: Final[Mapping[str, str]] = {
     "spec.pairs": "--pairs",
     "spec.history.compactAfter": "--compact-after",
     "spec.history.retention": "--retention",
+    "spec.transport": "--transport",
+}
+#: The `spec.transport` of each value of `--transport`.
+_TRANSPORTS: Final[Mapping[str | None, str]] = {
+    TransportName.BUILTIN.value: TransportChoice.BUILTIN.value,
+    TransportName.PY_LIBP2P.value: TransportChoice.PY_LIBP2P.value,
+    "mixed": TransportChoice.MIXED.value,
 }
 
 
@@ -112,6 +120,16 @@ def add_history_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_transport_option(parser: argparse.ArgumentParser) -> None:
+    """Add the option that overrides `spec.transport`, which only a running network uses."""
+    parser.add_argument(
+        "--transport",
+        choices=list(_TRANSPORTS),
+        help="libp2p implementation; mixed runs py-libp2p on the even-numbered nodes only (default:"
+        " builtin)",
+    )
+
+
 def read_resource(path: Path) -> dict[str, Any]:
     """Decode a PriceNetwork manifest without validating its fields.
 
@@ -155,6 +173,7 @@ class Overrides:
             "spec.pairs": _read_pairs(options.pairs),
             "spec.history.compactAfter": getattr(options, "compact_after", None),
             "spec.history.retention": getattr(options, "retention", None),
+            "spec.transport": _TRANSPORTS.get(getattr(options, "transport", None)),
         }
         given = {path: value for path, value in values.items() if value is not None}
         return cls(given, options.file)
@@ -163,10 +182,10 @@ class Overrides:
         """Return these overrides for a network of `count` members that `--add` lists."""
         return replace(self, given={**self.given, "spec.nodes.count": count}, has_members=True)
 
-    def select_history(self) -> Self:
-        """Return only the overrides of `spec.history`, which no epoch document records."""
-        given = self.given.items()
-        return replace(self, given={p: v for p, v in given if p.startswith("spec.history.")})
+    def select_runtime(self) -> Self:
+        """Return only the overrides that no epoch document records: history and transport."""
+        fields = ("spec.history.", "spec.transport")
+        return replace(self, given={p: v for p, v in self.given.items() if p.startswith(fields)})
 
     def read(self) -> NetworkSpec:
         """Return the default spec with these overrides, validating each field on its own.

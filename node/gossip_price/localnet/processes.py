@@ -10,6 +10,7 @@ from typing import Final
 from gossip_price.localnet.data_directory import BOOTSTRAP, LocalNetwork
 from gossip_price.localnet.supervisor import Child
 from gossip_price.localnet.tcp_ports import HOST
+from gossip_price.network.spec_transport import TransportChoice, make_transport_variables
 
 #: Shutdown has a budget of 5 s: 3 s for the nodes, then 0.8 s for the bootstrap node and the feed,
 #: and the rest for PostgreSQL.
@@ -61,6 +62,7 @@ def make_node_children(
     database: str,
     prices: Mapping[str, str],
     access: str,
+    transport: TransportChoice | None = None,
 ) -> list[Child]:
     """Describe the processes of the bootstrap node and then of each node, in order.
 
@@ -83,6 +85,7 @@ def make_node_children(
                 "GP_CONNECTIONADDR": layout.get_listen(0),
                 "GP_HTTPADDR": layout.get_http(0),
                 "GP_IDENTITYKEY_FILE": str(network.bootstrap_key),
+                **make_transport_variables(transport, None),
             },
             stage=1,
             grace_s=HELPER_GRACE_S,
@@ -99,6 +102,7 @@ def make_node_children(
             "GP_JOURNAL_FILE": str(node.journal),
             "GP_SIGNINGKEY_FILE": str(node.signing_key),
             **prices,
+            **make_transport_variables(transport, number),
         }
         children.append(
             Child(node.name, (*command, "node"), {**common, **own}, grace_s=NODE_GRACE_S)

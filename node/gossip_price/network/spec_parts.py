@@ -44,6 +44,7 @@ from gossip_price.network.spec_keys import KeysPart, NetworkId
 from gossip_price.network.spec_pods import PodPart, SpreadPart, Storage
 from gossip_price.network.spec_postgres import Managed, PostgresPart
 from gossip_price.network.spec_pushers import PUSHERS_MAX, PusherPart
+from gossip_price.network.spec_transport import TransportChoice
 from gossip_price.network.spec_values import (
     DerivedPairs,
     Deviation,
@@ -374,6 +375,12 @@ class NetworkSpec(Part):
         default=(),
         description="Processes that submit prices to contracts on EVM chains, each in its own"
         " Deployment. Only the operator starts them.",
+    )
+    transport: TransportChoice | None = Field(
+        default=None,
+        description="The libp2p implementation of the nodes and bootstrap nodes: `Builtin` (the"
+        " default), `PyLibp2p`, or `Mixed` for py-libp2p on the even-numbered nodes only. Changing"
+        " it restarts the affected nodes without losing the quorum.",
     )
     access: AccessPart = Field(
         default=AccessPart(),

@@ -25,11 +25,13 @@ from gossip_price.network.admission import get_admitted
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id
+from gossip_price.network.problems import Problem
 from gossip_price.network.spec_access import Access
+from gossip_price.network.spec_transport import TransportName
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.health import BootstrapHealth
 from gossip_price.runtime.site import NodeContext, make_bootstrap_routes
-from gossip_price.settings import Settings, check_against
+from gossip_price.settings import Settings, SettingsError, check_against
 from gossip_price.telemetry.metrics import (
     TransportCollector,
     make_registry,
@@ -50,7 +52,7 @@ async def run_bootstrap(settings: Settings) -> None:
     stop = catch_signals()
     network, chain = read_epochs(settings)
     identity = read_key(settings.identity_key_file)
-    transport = LibP2pTransport(
+    transport = load_transport(settings.transport)(
         configure_transport(settings, network, chain, identity, {}),
         admit_message=lambda _author, _data: False,
         learned=lambda _book: None,
@@ -78,7 +80,7 @@ async def run_bootstrap(settings: Settings) -> None:
     watching = asyncio.create_task(watch.run())
     try:
         await http.start()
-        log_listening("bootstrap", transport, http)
+        log_listening("bootstrap", transport, http, transport=settings.transport.value)
         await wait_for_shutdown(stop, watching, transport.wait_failed())
         log.info("leaving")
     finally:
@@ -115,6 +117,26 @@ def register(registry: CollectorRegistry, *collectors: Collector) -> None:
         registry.register(collector)
 
 
+def load_transport(name: TransportName) -> type[LibP2pTransport]:
+    """Return the class of a transport. py-libp2p is imported only if it is selected.
+
+    Raises ModuleNotFoundError if a package is missing, and SettingsError if one cannot be loaded.
+    """
+    if name is TransportName.BUILTIN:
+        return LibP2pTransport
+    try:
+        from gossip_price.adapters.pylibp2p import PyLibp2pTransport  # noqa: PLC0415  # see above
+    except ModuleNotFoundError:
+        raise  # the command line prints how to install it
+    except ImportError as error:
+        message = (
+            f"py-libp2p cannot be loaded ({error}); install the missing system library, usually"
+            " GMP (libgmp10 on Debian), or unset the variable to use the built-in transport"
+        )
+        raise SettingsError([Problem("GP_TRANSPORT", None, message, is_sentence=True)]) from None
+    return PyLibp2pTransport
+
+
 def configure_transport(
     settings: Settings,
     network: NetworkFile,
@@ -139,7 +161,7 @@ def configure_transport(
 
 
 def log_listening(
-    role: str, transport: LibP2pTransport, http: HttpServer, **fields: object
+    role: str, transport: LibP2pTransport, http: HttpServer, /, **fields: object
 ) -> None:
     """Log the process's role and its libp2p and HTTP addresses."""
     about = {"role": role, "addresses": transport.get_addresses(), "http": http.address}

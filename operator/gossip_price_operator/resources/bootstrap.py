@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from gossip_price.network.spec_transport import make_transport_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.keys import IDENTITY_KEY
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
@@ -42,6 +43,7 @@ def make_bootstrap(inputs: Inputs) -> Manifest:
     part = inputs.spec.bootstrap
     name = names.bootstrap(inputs.name)
     selector = names.make_selector(inputs.name, names.BOOTSTRAP)
+    variables = make_transport_variables(inputs.spec.transport, None)
     template = make_pod_template(
         inputs,
         make_override(part),
@@ -55,6 +57,7 @@ def make_bootstrap(inputs: Inputs) -> Manifest:
                 *make_address_env(inputs),
                 {"name": "GP_BOOTSTRAP", "value": "true"},
                 {"name": "GP_IDENTITYKEY_FILE", "value": f"{KEYS_PATH}/$(POD_NAME)/{IDENTITY_KEY}"},
+                *({"name": key, "value": value} for key, value in variables.items()),
             ],
             "ports": make_ports(p2p=P2P_PORT),
             "resources": part.resources or DEFAULT_RESOURCES,

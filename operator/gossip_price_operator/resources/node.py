@@ -18,6 +18,7 @@ from gossip_price.network.spec_ca import CaKind
 from gossip_price.network.spec_history import make_history_variables
 from gossip_price.network.spec_keys import KeySecret
 from gossip_price.network.spec_parts import PricePart
+from gossip_price.network.spec_transport import make_transport_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.journal import (
@@ -205,6 +206,7 @@ def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
         inputs.spec.price_bounds, even_if_empty=inputs.has_format1_bounds
     )
     variables |= make_history_variables(inputs.spec.history)
+    variables |= make_transport_variables(inputs.spec.transport, number)
     return [
         *make_address_env(inputs),
         *_make_signer_env(inputs.spec.keys.get(number)),

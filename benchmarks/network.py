@@ -1,9 +1,10 @@
-"""Run a local network and measure its CPU, memory, messages and SQL statements.
+"""Run a local network and measure its CPU, memory, time to quorum, messages and SQL statements.
 
     make bench                                         4 nodes, 5 s rounds, for 120 s
     make bench ARGS='--nodes 20'
     make bench ARGS='--pairs 200 --seconds 600'        200 pairs for ten minutes
     make bench ARGS='--interval 600'                   idle nodes, measured between two rounds
+    make bench ARGS='--transport py-libp2p'
     make bench ARGS='--nodes 10 --against ../before'   compare with another checkout
 
 Counts are comparable between runs, but times and CPU use are noisy. The ratios from `--against` are
@@ -15,19 +16,22 @@ from __future__ import annotations
 import argparse
 import asyncio
 import json
+import math
 import re
 import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 import asyncpg
+import psutil
 
 sys.path[:0] = [str(Path(__file__).parents[1] / "tests")]
 
@@ -41,27 +45,10 @@ IDLE_AFTER_S: Final = 60
 CONNECT_S: Final = 300
 #: A node dials peers until it has at least this many connections, including bootstrap nodes.
 CONNECTIONS_WANTED: Final = 16
-#: Figures for the original Go implementation with 5 s rounds, by number of nodes. In that design,
-#: every node proposes a price and all nodes sign it. They were measured separately, on two cores.
-GO_INTERVAL_S: Final = 5
-GO_FIGURES: Final[Mapping[int, Mapping[str, float]]] = {
-    nodes: {
-        "prices stored, %": 100,
-        "CPU ms per node and round": cpu_ms,
-        "messages per round, all nodes": messages,
-        "INSERTs per round": inserts,
-        "SELECTs per round": selects,
-        "RSS of the largest node, MB": rss,
-    }
-    for nodes, cpu_ms, messages, inserts, selects, rss in (
-        (4, 15.6, 8.0, 1, 5, 39),
-        (10, 86.8, 20.0, 1.07, 71.5, 44),
-        (20, 283, 37.1, 1, 297, 56),
-    )
-}
 
 _CPU: Final = "process_cpu_seconds_total"
 _RSS: Final = "process_resident_memory_bytes"
+_STARTED: Final = "process_start_time_seconds"
 _MESSAGES: Final = "gossip_price_messages_published_total"
 _REQUESTS: Final = "gossip_price_source_requests_total"
 #: A member's votes are its own proposals plus its signatures on other members' proposals.
@@ -69,8 +56,9 @@ _VOTES: Final = ("gossip_price_reports_proposed_total", "gossip_price_signatures
 
 _SAMPLE: Final = re.compile(r"^(\w+)(?:\{[^}]*\})? ([0-9.e+-]+)$", re.MULTILINE)
 _STATEMENT: Final = re.compile(
-    r"LOG:  (?:statement|execute [^:]*):\s*(\w+)(?:\s+INTO (\w+))?", re.I
+    r"LOG:  (?:statement|execute [^:]*):\s*(\w+)(?:\s+(?:INTO )?\"?(\w+))?", re.I
 )
+_PEAK_RSS: Final = re.compile(r"^VmHWM:\s*(\d+) kB$", re.MULTILINE)
 
 
 @dataclass
@@ -87,11 +75,12 @@ class Trial:
 
 @dataclass(frozen=True)
 class Reading:
-    """A snapshot of the members' metrics and the Postgres log."""
+    """A snapshot of the members' metrics, and of the log and CPU time of Postgres."""
 
     wall_s: float
     nodes: list[dict[str, float]]
     log: str
+    postgres_cpu_s: float
 
     def add_up(self, name: str) -> float:
         """Return a metric's sum over the members."""
@@ -110,6 +99,8 @@ def start(code: Path, port: int, options: argparse.Namespace, stack: ExitStack) 
         "--database", server.start(), "--data", str(directory / "data"), "--port", str(port),
         "--pairs", str(options.pairs),
     )  # fmt: skip
+    if options.transport and code == ROOT:
+        arguments += ("--transport", options.transport)
     network = stack.enter_context(LiveNetwork(*arguments, port=port, code=code))
     return Trial(network, server, range(1, options.nodes + 1))
 
@@ -163,7 +154,23 @@ def scrape(trial: Trial, number: int) -> dict[str, float]:
 def read(trial: Trial) -> Reading:
     """Take a snapshot of the members' metrics and the Postgres log."""
     nodes = [scrape(trial, number) for number in trial.members]
-    return Reading(time.time(), nodes, trial.server.log.read_text())
+    return Reading(time.time(), nodes, trial.server.log.read_text(), read_postgres_cpu_s(trial))
+
+
+def read_postgres_cpu_s(trial: Trial) -> float:
+    """Return the CPU time of all the server's processes, including those that have exited."""
+    server = psutil.Process(trial.server.pid)
+    total = sum(server.cpu_times()[:4])
+    for child in server.children():
+        with suppress(psutil.NoSuchProcess):
+            total += sum(child.cpu_times()[:2])
+    return total
+
+
+def read_peak_rss(trial: Trial, number: int) -> int:
+    """Return the most resident memory that a node has had since it started, in bytes."""
+    status = Path(f"/proc/{trial.network.find_node(number).pid}/status").read_text()
+    return 1024 * int(_PEAK_RSS.findall(status)[0])
 
 
 async def read_rounds(url: str, rounds: range) -> list[asyncpg.Record]:
@@ -186,49 +193,80 @@ async def read_rounds(url: str, rounds: range) -> list[asyncpg.Record]:
         await connection.close()
 
 
-def wait_until_stored(trial: Trial, rounds: range, count: int) -> list[asyncpg.Record]:
-    """Return the stored rounds once they hold `count` prices, or when the wait times out."""
-    end = rounds[-1] + IDLE_AFTER_S
-    while True:
-        stored = asyncio.run(read_rounds(trial.server.get_url(), rounds))
-        if sum(round_["rows"] for round_ in stored) >= count or time.time() > end:
-            return stored
-        trial.network.run_for(1)
+def wait_until_stored(trial: Trial, rounds: range) -> None:
+    """Wait until the nodes have logged every round as stored, or until they should have."""
+    network = trial.network
+    while rounds and time.time() < rounds[-1] + IDLE_AFTER_S:
+        if network.get_rounds("stored").issuperset(rounds):
+            return
+        network.run_for(1)
+
+
+def list_times_to_quorum(trial: Trial, rounds: range) -> list[int]:
+    """Return, for each member and round, the milliseconds from its start until it saw a quorum."""
+    return [
+        event["proven_ms"]
+        for event in trial.network.events
+        if event["event"] == "settled" and event["round"] in rounds
+    ]
+
+
+def find_percentile(values: Sequence[int], percent: int) -> int:
+    """Return a percentile by the nearest-rank method, so that it is one of the values."""
+    return sorted(values)[math.ceil(len(values) * percent / 100) - 1]
 
 
 def count_statements(log: str) -> tuple[int, int, int]:
-    """Return (INSERTs into prices, SELECTs, all statements) in the server's log."""
+    """Return (writes to prices, SELECTs, all statements) in the server's log."""
     found = [(verb.upper(), table) for verb, table in _STATEMENT.findall(log)]
-    inserts = sum(verb == "INSERT" and table == "prices" for verb, table in found)
-    return inserts, sum(verb == "SELECT" for verb, _ in found), len(found)
+    writes = sum(verb in {"INSERT", "COPY"} and table == "prices" for verb, table in found)
+    return writes, sum(verb == "SELECT" for verb, _ in found), len(found)
+
+
+def finish(trial: Trial, before: Reading, after: Reading, rounds: range) -> dict[str, float]:
+    """Stop the nodes once the rounds are stored, and return the figures that need them running."""
+    if [node[_STARTED] for node in before.nodes] != [node[_STARTED] for node in after.nodes]:
+        raise SystemExit("a node restarted during the measurement, which reset its counters")
+    wait_until_stored(trial, rounds)
+    figures = {"RSS of the bootstrap node, MB": scrape(trial, 0)[_RSS] / 1e6}
+    peak = max(read_peak_rss(trial, number) for number in trial.members)
+    trial.network.stop()
+    return {"peak RSS of any node, MB": peak / 1e6} | figures
 
 
 def compute_figures(
     trial: Trial, before: Reading, after: Reading, rounds: range, pairs: int
 ) -> dict[str, float]:
-    """Compute the results from two snapshots and the rounds that started between them."""
+    """Stop the nodes, and compute the results of the rounds that started between two snapshots."""
 
     def increase(*names: str) -> float:
         return sum(after.add_up(name) - before.add_up(name) for name in names)
 
+    memory = finish(trial, before, after, rounds)
     nodes, took_s = len(trial.members), after.wall_s - before.wall_s
     figures: dict[str, float] = {}
     if rounds:
         expected = len(rounds) * pairs
-        stored = wait_until_stored(trial, rounds, expected)
+        stored = asyncio.run(read_rounds(trial.server.get_url(), rounds))
         figures["prices expected"] = expected
         figures["prices stored, %"] = 100 * sum(round_["rows"] for round_ in stored) / expected
         each = len(rounds) * nodes
-        inserts, selects, statements = count_statements(after.log[len(before.log) :])
+        writes, selects, statements = count_statements(after.log[len(before.log) :])
         figures |= {
             "CPU ms per node and round": 1000 * increase(_CPU) / each,
+            "CPU ms of Postgres per round": (
+                1000 * (after.postgres_cpu_s - before.postgres_cpu_s) / len(rounds)
+            ),
             "source requests per node and round": increase(_REQUESTS) / each,
             "votes per member and round": increase(*_VOTES) / each,
             "messages per round, all nodes": increase(_MESSAGES) / len(rounds),
-            "INSERTs per round": inserts / len(rounds),
+            "writes per round": writes / len(rounds),
             "SELECTs per round": selects / len(rounds),
             "statements per round": statements / len(rounds),
         }
+        if times := list_times_to_quorum(trial, rounds):
+            figures["time to quorum p50, ms"] = find_percentile(times, 50)
+            figures["time to quorum p99, ms"] = find_percentile(times, 99)
         if stored:
             waits = [round_["wait_s"] for round_ in stored]
             figures["signers per price"] = statistics.mean(round_["signers"] for round_ in stored)
@@ -237,9 +275,14 @@ def compute_figures(
         "CPU per node, % of a core": 100 * increase(_CPU) / nodes / took_s,
         "messages per second, all nodes": increase(_MESSAGES) / took_s,
         "RSS of the largest node, MB": max(node[_RSS] for node in after.nodes) / 1e6,
-        "RSS of the bootstrap node, MB": scrape(trial, 0)[_RSS] / 1e6,
+        **memory,
         "CPU s per node until connected": trial.start_cpu_s,
     }
+
+
+def format_figure(value: float) -> str:
+    """Return four significant digits, or all digits of a larger number."""
+    return f"{value:,.0f}" if value >= 1000 else f"{value:.4g}"
 
 
 def show(columns: Mapping[str, Mapping[str, float]]) -> None:
@@ -251,7 +294,7 @@ def show(columns: Mapping[str, Mapping[str, float]]) -> None:
         values = [column.get(figure) for column in columns.values()]
         print(
             f"{figure:<{width}}",
-            *(f"{'' if value is None else format(value, '.4g'):>12}" for value in values),
+            *(f"{'' if value is None else format_figure(value):>12}" for value in values),
         )
 
 
@@ -267,31 +310,24 @@ def run(options: argparse.Namespace) -> None:
             for number, code in enumerate(checkouts)
         ]
         list(pool.map(wait_until_connected, trials))
-        begin = choose_start_time(time.time() + IDLE_AFTER_S, interval, seconds)
+        begin = choose_start_time(time.time() + options.warmup, interval, seconds)
         rounds = range(int(begin), int(begin) + seconds - seconds % interval, interval)
         trials[0].network.run_for(begin - time.time())
         before = list(pool.map(read, trials))
         trials[0].network.run_for(begin + seconds - time.time())
         after = list(pool.map(read, trials))
-        columns = [
-            compute_figures(*each, rounds, options.pairs)
-            for each in zip(trials, before, after, strict=True)
-        ]
-        for trial in trials:
-            trial.network.stop()
+        compute = partial(compute_figures, rounds=rounds, pairs=options.pairs)
+        columns = list(pool.map(compute, trials, before, after))
     shown: dict[str, Mapping[str, float]] = {"here": columns[0]}
     if options.against:
         ours, theirs = columns
         shown[options.against.name] = theirs
         shown["ratio"] = {name: ours[name] / theirs[name] for name in ours if theirs.get(name)}
-    if interval == GO_INTERVAL_S and options.pairs == 1 and options.nodes in GO_FIGURES:
-        shown["Go original"] = GO_FIGURES[options.nodes]
     period = f"{len(rounds)} rounds" if rounds else "between two rounds"
     setup = f"{options.nodes} nodes, {options.pairs} pair{'s' * (options.pairs > 1)}"
+    setup += f", transport {options.transport}" if options.transport else ""
     print(f"{setup}, every {interval} s; {period}, {seconds} s")
     show(shown)
-    if "Go original" in shown:
-        print("Go original: the earlier design, in which every node proposes; measured separately")
 
 
 def main() -> None:
@@ -304,6 +340,16 @@ def main() -> None:
     )
     parser.add_argument(
         "--seconds", type=int, default=120, help="measurement duration (default: 120)"
+    )
+    parser.add_argument(
+        "--warmup",
+        type=int,
+        default=IDLE_AFTER_S,
+        help=f"seconds between connecting and measuring (default: {IDLE_AFTER_S});"
+        f" nothing is stored in the first {SETTLE_S}",
+    )
+    parser.add_argument(
+        "--transport", help="as for `gossip-price up`; it does not apply to --against"
     )
     parser.add_argument(
         "--against",

@@ -12,6 +12,7 @@ import asyncpg
 import pytest
 
 from faults.fault_table import LINES, format_table
+from faults.transports import transport  # noqa: F401  # a shared fixture
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.localnet.postgres import EmbeddedPostgres
 

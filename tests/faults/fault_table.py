@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from faults.history import Verdict
+from gossip_price.network.spec_transport import TransportChoice
 
 #: Environment variable that names the file in which parallel test processes collect their rows.
 LINES_FILE: Final = "FAULT_LINES_FILE"
@@ -26,12 +27,14 @@ class Line(NamedTuple):
 LINES: list[Line] = []
 
 
-def report(fault: str, injected: str, verdict: Verdict) -> None:
+def report(
+    fault: str, injected: str, verdict: Verdict, transport: TransportChoice | None = None
+) -> None:
     """Fail if the checkers found a violation or no price was stored. Otherwise add a table row."""
     assert not verdict.violations, f"{fault}: invariants violated\n{verdict}"
     assert verdict.rows, f"{fault}: no price was stored, so the checks are vacuous"
     line = Line(
-        fault,
+        fault if transport is None else f"{fault} ({transport.value})",
         injected,
         f"{verdict.rows} rows, {verdict.signed} votes, {verdict.messages} messages,"
         f" {verdict.statements} statements, {verdict.process_count} processes;"

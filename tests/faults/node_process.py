@@ -19,7 +19,9 @@ from typing import Any, Final, TextIO
 from gossip_price.localnet import tether
 
 _CONTEXT: Final = multiprocessing.get_context("forkserver")
-_CONTEXT.set_forkserver_preload(["pytest", "faults.island_node", "faults.watched_node"])
+_CONTEXT.set_forkserver_preload(
+    ["pytest", "faults.island_node", "faults.watched_node", "gossip_price.adapters.pylibp2p"]
+)
 _PR_SET_PDEATHSIG: Final = 1
 
 

@@ -31,6 +31,7 @@ from gossip_price.network.keys import parse_address
 from gossip_price.network.presets import make_coinbase_like
 from gossip_price.network.spec import make_price_variables, make_resource, parse_network
 from gossip_price.network.spec_parts import PricePart
+from gossip_price.network.spec_transport import TransportChoice, make_transport_variables
 from support.localnet.live_network import ROOT, find_free_ports, make_environment
 
 MEMBERS: Final = 4
@@ -52,7 +53,7 @@ class RealNetwork(FaultNetwork):
     """Four full nodes with a feed and a bootstrap node.
 
     `placements` is keyed by a member's index as a string, or by `hub` for the feed and the
-    bootstrap node.
+    bootstrap node. In a mixed network, members 0 and 2 run py-libp2p.
     """
 
     def __init__(
@@ -60,6 +61,7 @@ class RealNetwork(FaultNetwork):
         work_dir: Path,
         server: EmbeddedPostgres,
         template: str,
+        transport: TransportChoice,
         *,
         placements: Mapping[str, Placement] | None = None,
         environments: Mapping[int, Mapping[str, str]] | None = None,
@@ -67,6 +69,7 @@ class RealNetwork(FaultNetwork):
         age_s: int = 0,
     ) -> None:
         super().__init__(work_dir, server, template)
+        self._transport = transport
         self._placements = placements or {}
         self._environment_overrides = environments or {}
         self._offset_ms = round((time.time() - time.monotonic()) * 1000)
@@ -111,7 +114,7 @@ class RealNetwork(FaultNetwork):
         )  # fmt: skip
         self._feed = (*COMMAND, "feed", "--port", str(layout.feed_port))
         self._start_helper("feed", (*self._feed, "--host", hub.host), environment)
-        bootstrap = dict(children[0].environment)
+        bootstrap = {**children[0].environment, **make_transport_variables(self._transport, None)}
         _set_hosts(bootstrap, hub.host, hub.host)
         self._start_helper("bootstrap", children[0].command, bootstrap)
         self.environments: dict[int, dict[str, str]] = {}
@@ -119,7 +122,7 @@ class RealNetwork(FaultNetwork):
             node = self.documents[0].index_by_address[
                 parse_address(network.nodes[number].member.address)
             ]
-            variables = dict(child.environment)
+            variables = {**child.environment, **make_transport_variables(self._transport, node)}
             _set_hosts(variables, self._get_placement(str(node)).host, hub.host)
             variables["GP_JOURNAL_FILE"] = str(self.journals[node])
             self.environments[node] = variables | dict(self._environment_overrides.get(node, {}))

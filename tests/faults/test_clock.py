@@ -15,6 +15,7 @@ from faults.privileges import find_libfaketime
 from faults.real_network import RealNetwork
 from faults.recorder import Fact
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 
 VICTIM: Final = 2
 PEER: Final = 0
@@ -23,7 +24,7 @@ AHEAD_S: Final = 8 * 3_600
 
 
 def test_member_with_a_wrong_clock_is_not_counted_and_signs_again_once_corrected(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """The other three members keep a quorum, penalise no peer, and sign or settle nothing early."""
     offset = work_dir / "offset"
@@ -35,7 +36,9 @@ def test_member_with_a_wrong_clock_is_not_counted_and_signs_again_once_corrected
         "FAKETIME_DONT_FAKE_MONOTONIC": "1",
         "FAKETIME_DONT_RESET": "1",
     }
-    network = RealNetwork(work_dir, postgres, template, environments={VICTIM: environment})
+    network = RealNetwork(
+        work_dir, postgres, template, transport, environments={VICTIM: environment}
+    )
     try:
         network.start()
 
@@ -76,6 +79,6 @@ def test_member_with_a_wrong_clock_is_not_counted_and_signs_again_once_corrected
             network.wait_until_signing(VICTIM, restarted)
             wait_for_margin(1)
         network.end_faults()
-        report("clock stepped behind and ahead", "10 min, 8 h, 8 h", network.finish())
+        report("clock stepped behind and ahead", "10 min, 8 h, 8 h", network.finish(), transport)
     finally:
         network.close()

@@ -12,6 +12,7 @@ from faults.fault_table import report
 from faults.privileges import require_root
 from faults.real_network import RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 
 VICTIM = 1
 
@@ -41,13 +42,13 @@ def fill(path: Path) -> None:
 
 
 def test_node_signs_on_a_full_disk_but_not_without_its_journal(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """The other three members keep a quorum. A second cycle confirms a complete recovery."""
     with small_disk(work_dir / "disk") as disk:
         (directory := disk / "node").mkdir()
         network = RealNetwork(
-            work_dir, postgres, template, journals={VICTIM: directory / "journal.sqlite"}
+            work_dir, postgres, template, transport, journals={VICTIM: directory / "journal.sqlite"}
         )
         try:
             network.start()
@@ -78,6 +79,6 @@ def test_node_signs_on_a_full_disk_but_not_without_its_journal(
                     network.wait_for_event("journal_recovered", node=VICTIM, after=full)
                     network.wait_until_signing(VICTIM, freed)
             network.end_faults()
-            report("journal disk full, then unavailable", "1 + 2", network.finish())
+            report("journal disk full, then unavailable", "1 + 2", network.finish(), transport)
         finally:
             network.close()

@@ -10,6 +10,7 @@ from faults.fault_network import CRASH_POINTS
 from faults.fault_table import report
 from faults.real_network import RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 
 #: Time for a full node to reach its crash point. It covers peer discovery, a round, settling,
 #: writer discovery and waiting for its write slot.
@@ -17,10 +18,10 @@ CRASH_TIMEOUT_S: Final = 30.0
 
 
 def test_full_nodes_recover_and_agree_after_kills_at_every_crash_point(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     rng = random.Random(4)  # noqa: S311  # not used for secrets
-    network = RealNetwork(work_dir, postgres, template)
+    network = RealNetwork(work_dir, postgres, template, transport)
     try:
         with network.disturbed("kills"):
             kills = network.kill_at_crash_points(
@@ -32,6 +33,6 @@ def test_full_nodes_recover_and_agree_after_kills_at_every_crash_point(
                 network.wait_until_signing(node, healed)
         network.end_faults()
         injected = f"{sum(kills.values())} at {len(CRASH_POINTS)} crash points"
-        report("SIGKILL, full nodes", injected, network.finish())
+        report("SIGKILL, full nodes", injected, network.finish(), transport)
     finally:
         network.close()

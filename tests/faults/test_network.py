@@ -10,16 +10,17 @@ from faults.fault_table import report
 from faults.namespaces import Namespaces
 from faults.real_network import MEMBERS, RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 
 LOSS_PERCENT: Final = 20
 
 
 def test_packet_loss_and_partitions_cause_no_conflicting_prices(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """Injects 20% packet loss, then a 2-2 partition without a quorum, then isolates one member."""
     with Namespaces(MEMBERS) as spaces:
-        network = RealNetwork(work_dir, postgres, template, placements=spaces.placements)
+        network = RealNetwork(work_dir, postgres, template, transport, placements=spaces.placements)
         try:
             network.start()
             with network.disturbed("loss"):
@@ -46,6 +47,6 @@ def test_packet_loss_and_partitions_cause_no_conflicting_prices(
                 proven = filter_events(network.facts.all[alone:], "proven", 0)
                 network.wait_for_event("proven", len(proven) + 1, node=0, after=alone)
             network.end_faults()
-            report("20 % loss; two partitions, healed", "1 + 2", network.finish())
+            report("20 % loss; two partitions, healed", "1 + 2", network.finish(), transport)
         finally:
             network.close()

@@ -20,6 +20,7 @@ from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.keys import generate_secret
 from gossip_price.network.presets import make_coinbase_like
 from gossip_price.network.source_mapping import format_sources
+from gossip_price.network.spec_transport import TransportChoice, make_transport_variables
 from support.localnet.guide import (
     EXCHANGES,
     FOUNDERS,
@@ -53,16 +54,23 @@ class Hosts:
     As in the guide, Globex signs with a keystore and Initech with a remote signer.
     """
 
-    def __init__(self, work_dir: Path, postgres: EmbeddedPostgres, stack: ExitStack) -> None:
+    def __init__(
+        self,
+        work_dir: Path,
+        postgres: EmbeddedPostgres,
+        transport: TransportChoice,
+        stack: ExitStack,
+    ) -> None:
         self._stack, self._work_dir = stack, work_dir
         self._processes: list[subprocess.Popen[str]] = []
         first = find_free_ports(2 * len(NAMES) + 1)
         self._ports = {name: first + 1 + 2 * number for number, name in enumerate(NAMES)}
         self.everyone = []
-        for name in NAMES:
+        for number, name in enumerate(NAMES):
             database = f"{name}_{time.monotonic_ns()}"
             query(postgres.get_url("postgres"), f"CREATE DATABASE {database}")
             variables = {"PUBLIC_HOST": "localhost", "DATABASE_URL": postgres.get_url(database)}
+            variables |= make_transport_variables(transport, number)
             self.everyone.append(Organisation(name, work_dir, variables))
         acme, globex, initech, umbrella = self.everyone
         acme.variables["SIGNER"] = umbrella.variables["SIGNER"] = read_signer("acme")
@@ -128,10 +136,12 @@ def stop(process: subprocess.Popen[str]) -> None:
 
 
 @pytest.fixture
-def hosts(work_dir: Path, postgres: EmbeddedPostgres) -> Iterator[Hosts]:
+def hosts(
+    work_dir: Path, postgres: EmbeddedPostgres, transport: TransportChoice
+) -> Iterator[Hosts]:
     """The network after the founders have started their nodes."""
     with ExitStack() as stack:
-        hosts = Hosts(work_dir, postgres, stack)
+        hosts = Hosts(work_dir, postgres, transport, stack)
         hosts.found()
         for one in hosts.everyone[:3]:
             hosts.start_node(one)

@@ -16,6 +16,7 @@ from faults.real_network import RealNetwork
 from faults.recorder import Fact
 from faults.table import execute
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 
 #: How often to drop a connection at each point. One row settles every five seconds.
 CUTS_EACH: Final = 2
@@ -30,10 +31,10 @@ def has_cut(network: RealNetwork, before: int, _facts: list[Fact]) -> bool:
 
 
 def test_every_proven_row_is_stored_once_despite_database_failures(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """Drops connections during commits, terminates backends, and stops and kills the server."""
-    network = RealNetwork(work_dir, postgres, template)
+    network = RealNetwork(work_dir, postgres, template, transport)
     try:
         network.start()
         with network.disturbed("database"):

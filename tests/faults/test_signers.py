@@ -22,6 +22,7 @@ from faults.table import read_table
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.crypto import get_address
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 from support.localnet.live_network import make_environment
 from support.signers.fake_web3signer import FakeWeb3Signer
 from support.signers.keystores import PASSWORD, write_keystore
@@ -43,20 +44,25 @@ def use_signer(network: RealNetwork, node: int, uri: str) -> None:
 @pytest.mark.parametrize(
     ("schemes", "count"),
     [
-        pytest.param(("file", "keystore", "awskms", "web3signer"), 3, id="mixed"),
+        pytest.param(("file", "keystore", "awskms", "web3signer"), 3, id="all-signers"),
         pytest.param(4 * ("awskms",), 20, id="awskms", marks=pytest.mark.long),
         pytest.param(4 * ("web3signer",), 20, id="web3signer", marks=pytest.mark.long),
     ],
 )
 def test_no_round_is_lost(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str, schemes: tuple[str, ...], count: int
+    work_dir: Path,
+    postgres: EmbeddedPostgres,
+    template: str,
+    transport: TransportChoice,
+    schemes: tuple[str, ...],
+    count: int,
 ) -> None:
     """The quorum is three of four, so every round needs a remote signer."""
     count = int(os.environ.get("SIGNER_ROUNDS", count))
     with (
         MotoKms(LATENCY_S, ERROR_RATE).serve() as kms,
         FakeWeb3Signer(LATENCY_S, ERROR_RATE).serve() as web3signer,
-        closing(RealNetwork(work_dir, postgres, template)) as network,
+        closing(RealNetwork(work_dir, postgres, template, transport)) as network,
     ):
         document = network.documents[0]
         secrets = [read_key(network.signers[node]) for node in range(4)]
@@ -96,17 +102,18 @@ def test_no_round_is_lost(
         f"{errors} of {requests} requests failed; {len(rows)} of {count} rounds stored, signed by"
         f" {members}",
         verdict,
+        transport,
     )
 
 
 @pytest.mark.long
 def test_members_report_an_outage_of_their_signer_and_recover(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     with (
         MotoKms().serve() as kms,
         FakeWeb3Signer().serve() as web3signer,
-        closing(RealNetwork(work_dir, postgres, template)) as network,
+        closing(RealNetwork(work_dir, postgres, template, transport)) as network,
     ):
         for node, service in enumerate(2 * (kms, web3signer)):
             use_signer(network, node, service.add_key(read_key(network.signers[node])))
@@ -122,7 +129,7 @@ def test_members_report_an_outage_of_their_signer_and_recover(
             for node in range(4):
                 network.wait_until_signing(node, after=mark)
         network.end_faults()
-        report("signer outage", "KMS throttles and Web3Signer hangs", network.finish())
+        report("signer outage", "KMS throttles and Web3Signer hangs", network.finish(), transport)
 
 
 def test_node_with_a_plain_key_loads_no_signer_library() -> None:

@@ -11,16 +11,17 @@ from faults.fault_network import filter_events
 from faults.fault_table import report
 from faults.real_network import MEMBERS, RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 
 #: Longer than the heartbeat timeout (15 s) and two missed pings (30 s), so peers disconnect.
 STOPPED_S: Final = 60
 
 
 def test_node_rejoins_after_suspension_and_others_continue(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """The other three members keep a quorum. The node resumes with work that is a minute old."""
-    network = RealNetwork(work_dir, postgres, template)
+    network = RealNetwork(work_dir, postgres, template, transport)
     try:
         network.start()
         # Suspend the current database writer, because that is the worst case.
@@ -44,6 +45,6 @@ def test_node_rejoins_after_suspension_and_others_continue(
             network.send(writer, signal.SIGCONT)
             network.wait_until_signing(writer, resumed)
         network.end_faults()
-        report("SIGSTOP, SIGCONT of the writer", f"1 × {STOPPED_S} s", network.finish())
+        report("SIGSTOP, SIGCONT of the writer", f"1 × {STOPPED_S} s", network.finish(), transport)
     finally:
         network.close()

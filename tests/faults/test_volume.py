@@ -25,6 +25,7 @@ from gossip_price.adapters.keyfiles import read_key
 from gossip_price.core.events import ProvenRecord, Record, StoredRecord
 from gossip_price.core.types import Now
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.spec_transport import TransportChoice
 from support.protocol.crafted import pack
 from support.protocol.networks import PRICE, SampleNetwork
 
@@ -75,11 +76,11 @@ def write_journal(network: RealNetwork, node: int, records: Sequence[Record]) ->
 
 
 def test_node_with_lost_journal_catches_up_from_peers_not_database(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """The reports must arrive through catch-up, and not through repair or the node's audit."""
     span_s = ROUNDS * 5
-    network = RealNetwork(work_dir, postgres, template, age_s=AGO_S + span_s + 60)
+    network = RealNetwork(work_dir, postgres, template, transport, age_s=AGO_S + span_s + 60)
     try:
         past = make_past(network)
         record_past(network, past)
@@ -100,6 +101,11 @@ def test_node_with_lost_journal_catches_up_from_peers_not_database(
         signers = {tuple(member for member, _ in kept[id_].signatures) for id_ in missing}
         assert signers == {KEEPERS}
         network.end_faults()
-        report("journal lost, old database backup", f"{ROUNDS} rounds missed", network.finish())
+        report(
+            "journal lost, old database backup",
+            f"{ROUNDS} rounds missed",
+            network.finish(),
+            transport,
+        )
     finally:
         network.close()

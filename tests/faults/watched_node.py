@@ -10,7 +10,7 @@ from __future__ import annotations
 import argparse
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -26,22 +26,25 @@ from faults.watched import (
     watch,
 )
 from gossip_price.adapters.clock import SystemClock
-from gossip_price.adapters.libp2p import LibP2pTransport
 from gossip_price.cli import node
+from gossip_price.network.spec_transport import TransportName
 from gossip_price.runtime import member
+from gossip_price.runtime.app import load_transport
 
 
-class WatchedTransport(WatchedSending, LibP2pTransport):
-    """The libp2p transport with crash points."""
+def load_watched_transport(name: TransportName) -> type:
+    """Return the class of a transport, with crash points."""
+    return type("WatchedTransport", (WatchedSending, load_transport(name)), {})
 
 
-#: Replacements for the classes that `gossip_price.runtime.member` instantiates.
-PARTS: Final[Mapping[str, type]] = {
+Parts = Mapping[str, Callable[..., object]]
+#: Replacements for the classes and functions that `gossip_price.runtime.member` calls.
+PARTS: Final[Parts] = {
     "Stepper": WatchedStepper,
     "SqliteJournal": WatchedJournal,
     "LocalSigner": WatchedSigner,
     "PostgresStore": WatchedStore,
-    "LibP2pTransport": WatchedTransport,
+    "load_transport": load_watched_transport,
 }
 
 Arguments = tuple[Path, int, int, str | None, int]
@@ -54,11 +57,11 @@ def run(
     incarnation: int,
     crash_point: str | None,
     hit: int,
-    parts: Mapping[str, type] = PARTS,
+    parts: Parts = PARTS,
 ) -> int:
     """Run the instrumented node until it stops, and return its exit code."""
     tracer = Tracer(Recorder(directory, index, incarnation), SystemClock(), crash_point, hit)
-    watch(tracer, WatchedTransport)
+    watch(tracer, WatchedSending)
     for name, watched in parts.items():
         assert hasattr(member, name)
         setattr(member, name, watched)
@@ -70,7 +73,7 @@ def run_forked(
     environment: dict[str, str],
     log: str,
     arguments: Arguments,
-    parts: Mapping[str, type] = PARTS,
+    parts: Parts = PARTS,
 ) -> None:
     """Run the instrumented node in a child process of the fork server."""
     tie_to_parent()

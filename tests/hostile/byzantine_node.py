@@ -16,9 +16,10 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from faults import watched_node
-from faults.watched import WatchedStore
+from faults.watched import WatchedSending, WatchedStore
 from gossip_price import crypto
 from gossip_price.adapters.keyfiles import read_key
+from gossip_price.adapters.libp2p import LibP2pTransport
 from gossip_price.core import outbox, write_queue
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.observations import compute_report
@@ -67,11 +68,11 @@ class DiscardingStore(WatchedStore):
 
 
 def split() -> None:
-    """Replace the transport with one that equivocates."""
-    PARTS["LibP2pTransport"] = EquivocatingTransport
+    """Replace the transport with one that equivocates. Only the honest members' is under test."""
+    PARTS["load_transport"] = lambda _name: EquivocatingTransport
 
 
-class EquivocatingTransport(watched_node.WatchedTransport):
+class EquivocatingTransport(WatchedSending, LibP2pTransport):
     """Adds a conflicting vote to each vote, and sends different proposals to different peers."""
 
     def __init__(self, *arguments: Any, **named: Any) -> None:
@@ -123,7 +124,7 @@ class EquivocatingTransport(watched_node.WatchedTransport):
         self._gossip._peers = all_peers
 
 
-PARTS: dict[str, type] = dict(watched_node.PARTS)
+PARTS = dict(watched_node.PARTS)
 BEHAVIOURS: Final[dict[str, Callable[[], None]]] = {
     behaviour.__name__: behaviour for behaviour in (bend, vouch, split)
 }

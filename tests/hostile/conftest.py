@@ -11,6 +11,8 @@ import pytest
 
 from faults.conftest import postgres, template, work_dir  # noqa: F401  # shared fixtures
 from faults.conftest import pytest_terminal_summary as report_faults
+from faults.transports import transport  # noqa: F401  # a shared fixture
+from gossip_price.network.spec_transport import TransportChoice
 from hostile.hostile_network import IMPACTS, HostileNetwork, format_impacts
 
 
@@ -21,14 +23,16 @@ class _Networks:
         self._stack = stack
         self._current: HostileNetwork | None = None
 
-    def get(self) -> HostileNetwork:
-        if self._current is None or self._current.is_damaged:
+    def get(self, choice: TransportChoice) -> HostileNetwork:
+        current = self._current
+        if current is None or current.is_damaged or current.transport is not choice:
             self._stack.close()
             # Keep the name short, because Unix socket paths have a length limit.
             directory = self._stack.enter_context(tempfile.TemporaryDirectory(prefix="gp-h-"))
-            self._current = self._stack.enter_context(HostileNetwork(Path(directory)))
-        self._current.wait_until_healthy()
-        return self._current
+            current = self._stack.enter_context(HostileNetwork(Path(directory), choice))
+            self._current = current
+        current.wait_until_healthy()
+        return current
 
 
 @pytest.fixture(scope="session")
@@ -38,9 +42,9 @@ def networks() -> Iterator[_Networks]:
 
 
 @pytest.fixture
-def network(networks: _Networks) -> HostileNetwork:
+def network(networks: _Networks, transport: TransportChoice) -> HostileNetwork:  # noqa: F811  # the fixture
     """A healthy four-node network."""
-    return networks.get()
+    return networks.get(transport)
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:

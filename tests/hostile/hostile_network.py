@@ -3,7 +3,7 @@
 It runs `gossip-price up` with four nodes, 5 s rounds that settle after 1 s, its own Postgres and a
 simulated feed. The network is open, so non-members can connect. Listed attackers have no vote, and
 each uses a fresh key because bans last for minutes. An attacker with a vote uses the keys of the
-last node, which is paused meanwhile.
+last node, which is paused meanwhile. In a mixed network, nodes 2 and 4 run py-libp2p.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from gossip_price.adapters.keyfiles import IDENTITY_KEY, SIGNING_KEY, read_key
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id
 from gossip_price.network.spec import make_resource
+from gossip_price.network.spec_transport import TransportChoice
 from hostile.attack_process import Attack, AttackProcess, Order
 from hostile.memory import PeakMemory
 from support.localnet.live_network import LiveNetwork, find_free_ports
@@ -44,6 +45,7 @@ class Impact:
     """The measured impact of one attack."""
 
     attack: str
+    transport: TransportChoice
     rounds: int = 0
     stored: int = 0
     before_mb: int = 0
@@ -80,8 +82,10 @@ IMPACTS: list[Impact] = []
 class HostileNetwork(LiveNetwork):
     """A live network that measures the impact of each attack."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, transport: TransportChoice) -> None:
+        self.transport = transport
         spec = {
+            "transport": transport.value,
             "price": {"interval": f"{ROUND_S}s"},
             "consensus": {"settle": "1s"},
             "access": {"mode": "Open", "peers": {"admitted": [*map(compute_peer_id, _SECRETS)]}},
@@ -131,6 +135,8 @@ class HostileNetwork(LiveNetwork):
                 for process in processes:
                     process.begin()
                 impact.actions = [process.wait() for process in processes]
+        for attack, done in zip(attacks, impact.actions, strict=True):
+            assert done.get("admitted") or done.get("connections"), f"{attack} never connected"
 
     def _make_order(self, attack: Attack, seconds: float) -> Order:
         nodes = [self._nodes[number] for number in attack.nodes]
@@ -159,7 +165,7 @@ class HostileNetwork(LiveNetwork):
     @contextmanager
     def measured(self, title: str) -> Iterator[Impact]:
         """Measure the network during the context, and assert the invariants afterwards."""
-        impact = Impact(title)
+        impact = Impact(title, self.transport)
         self.is_damaged = True  # Cleared below if the checks pass.
         memory = {name: PeakMemory(process.pid) for name, process in self._processes.items()}
         connections = self._get_connections()
@@ -216,10 +222,13 @@ def _is_running(process: psutil.Process) -> bool:
 
 def format_impacts(impacts: Sequence[Impact]) -> str:
     """Format the impact of each attack as a table."""
-    rows = [("attack", "rounds stored", "memory, MB", "banned", "disconnected", "exited")]
+    rows = [
+        ("attack", "transport", "rounds stored", "memory, MB", "banned", "disconnected", "exited")
+    ]
     rows += [
         (
             impact.attack,
+            impact.transport.value,
             f"{impact.stored} of {impact.rounds}",
             f"{impact.before_mb} → {impact.peak_mb}" if impact.peak_mb else "all exited",
             ", ".join(sorted(impact.banned)) or "none",

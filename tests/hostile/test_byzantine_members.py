@@ -20,6 +20,7 @@ from faults.table import read_table
 from gossip_price.core.leaders import order_leaders
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.keys import format_address
+from gossip_price.network.spec_transport import TransportChoice
 from gossip_price.simulator.facts import Row
 from hostile import byzantine_node
 
@@ -146,10 +147,10 @@ def check_equivocation_is_reported(scenario: ByzantineScenario, work_dir: Path) 
 
 @pytest.mark.long
 def test_byzantine_member_cannot_skew_or_suppress_prices_and_is_reported(
-    work_dir: Path, postgres: EmbeddedPostgres, template: str
+    work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:
     """The checkers also verify that honest nodes wrote or read every report they call stored."""
-    network = RealNetwork(work_dir, postgres, template)
+    network = RealNetwork(work_dir, postgres, template, transport)
     try:
         scenario = ByzantineScenario(network)
         scenario.set_behaviours("bend", "vouch")
@@ -175,6 +176,6 @@ def test_byzantine_member_cannot_skew_or_suppress_prices_and_is_reported(
         injected = (
             f"{len(rows)} rounds with skewed prices and false receipts, {len(rounds)} signed twice"
         )
-        report("one of four members is Byzantine", injected, network.finish())
+        report("one of four members is Byzantine", injected, network.finish(), transport)
     finally:
         network.close()

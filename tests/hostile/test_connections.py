@@ -20,7 +20,7 @@ def test_oversized_multistream_messages_do_not_grow_memory(network: HostileNetwo
 
 @pytest.mark.long
 def test_data_beyond_the_receive_window_does_not_grow_memory(network: HostileNetwork) -> None:
-    beyond = Attack("ignore_window", {"megabytes": 600}, nodes=(1,))
+    beyond = Attack("ignore_window", {"megabytes": 600}, nodes=(1, 2))
     network.attack("a member: 600 MB beyond the Yamux window", beyond)
 
 

@@ -35,8 +35,11 @@ class Network(ExitStack):
         self.nodes: list[httpx.Client] = []
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
 
-    def start(self, versions: Sequence[SourceTree]) -> None:
-        """Start one node per version, with the first version's simulated feed and bootstrap."""
+    def start(self, versions: Sequence[SourceTree], *, last_transport: str | None = None) -> None:
+        """Start one node per version, with the first version's simulated feed and bootstrap.
+
+        `last_transport` is the last node's GP_TRANSPORT.
+        """
         self._spawn("feed", versions[0], "feed")
         variables = {"GP_DATABASEURL": self.database}
         if len(versions) > 1:
@@ -50,6 +53,8 @@ class Network(ExitStack):
         }
         names = [f"node-{number + 1}" for number in range(len(versions))]
         for name, version in zip(names, versions, strict=True):
+            if name == names[-1] and last_transport is not None:
+                variables["GP_TRANSPORT"] = last_transport
             self._spawn_node(
                 name,
                 version,

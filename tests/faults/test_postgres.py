@@ -57,6 +57,7 @@ def test_every_proven_row_is_stored_once_despite_database_failures(
             "Postgres: dropped in COMMIT, terminated, stopped, killed",
             f"{cuts} + 3 + 1 + 1",
             network.finish(),
+            transport,
         )
     finally:
         network.close()

@@ -96,6 +96,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
         "GP_SOURCE_PROXY": PROXY,
         "GP_SOURCE_CAFILE": certifi.where(),
         "GP_ACCESS": "Open",
+        "GP_TRANSPORT": "py-libp2p",
         "GP_LOGFORMAT": "json",
         "GP_LOGLEVEL": "WARNING",
         "GP_COMPACT_AFTER": "6h",
@@ -105,6 +106,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
     settings = load_settings(environ | given)
     assert settings.bootstrap is True
     assert settings.read_database_url() == URL
+    assert settings.transport.value == "py-libp2p"
     assert settings.connection_addr == "/ip6/::/tcp/0"
     assert settings.announce_addr == ("/ip4/192.0.2.1/tcp/8000", "/dns/a.example/tcp/1")
     assert settings.bootstrap_addr == (full,)

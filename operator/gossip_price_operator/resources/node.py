@@ -87,8 +87,8 @@ def make_node(inputs: Inputs, number: int) -> Manifest:
         ],
         **make_http_probes(),
     }
-    if signer is not None:
-        # Lets the status quote a node's refusal of its signer.
+    if signer is not None or make_transport_variables(inputs.spec.transport, number):
+        # Lets the status quote a refusal of the signer, or an older image's of GP_TRANSPORT.
         container["terminationMessagePolicy"] = "FallbackToLogsOnError"
     template = make_pod_template(
         inputs,

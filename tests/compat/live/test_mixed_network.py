@@ -18,7 +18,7 @@ from compat.source_tree import CURRENT, SAME_PROTOCOL, SourceTree, extract_relea
 from gossip_price.cli import run
 from gossip_price.localnet.postgres import EmbeddedPostgres
 
-#: Nodes 0 and 1 run the release.
+#: Nodes 0 and 1 run the release, and node 3 runs py-libp2p.
 CURRENT_NODE = 2
 
 VERIFY_IN_PYTHON = """
@@ -53,7 +53,7 @@ def network(release: SourceTree, postgres_server: EmbeddedPostgres) -> Iterator[
     for version in (release, CURRENT):
         version.run("migrate", "--database", database)
     with Network(directory, database) as network:
-        network.start([release, release, CURRENT, CURRENT])
+        network.start([release, release, CURRENT, CURRENT], last_transport="py-libp2p")
         network.hand_over(CURRENT)
         yield network
 
@@ -140,6 +140,18 @@ def test_both_versions_sign_and_write(network: Network) -> None:
     assert query(network.database, "TABLE quarantine") == []
     for node in network.nodes:
         assert not re.search(r"gossip_price_rejected_total\{.*\} [1-9]", node.get("/metrics").text)
+
+
+def test_library_node_signs_with_the_released_nodes(network: Network) -> None:
+    statuses = [network.get("status", node) for node in range(4)]
+    assert statuses[3]["transport"] == "py-libp2p"
+    assert {one["peerId"] for one in statuses[:3]} <= set(statuses[3]["peers"]["ids"])
+
+    def have_all_signed() -> bool:
+        rows = query(network.database, "TABLE prices")
+        return any(len(json.loads(row["sign_data"])) == 4 for row in rows)
+
+    network.wait_for("a price signed by all members", have_all_signed)
 
 
 def test_both_versions_verify_the_database(

@@ -47,6 +47,7 @@ from gossip_price.runtime.app import (
     catch_signals,
     close_all,
     configure_transport,
+    load_transport,
     log_listening,
     make_http,
     read_epochs,
@@ -138,7 +139,7 @@ async def _run(
         asyncio.get_running_loop().call_soon(engine.deliver, author, data)
         return False
 
-    transport = LibP2pTransport(
+    transport = load_transport(settings.transport)(
         configure_transport(settings, network, chain, identity, journal.load_peers()),
         admit_message=admit,
         learned=_make_peer_saver(journal),
@@ -222,7 +223,8 @@ async def _run(
     ]
     try:
         await http.start()
-        log_listening(role.value, transport, http, address=format_address(signer.address))
+        fields = {"address": format_address(signer.address), "transport": settings.transport.value}
+        log_listening(role.value, transport, http, **fields)
         await store.start(*watch_store(engine))
         await _wait_until_stopped(stop, machine, transport, store, *loops)
         log.info("leaving", extra={"unstored": machine.unstored})

@@ -13,6 +13,7 @@ its author.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Final, NamedTuple
 from zlib import crc32
 
@@ -27,6 +28,13 @@ class Plan(NamedTuple):
 
     forward: tuple[str, ...]
     advertise: tuple[str, ...]
+
+    def exclude(self, pruned: Container[str]) -> Plan:
+        """Return this plan with only an IHAVE for the peers that have left the mesh."""
+        return Plan(
+            tuple(peer for peer in self.forward if peer not in pruned),
+            self.advertise + tuple(peer for peer in self.forward if peer in pruned),
+        )
 
 
 class Forwarding:

@@ -3250,6 +3250,15 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
+              transport:
+                type: string
+                description: 'The libp2p implementation of the nodes and bootstrap nodes: `Builtin` (the
+                  default), `PyLibp2p`, or `Mixed` for py-libp2p on the even-numbered nodes only. Changing
+                  it restarts the affected nodes without losing the quorum.'
+                enum:
+                - Builtin
+                - PyLibp2p
+                - Mixed
               access:
                 type: object
                 description: Which peers may connect, and what the NetworkPolicies allow.

@@ -1932,7 +1932,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 20b9ffa10e2fb993
+    gossip-price.io/template-hash: d8307d403cf71d85
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2022,6 +2022,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRANSPORT
+          value: py-libp2p
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2081,6 +2083,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -2468,7 +2471,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 1e86019e3590e24f
+    gossip-price.io/template-hash: 5c9ebe0518952b1b
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2558,6 +2561,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRANSPORT
+          value: py-libp2p
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2617,6 +2622,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -3004,7 +3010,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: 112384584d86c948
+    gossip-price.io/template-hash: bc8bb9029a9825c8
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3094,6 +3100,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRANSPORT
+          value: py-libp2p
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3153,6 +3161,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -3540,7 +3549,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: 88d855cd5b7b5f12
+    gossip-price.io/template-hash: 2439582528581ec7
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3630,6 +3639,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRANSPORT
+          value: py-libp2p
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3689,6 +3700,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:

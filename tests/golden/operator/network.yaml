@@ -939,7 +939,7 @@ metadata:
     controller: true
     blockOwnerDeletion: false
   annotations:
-    gossip-price.io/template-hash: 72a0ba12d5109b27
+    gossip-price.io/template-hash: db462fe4d9513089
 spec:
   replicas: 1
   revisionHistoryLimit: 2
@@ -998,6 +998,8 @@ spec:
           value: 'true'
         - name: GP_IDENTITYKEY_FILE
           value: /etc/gossip-price/keys/$(POD_NAME)/identity.key
+        - name: GP_TRANSPORT
+          value: py-libp2p
         ports:
         - name: http
           containerPort: 8080
@@ -1047,6 +1049,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         projected:
@@ -1242,7 +1245,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 411400533a549475
+    gossip-price.io/template-hash: 06a099ecf715b5d8
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1317,6 +1320,8 @@ spec:
           value: '[{"name": "coinbase"}]'
         - name: GP_MINSOURCES
           value: '1'
+        - name: GP_TRANSPORT
+          value: py-libp2p
         ports:
         - name: http
           containerPort: 8080
@@ -1371,6 +1376,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1458,7 +1464,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: a5edb071db817c43
+    gossip-price.io/template-hash: 146ec545e3877389
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1533,6 +1539,8 @@ spec:
           value: '[{"name": "coinbase"}]'
         - name: GP_MINSOURCES
           value: '1'
+        - name: GP_TRANSPORT
+          value: py-libp2p
         ports:
         - name: http
           containerPort: 8080
@@ -1587,6 +1595,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1674,7 +1683,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 887b1340958c7a86
+    gossip-price.io/template-hash: e412ea51f80af566
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1749,6 +1758,8 @@ spec:
           value: '[{"name": "coinbase"}]'
         - name: GP_MINSOURCES
           value: '1'
+        - name: GP_TRANSPORT
+          value: py-libp2p
         ports:
         - name: http
           containerPort: 8080
@@ -1803,6 +1814,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1890,7 +1902,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: 6e0bec77f8d908c0
+    gossip-price.io/template-hash: d3e6a30e4b908ec8
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1965,6 +1977,8 @@ spec:
           value: '[{"name": "coinbase"}]'
         - name: GP_MINSOURCES
           value: '1'
+        - name: GP_TRANSPORT
+          value: py-libp2p
         ports:
         - name: http
           containerPort: 8080
@@ -2019,6 +2033,7 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:

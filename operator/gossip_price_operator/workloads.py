@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
@@ -19,6 +20,8 @@ _JOB_LABEL: Final = "batch.kubernetes.io/job-name"
 PROBE_FAILURE: Final = "probeFailure"
 #: Exit codes of a container that the kubelet stopped: a clean shutdown, SIGKILL and SIGTERM.
 _STOPPED_CODES: Final = (0, 137, 143)
+#: How releases c496f34 and a0bdc29 reject a newer setting. The end of that log is a list of names.
+_UNKNOWN_SETTING: Final = re.compile(r"^(GP_\w+): an unknown name", re.MULTILINE)
 
 
 def get_labels(live: Mapping[str, Any]) -> Mapping[str, str]:
@@ -159,6 +162,11 @@ def _find_container_problem(container: Mapping[str, Any], since: str) -> str | N
         log, why = str(ended.get("message") or ""), str(ended.get("reason") or "Error")
         if container.get("name") == names.POSTGRES and why != "StartError":
             detail = find_crash_cause(log)
+        elif unknown := _UNKNOWN_SETTING.search(log):
+            detail = (
+                f"the image does not support {unknown[1]}; use a newer image, or remove the spec"
+                " field that sets it"
+            )
         else:
             detail = _keep_end(log, PROBLEM_LENGTH_MAX - len(f"{why}: "))
         return _format_reason(

@@ -18,7 +18,7 @@ def apply_two_pairs(cluster: Cluster) -> Network:
     sources = [price_feed.make_source(name) for name in ("feed", "second-feed")]
     price = {"sources": sources, "minSources": 2}
     pairs = ["ETH-USD", "BTC-USD"]
-    network.apply(make_network("two-pairs", pairs=pairs, price=price))
+    network.apply(make_network("two-pairs", pairs=pairs, price=price, transport="Mixed"))
     return network
 
 
@@ -32,4 +32,4 @@ def apply_acme(cluster: Cluster) -> Network:
 
 def make_acme(**nodes: Any) -> Object:
     """Return a three-member PriceNetwork, with `nodes` merged into `spec.nodes`."""
-    return make_network("acme", nodes={"count": 3, **nodes})
+    return make_network("acme", nodes={"count": 3, **nodes}, transport="Builtin")

@@ -189,6 +189,11 @@ class Network:
         status: Object = json.loads(self.fetch(pod))
         return status
 
+    def read_transports(self) -> list[str]:
+        """Return the transport that each node reports, in the order of their numbers."""
+        pods = sorted(self.find_node_pods().items())
+        return [self.fetch_status(pod["metadata"]["name"])["transport"] for _, pod in pods]
+
 
 def is_pod_ready(pod: Object) -> bool:
     conditions = (pod.get("status") or {}).get("conditions") or ()

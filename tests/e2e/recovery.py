@@ -19,7 +19,9 @@ def apply_rotating(cluster: Cluster, directory: Path) -> Network:
     network = Network(cluster, "before-disaster", "vault")
     network.make_namespace()
     backup = {"schedule": "* * * * *", "keep": 2}
-    network.apply(make_network("vault", deletionPolicy="Delete", backup=backup))
+    network.apply(
+        make_network("vault", deletionPolicy="Delete", backup=backup, transport="Builtin")
+    )
     eventually("the first epoch exists", lambda: network.get().get("status", {}).get("epoch"))
     run(find_script("gossip-price"), "keys", "new", "--folder", str(directory))
     files = (f"--from-file={directory / name}" for name in ("signing.key", "identity.key"))

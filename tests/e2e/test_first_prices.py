@@ -15,6 +15,7 @@ QUORUM = 3
 def test_new_network_becomes_ready_and_its_prices_verify(
     main_network: Network, tmp_path: Path
 ) -> None:
+    assert main_network.read_transports() == 4 * ["py-libp2p"]
     first = main_network.database.wait_for_price()
     assert len(first.signers) >= QUORUM
     eventually("three prices are stored", lambda: len(main_network.database.read()) >= 3)

@@ -31,6 +31,7 @@ results = {name: attempt(run, [name, "--help"]) for name in COMMANDS}
 print(json.dumps(results | {"node": attempt(run, ["node"]), "operator": attempt(main)}))
 if "libp2p" not in sys.argv:
     import gossip_price.runtime.member
+    import gossip_price.adapters.pylibp2p
 """
 #: No command needs the other extras in order to load.
 CHOICES = ["node", "local", "push", "operator"]

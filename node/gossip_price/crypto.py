@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import lru_cache, partial
 from typing import Final
 
@@ -20,7 +21,15 @@ CURVE_ORDER: Final = 0xFFFFFFFF_FFFFFFFF_FFFFFFFF_FFFFFFFE_BAAEDCE6_AF48A03B_BFD
 _HALF_ORDER: Final = CURVE_ORDER // 2
 _ELECTRUM_OFFSET: Final = 27
 
-Value = int | str | bytes | Sequence[bytes] | Sequence[int]
+
+@dataclass(frozen=True, slots=True)
+class Words:
+    """The value of an array whose elements are already encoded, in 32 bytes each."""
+
+    data: bytes
+
+
+Value = int | str | bytes | Sequence[bytes] | Sequence[int] | Words
 
 
 class SignatureError(ValueError):
@@ -91,6 +100,8 @@ def _encode_bytes(value: Value) -> bytes:
 
 
 def _encode_array(encode: Callable[[Value], bytes], value: Value) -> bytes:
+    if isinstance(value, Words):
+        return keccak256(value.data)
     if isinstance(value, int | str | bytes):
         raise ValueError(f"{value!r} is not a valid array")
     return keccak256(b"".join(encode(item) for item in value))

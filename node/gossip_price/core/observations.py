@@ -24,9 +24,22 @@ _BASIS_POINTS: Final = 10_000
 
 
 def is_within_deviation(price: int, median: int, max_deviation_bp: int) -> bool:
-    """Return whether `price` is within `max_deviation_bp` basis points or one unit of `middle`."""
+    """Return whether `price` is within `max_deviation_bp` basis points or one unit of `median`."""
     distance = abs(price - median)
     return distance <= 1 or distance * _BASIS_POINTS <= max_deviation_bp * median
+
+
+def list_deviating(prices: Prices, agreed: Prices, max_deviation_bp: int) -> list[int]:
+    """Return the positions at which both have a price and `is_within_deviation` is false."""
+    return [
+        place
+        for place, (price, median) in enumerate(zip(prices, agreed, strict=False))
+        # The first condition is part of the last, and saves the call for nearly every pair.
+        if abs(price - median) * _BASIS_POINTS > max_deviation_bp * median
+        and price
+        and median
+        and not is_within_deviation(price, median, max_deviation_bp)
+    ]
 
 
 def compute_median(ordered: Sequence[int]) -> int:
@@ -50,6 +63,9 @@ def compute_price(observed: Sequence[int], minimum_signers: int, max_deviation_b
         return 0
     ordered = sorted(observed)
     median = compute_median(ordered)
+    # Usually the whole range is within the deviation, so there is no need to count.
+    if (ordered[-1] - ordered[0]) * _BASIS_POINTS <= max_deviation_bp * median:
+        return median
     return median if count_agreeing(ordered, median, max_deviation_bp) >= minimum_signers else 0
 
 
@@ -59,12 +75,10 @@ def compute_prices(document: Document, observations: Iterable[Observation]) -> P
     if len(seen) < document.minimum_signers:
         return (0,) * len(document.pairs)
     minimum_signers, max_deviation = document.minimum_signers, document.max_deviation
-    return tuple(
-        [
-            compute_price([price for price in of_pair if price], minimum_signers, max_deviation)
-            for of_pair in zip(*seen, strict=True)
-        ]
-    )
+    by_pair: Iterable[Sequence[int]] = zip(*seen, strict=True)
+    if not all(map(all, seen)):
+        by_pair = (one if all(one) else list(filter(None, one)) for one in by_pair)
+    return tuple([compute_price(one, minimum_signers, max_deviation) for one in by_pair])
 
 
 class Outcome(NamedTuple):

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import json
 import math
+import operator
 import random
 import re
 import time
@@ -55,6 +56,9 @@ _LAYER_SHARE: Final = 0.6
 #: Coinbase writes up to 16 decimals and drops trailing zeros.
 _RATE_STEP: Final = Decimal(1).scaleb(-16)
 _START: Final = re.compile(rf"({SYMBOL_PATTERN.pattern})-USD=([0-9]{{1,12}}(?:\.[0-9]{{1,12}})?)")
+
+_Draw = Callable[[int, int], tuple[list[float], list[float]]]
+"""Returns some currencies' heights in the layer with a period, at a point and at the next one."""
 
 
 def parse_currencies(pairs: Sequence[str]) -> tuple[str, ...]:
@@ -100,20 +104,23 @@ class Walk:
         self._listed = tuple(sorted({*self._starts, *listed}))
         self._seed = seed
         self._volatility = volatility
+        self._listed_starts = [float(self._get_start(currency)) for currency in self._listed]
+        #: Each layer's heights for the listed currencies, at the two points last used.
+        self._heights: dict[int, dict[int, list[float]]] = {}
+        #: The second for which the listed currencies' values were last computed, and those values.
+        self._values: tuple[int, list[Decimal]] | None = None
 
     def compute_value(self, currency: str, unix_s: int) -> Decimal:
         """Return the currency's USD price at `unix_s`, to 8 significant digits."""
-        start = self._starts.get(currency) or _draw_start(currency)
+        start = self._get_start(currency)
         if currency == _DOLLAR:
             return start
-        exponent = sum(
-            self._volatility * _LAYER_SHARE * math.sqrt(period_s / 3_600)
-            * self._find_height(currency, period_s, unix_s)
-            for period_s in _PERIODS_S
-        )  # fmt: skip
-        # Floats are acceptable for simulated prices. Rounding to 8 digits hides platform
-        # differences.
-        return Decimal(f"{float(start) * math.exp(exponent):.8g}")
+
+        def draw(period_s: int, point: int) -> tuple[list[float], list[float]]:
+            before, after = (self._draw([currency], period_s, one) for one in (point, point + 1))
+            return before, after
+
+        return self._compute_values([float(start)], draw, unix_s)[0]
 
     def compute_rate(self, base: str, quote: str, unix_s: int) -> str:
         """Return one rate of `compute_rates`. `price_evidence` needs these values to be stable."""
@@ -124,16 +131,47 @@ class Walk:
         """Return the price of `base` in each listed currency, formatted as Coinbase does."""
         value = self.compute_value(base, unix_s)
         with localcontext(prec=40):
-            return {
-                quote: _format(value / self.compute_value(quote, unix_s))
-                for quote in (*self._listed, *({base} - {*self._listed}))
-            }
+            listed = zip(self._listed, self._compute_listed(unix_s), strict=True)
+            rates = {quote: _format(value / other) for quote, other in listed}
+        rates.setdefault(base, "1")
+        return rates
 
-    def _find_height(self, currency: str, period_s: int, unix_s: int) -> float:
-        point, offset_s = divmod(unix_s, period_s)
-        name = f"{self._seed}|{currency}|{period_s}"
-        before, after = _draw_height(f"{name}|{point}"), _draw_height(f"{name}|{point + 1}")
-        return before + (after - before) * offset_s / period_s
+    def _get_start(self, currency: str) -> Decimal:
+        return self._starts.get(currency) or _draw_start(currency)
+
+    def _compute_listed(self, unix_s: int) -> list[Decimal]:
+        """Return `compute_value` of each listed currency."""
+        if self._values is None or self._values[0] != unix_s:
+            values = self._compute_values(self._listed_starts, self._draw_listed, unix_s)
+            values[self._listed.index(_DOLLAR)] = self._starts[_DOLLAR]
+            self._values = unix_s, values
+        return self._values[1]
+
+    def _compute_values(self, starts: Sequence[float], draw: _Draw, unix_s: int) -> list[Decimal]:
+        """Return the prices of the currencies with these `starts`, one layer at a time."""
+        layers = []
+        for period_s in _PERIODS_S:
+            point, offset_s = divmod(unix_s, period_s)
+            weight = self._volatility * _LAYER_SHARE * math.sqrt(period_s / 3_600)
+            ends = zip(*draw(period_s, point), strict=True)
+            layers.append(
+                [weight * (first + (last - first) * offset_s / period_s) for first, last in ends]
+            )
+        factors = map(math.exp, map(sum, zip(*layers, strict=True)))
+        # Floats are acceptable for simulated prices. Rounding to 8 digits hides platform
+        # differences.
+        return [Decimal(f"{value:.8g}") for value in map(operator.mul, starts, factors)]
+
+    def _draw_listed(self, period_s: int, point: int) -> tuple[list[float], list[float]]:
+        known = self._heights.get(period_s, {})
+        kept = self._heights[period_s] = {
+            one: known.get(one) or self._draw(self._listed, period_s, one)
+            for one in (point, point + 1)
+        }
+        return kept[point], kept[point + 1]
+
+    def _draw(self, currencies: Iterable[str], period_s: int, point: int) -> list[float]:
+        return [_draw_height(f"{self._seed}|{one}|{period_s}|{point}") for one in currencies]
 
 
 @lru_cache(maxsize=4_096)
@@ -143,8 +181,8 @@ def _draw_start(currency: str) -> Decimal:
     return Decimal(f"{10 ** rng.uniform(-2, 3):.3g}")
 
 
-#: The cache holds two points per layer for 2,500 currencies.
-@lru_cache(maxsize=40_000)
+#: The cache serves `compute_value`, with two points per layer for 250 currencies.
+@lru_cache(maxsize=4_096)
 def _draw_height(name: str) -> float:
     return random.Random(name).gauss(0, 1)  # noqa: S311 - simulated prices must be reproducible
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -33,6 +33,7 @@ from gossip_price.network.status_response import (
     StatusSources,
 )
 from gossip_price.readmodel.archive import FoundPrice
+from gossip_price.readmodel.newest_prices import NewestPrices
 
 #: How long to report that another process started with this node's key. The duplicate stays silent
 #: after it starts, so this node cannot tell whether it is still running.
@@ -47,6 +48,15 @@ class Self:
     peer_id: str
     address: str | None
     version: str
+
+
+class _Settled(NamedTuple):
+    """A settled report: its round, ID, number of signers, and settle time in Unix seconds."""
+
+    round: int
+    id: bytes
+    signers: int
+    time: int
 
 
 class StatusBoard:
@@ -83,16 +93,20 @@ class StatusBoard:
         self._find_degraded = find_degraded
         self._get_disagreement = get_disagreement
         self._duplicate_seen_s: int | None = None
-        self._prices: dict[str, StatusPrice] = {}
-        self._settled_round: int | None = None
+        self._prices: NewestPrices[_Settled] = NewestPrices()
+        #: The entries of the last response. Each costs three hashes, so they are made on request.
+        self._described: dict[str, StatusPrice] = {}
         self._proven_epoch: Document | None = None
         self._store_up: bool | None = None
         self._store_problem: str | None = None
         for found in settled:
             row = found.row
             signed_s = row.last_signed_ms // 1000 or row.report.round
-            about = {"round": row.report.round, "signers": len(row.signatures)}
-            self._keep(row.pair, row.price, row.id, **about, time=signed_s + found.document.settle)
+            id_ = row.report.compute_id(found.document.separator)
+            time = signed_s + found.document.settle
+            self._prices.add(
+                row.pair, row.price, _Settled(row.report.round, id_, len(row.signatures), time)
+            )
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Update the status from a diagnostic event."""
@@ -107,15 +121,10 @@ class StatusBoard:
             case DiagnosticKind.SETTLED:
                 document = self._get_chain().find(diagnostic.epoch)
                 pairs = () if document is None else document.pairs
-                about = {
-                    "round": diagnostic.round,
-                    "signers": diagnostic.count,
-                    "time": self._wall_s(),
-                }
-                for pair, price in zip(pairs, diagnostic.prices, strict=False):
-                    if price:
-                        id_ = compute_price_id(diagnostic.id, compute_leaf(pair, price))
-                        self._keep(pair, price, id_, **about)
+                settled = _Settled(
+                    diagnostic.round, diagnostic.id, diagnostic.count, self._wall_s()
+                )
+                self._prices.add_report(pairs, diagnostic.prices, settled)
             case DiagnosticKind.STORE_UP | DiagnosticKind.STORE_DOWN:
                 self._store_up = diagnostic.kind is DiagnosticKind.STORE_UP
                 self._store_problem = (
@@ -125,15 +134,26 @@ class StatusBoard:
             case DiagnosticKind.KEY_COPIED:
                 self._duplicate_seen_s = self._wall_s()
 
-    def _keep(self, pair: str, price: int, id_: bytes, **about: int) -> None:
-        self._settled_round = max(about["round"], self._settled_round or 0)
-        known = self._prices.get(pair)
-        # Ignore a price that settles late and a second price for the same round.
-        if known is None or about["round"] > known.round:
-            # Clients of release c496f34 divide the price by 10^decimals.
-            self._prices[pair] = StatusPrice(
-                pair=pair, price=format_price(price), id="0x" + id_.hex(), decimals=0, **about
-            )
+    def _describe_prices(self, pairs: Iterable[str]) -> list[StatusPrice]:
+        before, self._described = self._described, {}
+        for pair in pairs:
+            if (found := self._prices.get(pair)) is None:
+                continue
+            price, settled = found
+            described = before.get(pair)
+            if described is None or described.round != settled.round:
+                described = StatusPrice(
+                    pair=pair,
+                    price=format_price(price),
+                    id="0x" + compute_price_id(settled.id, compute_leaf(pair, price)).hex(),
+                    # Clients of release c496f34 divide the price by 10^decimals.
+                    decimals=0,
+                    round=settled.round,
+                    signers=settled.signers,
+                    time=settled.time,
+                )
+            self._described[pair] = described
+        return list(self._described.values())
 
     def describe(self) -> dict[str, Any]:
         """Return the status response as JSON-compatible values."""
@@ -159,8 +179,8 @@ class StatusBoard:
             problems={
                 name: text[:PROBLEM_CHARS_MAX] for name, text in self._find_problems().items()
             },
-            prices=[self._prices[pair] for pair in pairs if pair in self._prices],
-            settled_round=self._settled_round,
+            prices=self._describe_prices(pairs),
+            settled_round=self._prices.round,
             sources=_describe_sources(self._get_seen()),
             database=StatusDatabase(reachable=self._store_up, problem=self._store_problem),
             degraded=[

@@ -14,13 +14,13 @@ from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
 from gossip_price.readmodel.candles.values import Point
+from gossip_price.readmodel.newest_prices import NewestPrices
 
 #: The window's limits. The first bounds the work of a request, and the second bounds memory.
 REPORTS_MAX: Final = 2_048
 BYTES_MAX: Final = 4 * 1024 * 1024
 #: Reports per journal read at startup. A pending report comes with its large observations.
 _BATCH: Final = 32
-_NOTHING: Final = Point(0, 0)
 
 
 class NewestReports(Protocol):
@@ -30,6 +30,10 @@ class NewestReports(Protocol):
         self, before: Key, from_round: int, limit: int
     ) -> tuple[tuple[ProvenRecord, bool], ...]:
         """Return proven reports before the (round, ID) key `before`, newest first."""
+
+
+class _Origin(NamedTuple):
+    round: int
 
 
 class _Entry(NamedTuple):
@@ -61,7 +65,9 @@ class PriceWindow:
         self._get_chain = get_chain
         self._entries: list[_Entry] = []
         self._size = 0
-        self._latest = dict(latest)
+        self._latest: NewestPrices[_Origin] = NewestPrices(prefers_higher=True)
+        for pair, (round_, price) in latest.items():
+            self._latest.add(pair, price, _Origin(round_))
         self.changes = 0
         # The engine reports a failing journal. The window then fills as rounds settle.
         with suppress(JournalError):
@@ -75,12 +81,12 @@ class PriceWindow:
         document = self._get_chain().find(diagnostic.epoch)
         if document is not None:
             self._add(diagnostic.round, diagnostic.id, document, pack_prices(diagnostic.prices))
-            for pair, price in zip(document.pairs, diagnostic.prices, strict=False):
-                self._offer_latest(pair, diagnostic.round, price)
+            self._latest.add_report(document.pairs, diagnostic.prices, _Origin(diagnostic.round))
 
     def get_latest(self, pair: str) -> Point | None:
         """Return the pair's newest price, or None if this node knows none."""
-        return self._latest.get(pair)
+        found = self._latest.get(pair)
+        return None if found is None else Point(found[1].round, found[0])
 
     def iterate(self, pair: str, begin: int, end: int) -> Iterator[Point]:
         """Yield the pair's prices in the rounds from `begin` until before `end`, by round."""
@@ -102,10 +108,6 @@ class PriceWindow:
             self._size -= len(entries.pop(0).prices)
         return len(entries) == count
 
-    def _offer_latest(self, pair: str, round_: int, price: int) -> None:
-        if price and (round_, price) > self._latest.get(pair, _NOTHING):
-            self._latest[pair] = Point(round_, price)
-
     def _restore_reports(self, journal: NewestReports) -> None:
         key: Key = (INTEGER_MAX, b"")
         for _ in range(0, REPORTS_MAX, _BATCH):
@@ -123,9 +125,10 @@ class PriceWindow:
         """Update the latest prices from the window, whose newest reports may not have settled."""
         for pair in self._get_chain().newest.pairs:
             for entry in reversed(self._entries):
-                if entry.round < self._latest.get(pair, _NOTHING).round:
+                latest = self.get_latest(pair)
+                if latest is not None and entry.round < latest.round:
                     break
-                self._offer_latest(pair, entry.round, entry.get_price(pair))
+                self._latest.add(pair, entry.get_price(pair), _Origin(entry.round))
 
 
 @lru_cache(maxsize=8)

@@ -269,7 +269,9 @@ class LiveBoard:
         """Publish an event about a round. It is serialised only when a subscriber reads it."""
         about = (seen.document, seen.start, self._wall_ms(), member)
         pairs = seen.document.pairs[:ALL_PAIRS_MAX]
-        self._ring.append(name, _describe_event, about, facts, prices, pairs=pairs)
+        # A report's later events share the prices of its proposal.
+        held = len(prices) if prices and name in ("observation", "proposal") else 0
+        self._ring.append(name, _describe_event, about, facts, prices, pairs=pairs, held_bytes=held)
 
 
 def _describe_event(

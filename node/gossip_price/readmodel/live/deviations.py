@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 from typing import NamedTuple
 
-from gossip_price.core.observations import is_within_deviation
+from gossip_price.core.observations import list_deviating
 from gossip_price.core.types import unpack_prices
-from gossip_price.readmodel.live.rounds import RoundSeen, get_price
+from gossip_price.network.document import Document
+from gossip_price.readmodel.live.rounds import RoundSeen
 
 
 class Deviation(NamedTuple):
@@ -30,7 +32,16 @@ class Deviations:
 
     def __init__(self) -> None:
         self._round = 0
-        self.by_member: Mapping[bytes, Deviation] = {}
+        self._rounds_off: dict[bytes, int] = {}
+        #: The result, or the function that computes it when it is first needed.
+        self._found: Mapping[bytes, Deviation] | Callable[[], Mapping[bytes, Deviation]] = {}
+
+    @property
+    def by_member(self) -> Mapping[bytes, Deviation]:
+        """Each member's largest deviation."""
+        if callable(self._found):
+            self._found = self._found()
+        return self._found
 
     def compare(self, seen: RoundSeen, prices: bytes) -> None:
         """Compare a settled round's observations with its agreed `prices`.
@@ -41,28 +52,36 @@ class Deviations:
         if seen.start <= self._round:
             return
         self._round = seen.start
+        document, observations = seen.document, dict(seen.observations)
         agreed = unpack_prices(prices)
-        found = {}
-        for member, packed in seen.observations.items():
-            before = self.by_member.get(member)
-            rounds_off = 0 if before is None else before.rounds_off
-            deviation = _find_furthest(seen, agreed, packed, rounds_off)
-            if deviation is not None:
-                found[member] = deviation
-        self.by_member = found
+        self._rounds_off = {
+            member: self._rounds_off.get(member, 0) + 1
+            for member, packed in observations.items()
+            if packed != prices
+            and list_deviating(unpack_prices(packed), agreed, document.max_deviation)
+        }
+        self._found = partial(_find_all, document, observations, prices, self._rounds_off)
 
 
-def _find_furthest(
-    seen: RoundSeen, agreed: tuple[int, ...], packed: bytes, rounds_off: int
-) -> Deviation | None:
-    max_deviation = seen.document.max_deviation
-    distances = [
-        (not is_within_deviation(price, middle, max_deviation), abs(price - middle) / middle, index)
-        for index, (price, middle) in enumerate(zip(unpack_prices(packed), agreed, strict=True))
-        if price and middle
-    ]
-    if not distances:
-        return None
-    is_deviating, _, index = max(distances)
-    ratio = get_price(packed, index) / agreed[index] - 1
-    return Deviation(seen.document.pairs[index], ratio, rounds_off + 1 if is_deviating else 0)
+def _find_all(
+    document: Document,
+    observations: Mapping[bytes, bytes],
+    prices: bytes,
+    rounds_off: Mapping[bytes, int],
+) -> dict[bytes, Deviation]:
+    agreed = unpack_prices(prices)
+    found = {}
+    for member, packed in observations.items():
+        observed = unpack_prices(packed)
+        # A price beyond the deviation comes first, even if a tiny price is relatively further off.
+        places = list_deviating(observed, agreed, document.max_deviation) or range(len(agreed))
+        distances = [
+            (abs(observed[place] - agreed[place]) / agreed[place], place)
+            for place in places
+            if observed[place] and agreed[place]
+        ]
+        if distances:
+            _, place = max(distances)
+            ratio = observed[place] / agreed[place] - 1
+            found[member] = Deviation(document.pairs[place], ratio, rounds_off.get(member, 0))
+    return found

@@ -13,6 +13,7 @@ from typing import Final
 
 from gossip_price.core.observations import compute_median, count_agreeing
 from gossip_price.core.proof import format_price
+from gossip_price.core.types import list_unpriced, unpack_prices
 from gossip_price.network.disagreement import REMEDY, format_basis_points, format_spread
 from gossip_price.network.status_response import (
     DISAGREEING_PAIRS_MAX,
@@ -72,6 +73,8 @@ class Disagreements:
 
     def evaluate_due(self) -> None:
         """Evaluate the rounds whose observations should all have arrived but have no report."""
+        if not self._pending:
+            return
         now_ms = self._wall_ms()
         due = [start for start, seen in self._pending.items() if now_ms >= _compute_due_ms(seen)]
         if due:
@@ -145,9 +148,7 @@ def _find_disagreement(seen: RoundSeen, prices: bytes) -> Disagreement | None:
 def _list_disagreeing(seen: RoundSeen, prices: bytes) -> Iterator[DisagreeingPair]:
     """Yield the unpriced pairs that a quorum observed, but not within `maxDeviation`."""
     document = seen.document
-    for index, pair in enumerate(document.pairs):
-        if get_price(prices, index):
-            continue
+    for index in list_unpriced(unpack_prices(prices)) if prices else range(len(document.pairs)):
         observed = (get_price(packed, index) for packed in seen.observations.values())
         ordered = sorted(filter(None, observed))
         if len(ordered) < document.minimum_signers:
@@ -156,7 +157,7 @@ def _list_disagreeing(seen: RoundSeen, prices: bytes) -> Iterator[DisagreeingPai
         agreeing = count_agreeing(ordered, median, document.max_deviation)
         if agreeing < document.minimum_signers:
             yield DisagreeingPair(
-                pair=pair,
+                pair=document.pairs[index],
                 observations=len(ordered),
                 agreeing=agreeing,
                 low=format_price(ordered[0]),

@@ -19,6 +19,9 @@ import msgspec
 #: with 4 members (14 events a round) and four minutes with 64. At about 300 bytes per event plus 12
 #: per price, it takes 0.6 MB for one pair and 3 MB for 200.
 EVENTS_MAX: Final = 2_048
+#: Maximum size of the prices that the events refer to, which the recent rounds share. It applies
+#: from about 2,700 pairs with 4 members, and leaves 66 rounds of 6,000 pairs.
+BYTES_MAX: Final = 24_000_000
 #: Maximum concurrent subscribers, enough for one dashboard per member of the largest network. Each
 #: needs a task and a connection. Further clients receive a 503.
 SUBSCRIBERS_MAX: Final = 256
@@ -61,9 +64,11 @@ class EventRing:
     Event IDs start with `boot_ms`, so that IDs issued by another process are recognised.
     """
 
-    def __init__(self, boot_ms: int, *, size: int = EVENTS_MAX) -> None:
+    def __init__(self, boot_ms: int, *, size: int = EVENTS_MAX, bytes_max: int = BYTES_MAX) -> None:
         self._boot_ms = boot_ms
-        self._events: deque[tuple[Callable[..., bytes], Sequence[str]]] = deque(maxlen=size)
+        self._size = size
+        self._bytes_left = bytes_max
+        self._events: deque[tuple[Callable[..., bytes], Sequence[str], int]] = deque()
         #: Caches serialised events by number and pair, since most subscribers want the same pair.
         self._encode_cached = lru_cache(maxsize=size)(self._encode_event)
         self._subscribers: set[Subscriber] = set()
@@ -91,14 +96,19 @@ class EventRing:
         describe: Callable[..., Mapping[str, Any]],
         *values: Any,
         pairs: Sequence[str] = ("",),
+        held_bytes: int = 0,
     ) -> None:
         """Add an event and wake all subscribers.
 
         The event's data is computed later as `describe(pair, *values)`, so `values` must not be
         modified. A subscriber to all pairs receives the event once for each of `pairs`.
+        `held_bytes` is the size of any large value that no earlier event refers to.
         """
         self.last += 1
-        self._events.append((partial(_encode, name, describe, *values), pairs))
+        self._events.append((partial(_encode, name, describe, *values), pairs, held_bytes))
+        self._bytes_left -= held_bytes
+        while len(self._events) > self._size or self._bytes_left < 0:
+            self._bytes_left += self._events.popleft()[2]
         for subscriber in self._subscribers:
             subscriber.wakeup.set()
 
@@ -145,7 +155,7 @@ class EventRing:
         )
 
     def _encode_event(self, number: int, pair: str | None) -> bytes:
-        encode, pairs = self._events[number - self.first]
+        encode, pairs, _ = self._events[number - self.first]
         *leading, last = pairs if pair is None else (pair,)
         # Only the last copy advances the id, so a client that resumes between two misses none.
         copies = [encode(event_id=f"{self._boot_ms}-{number - 1}", pair=one) for one in leading]

@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable, Mapping
 from fractions import Fraction
+from itertools import compress
 from typing import Final
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
@@ -49,15 +50,17 @@ class Jumps:
         if document is None:
             return
         self._round = diagnostic.round
-        jumped: dict[str, tuple[int, int]] = {}
-        for pair, price in zip(document.pairs, diagnostic.prices, strict=False):
-            if not price:
-                continue
-            before = self._prices.get(pair, price)
-            self._prices[pair] = price
-            if abs(price - before) > JUMP_SHARE * before:
-                jumped[pair] = before, price
-                self._counts[pair] = self._counts.get(pair, 0) + 1
+        pairs, prices = document.pairs, diagnostic.prices
+        numerator, denominator = JUMP_SHARE.as_integer_ratio()
+        changes = zip(pairs, map(self._prices.get, pairs, prices), prices, strict=False)
+        jumped = {
+            pair: (before, price)
+            for pair, before, price in changes
+            if abs(price - before) * denominator > before * numerator and price
+        }
+        self._prices.update(compress(zip(pairs, prices, strict=False), prices))
+        for pair in jumped:
+            self._counts[pair] = self._counts.get(pair, 0) + 1
         if jumped:
             _log_jumps(diagnostic.round, jumped)
 

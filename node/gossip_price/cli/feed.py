@@ -6,6 +6,7 @@ import argparse
 import asyncio
 import signal
 import sys
+import time
 
 from gossip_price.localnet.feed import (
     DEFAULT_STARTS,
@@ -81,6 +82,8 @@ async def _serve(address: str, walk: Walk) -> int:
     loop = asyncio.get_running_loop()
     for signum in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(signum, stop.set)
+    # The first rates take 20 times as long as later ones, which would exceed a short round.
+    walk.compute_rates("USD", int(time.time()))
     server = make_feed_server(address, walk)
     await server.start()
     # `up` parses this line, so it must contain only the URL.

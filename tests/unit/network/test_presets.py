@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 import pytest
 import yaml
+from msgspec.structs import replace
 
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError
@@ -71,7 +72,7 @@ def parse(body: bytes, reading: Reading, source: Source) -> Quote:
     """Return the quote without its book, after checking that a declared book was found."""
     quote = ParsedResponse(body).read_quote(reading, source.time_unit)
     assert (quote.book is not None) == bool(reading.bid_path)
-    return quote._replace(book=None)
+    return replace(quote, book=None)
 
 
 @pytest.mark.parametrize("name", PRESETS)
@@ -91,7 +92,7 @@ def test_single_pair_endpoint_matches_the_all_markets_response(name: str) -> Non
     body = (own if own.exists() else VENUES / f"{name}.json").read_bytes()
     expected = read(name, pair)
     if name == "gemini":  # only its single ticker has a volume
-        expected = expected._replace(volume=Decimal("2210.5"))
+        expected = replace(expected, volume=Decimal("2210.5"))
     assert parse(body, reading, source) == expected
 
 

@@ -10,7 +10,6 @@ import asyncio
 import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -23,11 +22,12 @@ from gossip_price.adapters.sources.response import (
     ParsedResponse,
     Quote,
     SourceError,
+    check_range,
     show,
-    to_units,
 )
 from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
 from gossip_price.adapters.sources.throttle import Throttle
+from gossip_price.core.types import Now
 from gossip_price.network.sources import Reading, Request, Source
 from gossip_price.ports import Clock
 
@@ -102,6 +102,8 @@ class SourceClient:
         self._frozen = FrozenTickers()
         #: Each pair's result from the last response, and that response's origin time (monotonic).
         self._recent: dict[str, tuple[QuoteResult, int]] = {}
+        #: The pairs of the last query.
+        self._pairs: tuple[str, ...] = ()
 
     async def query(
         self,
@@ -119,9 +121,12 @@ class SourceClient:
             for pair, (result, until_ms) in self._unlisted.items()
             if now_ms < until_ms
         }
-        self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
-        self._frozen.keep(pairs)
-        results.update({pair: self._unlisted[pair][0] for pair in pairs if pair in self._unlisted})
+        if tuple(pairs) != self._pairs:
+            self._pairs = tuple(pairs)
+            self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
+            self._frozen.keep(pairs)
+        if unlisted := self._unlisted:
+            results.update({pair: unlisted[pair][0] for pair in pairs if pair in unlisted})
         try:
             headers = read_credentials(self.source.headers)
             query = read_credentials(self.source.query)
@@ -174,11 +179,14 @@ class SourceClient:
         # Do not open a stream during a pause, or if the source lists none of the pairs.
         if quotes or not (self._throttle.get_pause_s() or self._unlisted.keys() >= set(pairs)):
             self._stream.want(StreamRequest(tuple(pairs), context.headers, context.query))
-        for pair in quotes.keys() & pairs:
-            with suppress(SourceError):
-                self._check(pair, quotes[pair], 0)
-                self._record(context, {pair: quotes[pair]})
-                context.streamed.add(pair)
+        now = self._clock.now()
+        valid = {
+            pair: quotes[pair]
+            for pair in quotes.keys() & pairs
+            if isinstance(self._recheck(pair, quotes[pair], 0, now), Quote)
+        }
+        self._record(context, valid)
+        context.streamed.update(valid)
 
     def _record(self, context: _QueryContext, updates: Mapping[str, QuoteResult]) -> None:
         """Record results and update the cache of unlisted pairs.
@@ -236,19 +244,14 @@ class SourceClient:
 
     def _reuse(self, pairs: Sequence[str], context: _QueryContext) -> bool:
         """Record the previous response's results if they are recent and the budget is scarce."""
-        if not pairs or any(pair not in self._recent for pair in pairs):
+        if not pairs or not all(map(self._recent.__contains__, pairs)):
             return False
-        age_ms = self._clock.now().mono_ms - min(self._recent[pair][1] for pair in pairs)
+        now = self._clock.now()
+        age_ms = now.mono_ms - min([self._recent[pair][1] for pair in pairs])
         if age_ms > self._max_age_ms or not self._throttle.is_scarce(age_ms):
             return False
-        for pair in pairs:
-            result = self._recent[pair][0]
-            if isinstance(result, Quote):
-                try:
-                    self._check(pair, result, age_ms)
-                except SourceError as error:
-                    result = error
-            self._record(context, {pair: result})
+        recent = {pair: self._recheck(pair, self._recent[pair][0], age_ms, now) for pair in pairs}
+        self._record(context, recent)
         return True
 
     async def _await_budget(self) -> SourceError | None:
@@ -294,10 +297,7 @@ class SourceClient:
             self.requests[outcome] += 1
         self._throttle.record_success()
         self.latency_ms = self._clock.now().mono_ms - start_ms
-        by_pair = {
-            reading.pair: self._read(parsed, reading, age_s, context)
-            for reading in request.readings
-        }
+        by_pair = self._read(parsed, request.readings, age_s * 1_000, context)
         if not (parsed.lists_many or any(isinstance(one, Quote) for one in by_pair.values())):
             # An error object with several fields looks like a market list that lacks these pairs,
             # so do not conclude that they are unlisted.
@@ -328,23 +328,39 @@ class SourceClient:
         return bool(pattern and re.search(pattern, text))
 
     def _read(
-        self, parsed: ParsedResponse, reading: Reading, age_s: int, context: _QueryContext
-    ) -> QuoteResult:
-        try:
-            quote = parsed.read_quote(reading, self.source.time_unit)
-            self._check(reading.pair, quote, age_s * 1_000)
-        except SourceError as error:
-            return context.hide_secrets(error)
-        return quote
+        self,
+        parsed: ParsedResponse,
+        readings: Sequence[Reading],
+        cached_ms: int,
+        context: _QueryContext,
+    ) -> dict[str, QuoteResult]:
+        now, time_unit = self._clock.now(), self.source.time_unit
+        results: dict[str, QuoteResult] = {}
+        for reading in readings:
+            pair = reading.pair
+            try:
+                results[pair] = quote = parsed.read_quote(reading, time_unit)
+                self._check(pair, quote, cached_ms, now)
+            except SourceError as error:
+                results[pair] = context.hide_secrets(error)
+        return results
 
-    def _check(self, pair: str, quote: Quote, cached_ms: int) -> None:
+    def _recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
+        """Return a result that was received earlier, or the reason why it is not valid now."""
+        if isinstance(result, Quote):
+            try:
+                self._check(pair, result, cached_ms, now)
+            except SourceError as error:
+                return error.with_traceback(None)
+        return result
+
+    def _check(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> None:
         """Raise `SourceError` if a quote is out of range, stale or dated in the future."""
-        to_units(quote.price)
+        check_range(quote.price)
         if cached_ms > self._max_age_ms:
             detail = f"the response is {cached_ms // 1_000} s old by its Date or Age header"
             raise SourceError("stale", detail, quote=quote)
-        now_ms = self._clock.now().wall_ms
-        age_ms = cached_ms if quote.time_ms is None else now_ms - quote.time_ms
+        age_ms = cached_ms if quote.time_ms is None else now.wall_ms - quote.time_ms
         if age_ms > self._max_age_ms:
             detail = f"the price's timestamp is {age_ms // 1_000} s old"
             raise SourceError("stale", detail, quote=quote)
@@ -352,7 +368,7 @@ class SourceClient:
             # The quote is not attached, because its timestamp may be too large to format.
             detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
             raise SourceError("ahead", detail)
-        self._frozen.check(pair, quote, self._clock.now().mono_ms)
+        self._frozen.check(pair, quote, now.mono_ms)
 
 
 @dataclass(frozen=True)
@@ -384,9 +400,8 @@ def _downgrade_unlisted(result: QuoteResult) -> QuoteResult:
 
 def _is_refused(request: Request, context: _QueryContext) -> bool:
     """Return whether every pair of a request failed in a way that suggests an unlisted pair."""
-    results = [
-        context.results[one.pair] for one in request.readings if one.pair not in context.streamed
-    ]
-    return bool(results) and all(
-        isinstance(one, SourceError) and one.reason in _POSSIBLY_UNLISTED for one in results
+    pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
+    return bool(pairs) and all(
+        isinstance(one, SourceError) and one.reason in _POSSIBLY_UNLISTED
+        for one in map(context.results.__getitem__, pairs)
     )

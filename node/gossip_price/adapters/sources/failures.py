@@ -7,10 +7,13 @@ from __future__ import annotations
 
 import logging
 import re
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Final
 
+from gossip_price.adapters.sources.client import GOOD
 from gossip_price.adapters.sources.pricing import QuoteResults
 from gossip_price.adapters.sources.response import SourceError
 from gossip_price.ports import Clock
@@ -50,6 +53,8 @@ class Failures:
     def __init__(self, names: Iterable[str], clock: Clock) -> None:
         self._clock = clock
         self._states = {name: _FailureState() for name in names}
+        #: The number of results so far, by source and outcome.
+        self.outcomes: Counter[tuple[str, str]] = Counter()
 
     def find_since(self, name: str, pair: str) -> int | None:
         """Return when a source began failing for a pair (Unix ms), or None if it is not failing."""
@@ -62,22 +67,28 @@ class Failures:
     def record(self, results_by_pair: Mapping[str, QuoteResults]) -> None:
         """Record an observation's results, and log new failures and recoveries."""
         now = self._clock.now()
-        for name, state in self._states.items():
-            failing: dict[str, SourceError] = {}
-            good: set[str] = set()
-            for pair, results in results_by_pair.items():
-                result = results.get(name)
+        errors: dict[str, dict[str, SourceError]] = {name: {} for name in self._states}
+        quotes = dict.fromkeys(self._states, 0)
+        for pair, results in results_by_pair.items():
+            for name, result in results.items():
                 if isinstance(result, SourceError):
-                    failing[pair] = result
-                elif result is not None:
-                    good.add(pair)
+                    errors[name][pair] = result
+                else:
+                    quotes[name] += 1
+        for name, state in self._states.items():
+            failing = errors[name]
+            if quotes[name]:
+                self.outcomes[name, GOOD] += quotes[name]
+            self.outcomes.update([(name, error.reason) for error in failing.values()])
             state.since_ms = {pair: state.since_ms.get(pair, now.wall_ms) for pair in failing}
-            for pair in state.logged.keys() - results_by_pair.keys():
+            for pair in [pair for pair in state.logged if pair not in results_by_pair]:
                 del state.logged[pair]  # the pair is no longer observed
-            if good or not failing:
+            if quotes[name] or not failing:
                 state.failing_since_ms = 0
             elif not state.failing_since_ms:
                 state.failing_since_ms = now.wall_ms
+            good = [one for one in state.logged if one not in failing]
+            good = [one for one in good if name in results_by_pair[one]]
             _log_recovered(name, state, good, now.mono_ms)
             _log_failing(name, state, failing, now.mono_ms)
 
@@ -110,9 +121,8 @@ def _log_failing(
             state.logged[pair] = since_ms, _get_fingerprint(failing[pair])
 
 
-def _log_recovered(name: str, state: _FailureState, good: set[str], mono_ms: int) -> None:
+def _log_recovered(name: str, state: _FailureState, pairs: list[str], mono_ms: int) -> None:
     """Log the recovery of pairs whose failure was logged, which needs no separate rate limit."""
-    pairs = [pair for pair in state.logged if pair in good]
     if pairs:
         since_ms = min(state.logged.pop(pair)[0] for pair in pairs)
         after_s = round((mono_ms - since_ms) / 1_000, 1)
@@ -122,7 +132,13 @@ def _log_recovered(name: str, state: _FailureState, good: set[str], mono_ms: int
 
 def _get_fingerprint(error: SourceError) -> str:
     """Return a fingerprint of a failure: its reason and its detail without variable numbers."""
-    return f"{error.reason} {_NUMBERS.sub('', error.detail)}"
+    return f"{error.reason} {_remove_numbers(error.detail)}"
+
+
+#: A source repeats the same error for each pair that it does not list, in every round.
+@lru_cache(maxsize=8_192)
+def _remove_numbers(detail: str) -> str:
+    return _NUMBERS.sub("", detail)
 
 
 def _get_pair_fields(pairs: list[str]) -> dict[str, object]:

@@ -16,16 +16,17 @@ class FrozenTickers:
     """Remembers when each pair's ticker last changed. Only tickers with a book are checked."""
 
     def __init__(self) -> None:
-        self._since: dict[str, tuple[Quote, int]] = {}
+        self._since: dict[str, tuple[object, int]] = {}
 
     def check(self, pair: str, quote: Quote, mono_ms: int) -> None:
         """Record a quote. Raises `SourceError` if it has not changed for `FROZEN_MS`."""
         if quote.book is None:
             return
-        values = quote._replace(time_ms=None)
-        if pair not in self._since or self._since[pair][0] != values:
+        values = quote.price, quote.volume, quote.book
+        known = self._since.get(pair)
+        if known is None or known[0] != values:
             self._since[pair] = values, mono_ms
-        elif (age_ms := mono_ms - self._since[pair][1]) > FROZEN_MS:
+        elif (age_ms := mono_ms - known[1]) > FROZEN_MS:
             detail = f"the price, book and volume have not changed for {age_ms // 60_000} minutes"
             raise SourceError("stale", detail, quote=quote)
 

@@ -7,10 +7,10 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
+from itertools import filterfalse
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
@@ -18,12 +18,12 @@ from typing import NamedTuple
 import httpx
 
 from gossip_price.adapters.sources.chain import ChainClient
-from gossip_price.adapters.sources.client import GOOD, QuoteResult, SourceClient
+from gossip_price.adapters.sources.client import QuoteResult, SourceClient
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client, make_tls
+from gossip_price.adapters.sources.plan import Plan
 from gossip_price.adapters.sources.pricing import (
     Aggregate,
-    QuoteResults,
     aggregate,
     compute_median,
     convert,
@@ -131,9 +131,8 @@ class HttpPriceSource:
         derived = resolve_derived(derived, sources)
         # Fail only if no pair can be priced. Otherwise one unsupported pair from a new epoch would
         # stop the node from restarting.
-        problems = [find_coverage_problem((pair,), sources, derived) for pair in pairs]
-        if problems and all(problems):
-            raise ValueError(problems[0])
+        if pairs and all(find_coverage_problem((pair,), sources, derived) for pair in pairs):
+            raise ValueError(find_coverage_problem(pairs[:1], sources, derived))
         self._sources = tuple(sources)
         #: The number of valid quotes required for a price.
         self.min_sources = min_sources
@@ -176,7 +175,7 @@ class HttpPriceSource:
             else ChainClient(source, source.chain, self._http, timeout_s=timeout_s, clock=clock)
             for source in sources
         }
-        self._answers: Counter[tuple[str, str]] = Counter()
+        self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
         #: The most recent observation's aggregated results, by pair.
         self._newest: Mapping[str, Aggregate] = {}
@@ -193,7 +192,7 @@ class HttpPriceSource:
             for name, client in self._clients.items()
             for outcome, count in client.requests.items()
         }
-        return Counters(requests, dict(self._answers))
+        return Counters(requests, dict(self._failures.outcomes))
 
     def get_failing_since(self) -> Mapping[str, float]:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
@@ -211,39 +210,32 @@ class HttpPriceSource:
         Returns when all sources have responded, or after `deadline_s` with the quotes received so
         far. If no pair has enough quotes by then, waits up to another `deadline_s` until one does.
         """
-        all_pairs = list_requested_pairs(pairs, self._sources, self._parts)
-        required = list_requested_pairs(pairs, (), self._parts)
+        if tuple(pairs) != self._plan.pairs:
+            self._plan = Plan(pairs, self._sources, self._parts)
+        plan = self._plan
         by_source: _ResultsBySource = {
-            source.name: _find_unavailable(source, required) for source in self._sources
+            name: dict(one.unavailable) for name, one in plan.by_source.items()
         }
-        requested = {
-            # Do not request conversion rates from a source with a fixed base currency: it would
-            # return its one price as the rate.
-            source.name: _list_requestable(
-                source, all_pairs if source.names_base else required, by_source[source.name]
-            )
-            for source in self._sources
-        }
-        # A leg is a pair that is only a component of derived pairs. Pairs that serve only as
-        # conversion rates are not listed here and need just one quote.
-        is_leg = dict.fromkeys(required, True) | dict.fromkeys(pairs, False)
 
         def is_covered(pair: str) -> bool:
             good = self._list_good(pair, by_source)
-            if pair not in is_leg:
+            # A pair that serves only as a conversion rate needs just one quote.
+            if pair not in plan.required:
                 return bool(good)
-            return len(good) >= self._count_needed(pair, good, is_leg=is_leg[pair])
+            return len(good) >= self._count_needed(plan.on_chain.get(pair, ()), good)
 
         def is_enough(pairs: Collection[str]) -> bool:
             return all(map(is_covered, pairs))
 
         tasks = [
-            asyncio.create_task(client.query(requested[name], by_source[name], is_enough))
+            asyncio.create_task(
+                client.query(plan.by_source[name].requested, by_source[name], is_enough)
+            )
             for name, client in self._clients.items()
         ]
         try:
             done = await _wait_for_sources(
-                tasks, deadline_s, lambda: any(is_enough([pair]) for pair in required)
+                tasks, deadline_s, lambda: any(map(is_covered, plan.required))
             )
         finally:
             for task in tasks:
@@ -253,25 +245,23 @@ class HttpPriceSource:
             task.result()  # an exception here is a bug, so let it propagate
         too_late = SourceError("timeout", f"no response within {deadline_s:g} s")
         for name, results in by_source.items():
-            for pair in requested[name]:
-                results.setdefault(pair, too_late)
+            results.update(
+                dict.fromkeys(
+                    filterfalse(results.__contains__, plan.by_source[name].requested), too_late
+                )
+            )
         self.observed_ms = self._clock.now().wall_ms
-        self._newest = self._aggregate_all(all_pairs, by_source, is_leg)
-        self._failures.record({pair: one.results for pair, one in self._newest.items()})
-        self.seen = tuple(self._newest[pair].seen for pair in pairs)
+        self._newest = newest = self._aggregate_all(plan, by_source)
+        self._failures.record({pair: one.results for pair, one in newest.items()})
+        self.seen = tuple([newest[pair].seen for pair in pairs])
         return self.seen
 
-    def _count_needed(self, pair: str, good: Collection[str], *, is_leg: bool) -> int:
+    def _count_needed(self, on_chain: Collection[str], good: Collection[str]) -> int:
         """Return the number of quotes that a pair requires, given the sources with a `good` one.
 
         A contract's rate may have no other source. For a pair that is only a component of others,
-        it is therefore enough that all its on-chain sources have a quote.
+        it is therefore enough that all its `on_chain` sources have a quote.
         """
-        on_chain = [
-            one.name
-            for one in self._sources
-            if is_leg and one.chain and not one.find_exclusion(pair)
-        ]
         if on_chain and all(name in good for name in on_chain):
             return min(self.min_sources, len(on_chain))
         return self.min_sources
@@ -289,45 +279,45 @@ class HttpPriceSource:
             and (not bounds.find_violation(result.price) or source.find_rate(pair))
         ]
 
-    def _aggregate(self, pair: str, results: QuoteResults, min_sources: int) -> Aggregate:
-        bounds = self._get_bounds(pair)
-        return aggregate(pair, results, min_sources, is_weighted=self._is_weighted, bounds=bounds)
-
-    def _aggregate_all(
-        self, all_pairs: Sequence[str], by_source: _ResultsBySource, is_leg: Mapping[str, bool]
-    ) -> dict[str, Aggregate]:
-        """Aggregate the conversion rates first, then the requested pairs, then derived pairs."""
-        rates = {
-            source.name: {pair: source.find_rate(pair) or "" for pair in by_source[source.name]}
-            for source in self._sources
-        }
+    def _compute_rates(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Decimal]:
+        """Return the prices of the conversion rates, from the quotes that need no conversion."""
         prices: dict[str, Decimal] = {}
-        needed = {rate for given in rates.values() for rate in given.values() if rate}
-        for pair in list_requested_pairs(needed, (), self._parts):
+        for pair in plan.rate_parts:
             unconverted = {
                 name: results[pair]
                 for name, results in by_source.items()
-                if pair in results and not rates[name][pair]
+                if pair in results and pair not in plan.by_source[name].rates
             }
-            if price := self._aggregate(pair, unconverted, 1).price:
-                prices[pair] = price
+            bounds = self._get_bounds(pair)
+            one = aggregate(pair, unconverted, 1, is_weighted=self._is_weighted, bounds=bounds)
+            if one.price:
+                prices[pair] = one.price
         for pair, factors in self._derived.items():
             if all(factor.pair in prices for factor in factors):
                 price = multiply(factors, prices)
                 if not self._get_bounds(pair).find_violation(price):
                     prices[pair] = price
+        return prices
+
+    def _aggregate_all(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Aggregate]:
+        """Aggregate the conversion rates first, then the requested pairs, then derived pairs."""
+        prices = self._compute_rates(plan, by_source)
+        by_pair: dict[str, dict[str, QuoteResult]] = {pair: {} for pair in plan.all_pairs}
+        for name, given in by_source.items():
+            for pair, result in given.items():
+                by_pair[pair][name] = result
+            for pair, rate in plan.by_source[name].rates.items():
+                by_pair[pair][name] = convert(given[pair], rate, prices)
         aggregated: dict[str, Aggregate] = {}
-        for pair in all_pairs:
-            results = {name: given[pair] for name, given in by_source.items() if pair in given}
-            converted = convert(results, {name: rates[name][pair] for name in results}, prices)
-            one = self._aggregate(pair, converted, 1)
-            minimum = self._count_needed(pair, one.seen.sources, is_leg=is_leg.get(pair, False))
-            if len(one.seen.sources) < minimum:
-                one = self._aggregate(pair, converted, minimum)
-            aggregated[pair] = one
-            for name, result in one.results.items():
-                outcome = result.reason if isinstance(result, SourceError) else GOOD
-                self._answers[name, outcome] += 1
+        is_weighted = self._is_weighted
+        for pair, results in by_pair.items():
+            needed, bounds = self.min_sources, self._bounds.get(pair, UNBOUNDED)
+            if pair in plan.on_chain:
+                good = aggregate(pair, results, 1, bounds=bounds).seen.sources
+                needed = self._count_needed(plan.on_chain[pair], good)
+            aggregated[pair] = aggregate(
+                pair, results, needed, is_weighted=is_weighted, bounds=bounds
+            )
         for pair, factors in self._derived.items():
             if all(factor.pair in aggregated for factor in factors):
                 aggregated[pair] = derive(pair, factors, aggregated, self._get_bounds(pair))
@@ -347,9 +337,9 @@ class HttpPriceSource:
         for one in all_pairs:
             if one not in self._newest:
                 continue
-            median, _, results = self._newest[one]
+            median, results = self._newest[one].price, self._newest[one].results
             quotes = {name: _get_quote(result) for name, result in results.items()}
-            received = [quote for quote in quotes.values() if quote is not None]
+            received = sorted(quote.price for quote in quotes.values() if quote is not None)
             if median is None and received:
                 median = compute_median(received)
             for name, result in results.items():
@@ -398,28 +388,3 @@ async def _wait_for_sources(
                 more, late = await asyncio.wait(late, return_when=asyncio.FIRST_COMPLETED)
                 done |= more
     return done
-
-
-def _list_requestable(
-    source: Source, pairs: Sequence[str], unavailable: Collection[str]
-) -> tuple[str, ...]:
-    """Return the pairs that can be requested from a source.
-
-    This omits those that are `unavailable` or that the source excludes.
-    """
-    return tuple(
-        pair for pair in pairs if pair not in unavailable and not source.find_exclusion(pair)
-    )
-
-
-def _find_unavailable(source: Source, required: Sequence[str]) -> dict[str, QuoteResult]:
-    """Return an error for each pair that the source's configuration cannot provide."""
-    unavailable: dict[str, QuoteResult] = {}
-    is_ambiguous = source.is_ambiguous(required)
-    for pair in required:
-        if exclusion := source.find_exclusion(pair):
-            unavailable[pair] = SourceError("unlisted", exclusion)
-        elif is_ambiguous:
-            detail = "the source's url and path do not distinguish between the configured pairs"
-            unavailable[pair] = SourceError("wrong_pair", detail)
-    return unavailable

@@ -8,11 +8,14 @@ all others outliers.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from decimal import ROUND_HALF_EVEN, Decimal
-from typing import Final, NamedTuple
+from collections.abc import Collection, Mapping, Sequence
+from decimal import Decimal
+from operator import attrgetter
+from typing import Final
 
-from gossip_price.adapters.sources.response import Quote, SourceError, to_units
+from msgspec import Struct
+
+from gossip_price.adapters.sources.response import Quote, SourceError, check_range, to_units
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import ARITHMETIC, Factor, multiply
 from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
@@ -26,7 +29,7 @@ QuoteResults = Mapping[str, Quote | SourceError]
 """The results for one pair, by source name."""
 
 
-class Aggregate(NamedTuple):
+class Aggregate(Struct, frozen=True, gc=False):
     """The outcome of aggregating one pair's quotes.
 
     `price` is unrounded, or None if there is no price. `seen` is the same outcome in the form that
@@ -40,35 +43,26 @@ class Aggregate(NamedTuple):
 
 
 def convert(
-    results: QuoteResults, rates: Mapping[str, str], prices: Mapping[str, Decimal]
-) -> QuoteResults:
-    """Convert each source's quote to the pair's quote currency.
-
-    `rates` maps each source to the pair that serves as its conversion rate, or to "" if it needs
-    none. `prices` has the known rates. A quote whose rate is unknown fails with `no_rate`; a rate
-    is never assumed to be 1.
-    """
-    return {name: _convert(result, rates[name], prices) for name, result in results.items()}
-
-
-def _convert(
     result: Quote | SourceError, rate: str, prices: Mapping[str, Decimal]
 ) -> Quote | SourceError:
-    if not rate:
-        return result
+    """Convert a source's quote to the pair's quote currency, at the price of the pair `rate`.
+
+    `prices` has the known rates. A quote whose rate is unknown fails with `no_rate`; a rate is
+    never assumed to be 1.
+    """
     if isinstance(result, SourceError):
         # A rejected quote is still displayed, but only if it can be converted.
-        shown = result.quote and _convert(result.quote, rate, prices)
+        shown = result.quote and convert(result.quote, rate, prices)
         quote = shown if isinstance(shown, Quote) else None
         return SourceError(result.reason, result.detail, quote=quote)
     if rate not in prices:
         return SourceError("no_rate", f"the conversion rate {rate} is unavailable")
     price = ARITHMETIC.multiply(result.price, prices[rate])
     try:
-        to_units(price)
+        check_range(price)
     except SourceError as error:
-        return error
-    return result._replace(price=price)
+        return error.with_traceback(None)
+    return Quote(price, result.time_ms, result.volume, result.book)
 
 
 def aggregate(
@@ -81,19 +75,24 @@ def aggregate(
 ) -> Aggregate:
     """Return the median of the valid quotes, or a failure if there are fewer than `min_sources`."""
     # Bounds come first, so that an out-of-bounds price cannot make a valid one an outlier.
-    results = _reject_outliers({name: _apply_bounds(one, bounds) for name, one in results.items()})
+    if bounds is not UNBOUNDED:
+        results = {name: _apply_bounds(one, bounds) for name, one in results.items()}
+    if len(results) == 1 == min_sources:
+        (only,) = results.values()
+        if isinstance(only, Quote):
+            seen = SourcePrice(pair, to_units(only.price), 0, tuple(results))
+            return Aggregate(only.price, seen, results)
     good = {name: one for name, one in results.items() if isinstance(one, Quote)}
+    prices = sorted([one.price for one in good.values()])
+    if len(prices) > 1 and (outliers := _find_outliers(good, prices)):
+        results = {**results, **outliers}
+        good = {name: one for name, one in good.items() if name not in outliers}
+        prices = sorted([one.price for one in good.values()])
     if len(good) < min_sources:
         return Aggregate(None, _explain(pair, len(good), min_sources, results), results)
-    median = compute_median(tuple(good.values()), is_weighted=is_weighted)
-    prices = [one.price for one in good.values()]
-    spread = ARITHMETIC.divide((max(prices) - min(prices)) * 10_000, median)
-    seen = SourcePrice(
-        pair,
-        to_units(median),
-        spread_bp=int(spread.to_integral_value(ROUND_HALF_EVEN)),
-        sources=tuple(sorted(good)),
-    )
+    median = _compute_weighted_median(good.values()) if is_weighted else compute_median(prices)
+    spread_bp = round(ARITHMETIC.divide((prices[-1] - prices[0]) * 10_000, median))
+    seen = SourcePrice(pair, to_units(median), spread_bp, tuple(sorted(good)))
     return Aggregate(median, seen, results)
 
 
@@ -110,7 +109,7 @@ def derive(
     prices: dict[str, Decimal] = {}
     names: set[str] = set()
     for part, _ in factors:
-        price, seen, _ = parts[part]
+        price, seen = parts[part].price, parts[part].seen
         if price is None:
             detail = f"component {part} has no price: {seen.detail}"
             return Aggregate(None, SourcePrice(pair, 0, reason=seen.reason, detail=detail), {})
@@ -126,26 +125,32 @@ def derive(
     return Aggregate(price, seen, {})
 
 
-def compute_median(quotes: Sequence[Quote], *, is_weighted: bool = False) -> Decimal:
-    """Return the unrounded median of one or more quotes, averaging the middle two on a tie.
+def compute_median(ordered: Sequence[Decimal]) -> Decimal:
+    """Return the unrounded median of one or more sorted prices, averaging the middle two."""
+    middle, is_odd = divmod(len(ordered), 2)
+    return ordered[middle] if is_odd else _average(ordered[middle - 1], ordered[middle])
 
-    If `is_weighted`, each quote is weighted by its volume. A quote without a volume gets the
-    smallest volume that any other quote reports.
+
+def _compute_weighted_median(quotes: Collection[Quote]) -> Decimal:
+    """Return the median of one or more quotes, each weighted by its volume.
+
+    A quote without a volume gets the smallest volume that any other quote reports.
     """
     least = min((one.volume for one in quotes if one.volume), default=Decimal(1))
-    weights = [
-        (one.price, (one.volume or least) if is_weighted else Decimal(1))
-        for one in sorted(quotes, key=lambda quote: quote.price)
-    ]
+    weights = [(one.price, one.volume or least) for one in sorted(quotes, key=attrgetter("price"))]
     half = sum(weight for _, weight in weights) / 2
     passed = Decimal(0)
     for position, (price, weight) in enumerate(weights):
         passed += weight
         if passed == half:
-            return ARITHMETIC.divide(ARITHMETIC.add(price, weights[position + 1][0]), Decimal(2))
+            return _average(price, weights[position + 1][0])
         if passed > half:
             return price
     raise AssertionError("unreachable: the total weight exceeds half of itself")
+
+
+def _average(one: Decimal, other: Decimal) -> Decimal:
+    return ARITHMETIC.divide(ARITHMETIC.add(one, other), 2)
 
 
 def _apply_bounds(result: Quote | SourceError, bounds: PriceBounds) -> Quote | SourceError:
@@ -154,19 +159,21 @@ def _apply_bounds(result: Quote | SourceError, bounds: PriceBounds) -> Quote | S
     return result
 
 
-def _reject_outliers(results: QuoteResults) -> QuoteResults:
-    """Replace each quote that is too far from the median with an `outlier` error."""
-    quotes = [result for result in results.values() if isinstance(result, Quote)]
-    if len(quotes) < 2:
-        return results
-    median = compute_median(quotes)
+def _find_outliers(
+    quotes: Mapping[str, Quote], ordered: Sequence[Decimal]
+) -> dict[str, SourceError]:
+    """Return an error for each quote that is too far from the median of their sorted prices."""
+    median = compute_median(ordered)
     allowed = ARITHMETIC.multiply(median, OUTLIER_SHARE)
-    filtered = dict(results)
-    for name, result in results.items():
-        if isinstance(result, Quote) and abs(ARITHMETIC.subtract(result.price, median)) > allowed:
-            detail = f"{result.price:f} is too far from the median {median:f}"
-            filtered[name] = SourceError("outlier", detail, quote=result)
-    return filtered
+    if abs(ARITHMETIC.subtract(ordered[-1], ordered[0])) <= allowed:
+        return {}
+    return {
+        name: SourceError(
+            "outlier", f"{one.price:f} is too far from the median {median:f}", quote=one
+        )
+        for name, one in quotes.items()
+        if abs(ARITHMETIC.subtract(one.price, median)) > allowed
+    }
 
 
 def _explain(pair: str, good: int, needed: int, results: QuoteResults) -> SourcePrice:

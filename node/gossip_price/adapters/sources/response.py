@@ -10,18 +10,25 @@ import json
 import re
 from contextlib import suppress
 from datetime import UTC, datetime
-from decimal import ROUND_HALF_EVEN, Context, Decimal
-from typing import Final, NamedTuple
+from decimal import Context, Decimal
+from typing import Final
+
+from msgspec import Struct
 
 from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX
 from gossip_price.network.conversions import ARITHMETIC
 from gossip_price.network.sources import ONLY, Reading
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
+#: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.
+_PLAIN = re.compile(r"[0-9]{1,40}(?:\.[0-9]{1,40})?")
+_UNIX_TIME = re.compile(r"[0-9]+(?:\.[0-9]+)?(?:[eE]\+?[0-9]{1,2})?")
 _NOT_FINITE = re.compile(r"[-+]?(?:nan|inf|infinity)", re.IGNORECASE)
 #: Maximum length of a number. Even a 256-bit integer has only 78 digits.
 _NUMBER_LENGTH_MAX: Final = 100
 _TIME_TEXT_MAX: Final = 40
+#: Whole timestamps up to this length, which covers nanoseconds, need no decimal arithmetic.
+_TIME_DIGITS_MAX: Final = 20
 _PER_SECOND: Final = {"s": 1, "ms": 1_000, "us": 1_000_000, "ns": 1_000_000_000}
 #: Maximum length of untrusted text quoted in an error. A body this short is probably an error
 #: message, so it is quoted when a path is missing.
@@ -40,6 +47,14 @@ SPREAD_MAX: Final = Decimal("0.05")
 _PEG_TOLERANCE: Final = Decimal("0.005")
 #: Limit on a price's decimal exponent. It is far beyond real prices but keeps arithmetic safe.
 _EXPONENT_MAX: Final = 40
+#: Prices in this range are valid however they are rounded.
+_LOWEST: Final = ARITHMETIC.scaleb(1, -PRICE_DECIMALS)
+_HIGHEST: Final = ARITHMETIC.scaleb(PRICE_MAX, -PRICE_DECIMALS)
+_UNITS: Final = Decimal(10**PRICE_DECIMALS)
+_ONE: Final = Decimal(1)
+#: The path elements for the first positions of a list, which need no index.
+_POSITIONS: Final = {str(position): position for position in range(_MANY)}
+_MISSING: Final = object()
 
 
 class SourceError(Exception):
@@ -59,7 +74,7 @@ class SourceError(Exception):
         self.quote = quote
 
 
-class Quote(NamedTuple):
+class Quote(Struct, frozen=True, gc=False):
     """A price from one source, in whole units of the quote currency.
 
     `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
@@ -98,7 +113,8 @@ class ParsedResponse:
         #: Whether a failed lookup searched a container large enough to be a market list.
         self.lists_many = False
         self._body_excerpt = f" in {show(body)}" if len(body) <= _SHOWN_MAX else ""
-        self._found: dict[tuple[str, ...], object] = {}
+        #: Cached results of `_search` by (container id, path element).
+        self._found: dict[tuple[int, str], tuple[object, int]] = {}
         #: Cached indexes by (list id, key), because many pairs are looked up in the same list.
         self._indexes: dict[tuple[int, str], dict[str, object]] = {}
 
@@ -114,7 +130,7 @@ class ParsedResponse:
                 detail = f"{_name(path)} is {show(found)}, not {expected}"
                 raise SourceError("wrong_pair", detail)
         price = _read_price(self._follow(reading.path, reading.pair_elements))
-        book = self._read_book(reading)
+        book = self._read_book(reading) if reading.bid_path else None
         if book is not None and all(book):
             # A last trade outside the book is older than the orders, so the nearer order counts.
             price = min(max(price, book[0]), book[1])
@@ -133,7 +149,8 @@ class ParsedResponse:
                     detail = "the 24-hour volume is zero, so the price is at least a day old"
                     raise SourceError("stale", detail, quote=Quote(price, time_ms)) from None
         quote = Quote(price, time_ms, volume, book)
-        _check_book(quote)
+        if book is not None:
+            _check_book(quote, *book)
         is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
         if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:
             raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
@@ -144,8 +161,6 @@ class ParsedResponse:
 
         An empty side is 0. Exchanges show it as 0, an empty string or null.
         """
-        if not reading.bid_path:
-            return None
         sides, missing = [], 0
         for path in (reading.bid_path, reading.ask_path):
             try:
@@ -154,7 +169,7 @@ class ParsedResponse:
                 sides.append(Decimal(0))
                 # In `bid.0`, the field exists even if it is null or an empty list.
                 is_nested = len(path) > 1 and path[-1] == "0" and path[:-1] != reading.path[:-1]
-                missing += (path[:-1] if is_nested else path) not in self._found
+                missing += not self._has(path[:-1] if is_nested else path)
         # A ticker is not an atomic snapshot, so its bid can be slightly above its ask.
         return None if missing == len(sides) else (min(sides), max(sides))
 
@@ -166,21 +181,43 @@ class ParsedResponse:
             return ""
         return found if isinstance(found, str) else ""
 
+    def _has(self, path: tuple[str, ...]) -> bool:
+        try:
+            self._follow(path)
+        except SourceError:
+            return False
+        return True
+
     def _follow(self, path: tuple[str, ...], own: frozenset[str] = frozenset()) -> object:
-        """Return the value at `path`. Lookups are cached, so pairs share common path prefixes."""
-        if not path:
-            return self._value
-        if path not in self._found:
-            above = self._follow(path[:-1], own)
-            searched = [self._list_entries(above, name) for name in path[-1].split("|")]
-            found = [entries[name] for entries, name in searched if name in entries]
-            if not found:
-                most = max(len(entries) for entries, _ in searched)
-                self.lists_many |= most >= _MANY
-                reason = "unlisted" if most and path[-1] in own else "missing_path"
-                raise SourceError(reason, f"no {_name(path)}{self._body_excerpt}")
-            self._found[path] = found[0]
-        return self._found[path]
+        """Return the value at `path`. `own` holds the elements that identify the pair."""
+        value = self._value
+        depth = 0
+        for element in path:
+            depth += 1  # noqa: SIM113 - this runs several times per price, and `enumerate` is slower
+            # Nearly every element is a plain key or position.
+            if type(value) is dict and element in value and "|" not in element:
+                value = value[element]
+            elif type(value) is list and _POSITIONS.get(element, len(value)) < len(value):
+                value = value[_POSITIONS[element]]
+            else:
+                value, most = self._found.get((id(value), element)) or self._search(value, element)
+                if value is _MISSING:
+                    self.lists_many |= most >= _MANY
+                    reason = "unlisted" if most and element in own else "missing_path"
+                    raise SourceError(reason, f"no {_name(path[:depth])}{self._body_excerpt}")
+        return value
+
+    def _search(self, value: object, element: str) -> tuple[object, int]:
+        """Return what a path element selects, or `_MISSING` and the most entries searched."""
+        found, most = _MISSING, 0
+        for alternative in element.split("|"):
+            entries, name = self._list_entries(value, alternative)
+            if name in entries:
+                found = entries[name]
+                break
+            most = max(most, len(entries))
+        self._found[id(value), element] = found, most
+        return found, most
 
     def _list_entries(self, value: object, name: str) -> tuple[dict[str, object], str]:
         """Return the entries of an object or list by name, and the name that `name` selects."""
@@ -214,11 +251,8 @@ class ParsedResponse:
         return index
 
 
-def _check_book(quote: Quote) -> None:
-    """Raise `SourceError` if the quote has a book that does not determine a price."""
-    if quote.book is None:
-        return
-    low, high = quote.book
+def _check_book(quote: Quote, low: Decimal, high: Decimal) -> None:
+    """Raise `SourceError` if the quote's book does not determine a price."""
     if not low:
         raise SourceError("illiquid", "the order book has an empty side", quote=quote)
     spread = (high - low) / ((high + low) / 2)
@@ -235,7 +269,7 @@ def _is_zero(text: str) -> bool:
 
 def invert_rate(rate: Decimal) -> Decimal:
     """Return the price of a pair, given the rate of the opposite pair."""
-    return _INVERSION.divide(Decimal(1), rate)
+    return _INVERSION.divide(_ONE, rate)
 
 
 def to_units(price: Decimal) -> int:
@@ -243,7 +277,7 @@ def to_units(price: Decimal) -> int:
 
     Raises `SourceError` if the result is outside 1 to PRICE_MAX.
     """
-    units = int(ARITHMETIC.scaleb(price, PRICE_DECIMALS).to_integral_value(ROUND_HALF_EVEN))
+    units = round(ARITHMETIC.multiply(price, _UNITS))
     if not 1 <= units <= PRICE_MAX:
         raise SourceError(
             "out_of_range",
@@ -252,7 +286,15 @@ def to_units(price: Decimal) -> int:
     return units
 
 
+def check_range(price: Decimal) -> None:
+    """Raise `SourceError` if `to_units` would."""
+    if not _LOWEST <= price <= _HIGHEST:
+        to_units(price)
+
+
 def _read_price(value: object) -> Decimal:
+    if isinstance(value, str) and _PLAIN.fullmatch(value) and (price := Decimal(value)):
+        return price
     if not isinstance(value, str):
         raise SourceError("not_a_number", f"expected a price, found a {type(value).__name__}")
     if _NOT_FINITE.fullmatch(value):
@@ -278,7 +320,9 @@ def _read_time(value: object, unit: str) -> int:
                 moment = datetime.fromisoformat(value)
                 if moment.tzinfo is not None:
                     return int(moment.astimezone(UTC).timestamp()) * 1_000
-        elif re.fullmatch(r"[0-9]+(?:\.[0-9]+)?(?:[eE]\+?[0-9]{1,2})?", value):
+        elif len(value) <= _TIME_DIGITS_MAX and value.isascii() and value.isdigit():
+            return int(value) * 1_000 // _PER_SECOND[unit]
+        elif _UNIX_TIME.fullmatch(value):
             milliseconds = ARITHMETIC.divide(Decimal(value) * 1_000, Decimal(_PER_SECOND[unit]))
             return int(milliseconds)
     raise SourceError("bad_time", f"{show(value)} is not a valid timestamp in {unit}")

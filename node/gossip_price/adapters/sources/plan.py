@@ -1,0 +1,75 @@
+"""Work out once per list of pairs what to request from each source and how to combine it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from gossip_price.adapters.sources.response import SourceError
+from gossip_price.network.conversions import Derived
+from gossip_price.network.coverage import list_requested_pairs
+from gossip_price.network.sources import Source
+
+
+class SourcePlan(NamedTuple):
+    """One source's part of an observation.
+
+    `unavailable` has an error for each required pair that its configuration cannot provide. `rates`
+    has the conversion rate of each pair that needs one.
+    """
+
+    requested: tuple[str, ...]
+    unavailable: Mapping[str, SourceError]
+    rates: Mapping[str, str]
+
+
+class Plan:
+    """Everything about observing `pairs` that does not depend on the responses."""
+
+    def __init__(self, pairs: Sequence[str], sources: Sequence[Source], derived: Derived) -> None:
+        self.pairs = tuple(pairs)
+        #: The pairs that are not derived, and the components of those that are.
+        self.required = dict.fromkeys(list_requested_pairs(pairs, (), derived))
+        #: The required pairs and their conversion rates.
+        self.all_pairs = list_requested_pairs(pairs, sources, derived)
+        self.by_source = {source.name: self._plan_source(source) for source in sources}
+        rates = {rate for one in self.by_source.values() for rate in one.rates.values()}
+        #: The pairs from which the conversion rates are computed.
+        self.rate_parts = list_requested_pairs(rates, (), derived)
+        #: The on-chain sources of each required pair that is only a component of derived pairs.
+        self.on_chain = {
+            pair: names
+            for pair in self.required.keys() - pairs
+            if (names := [one.name for one in sources if _has_on_chain(one, pair)])
+        }
+
+    def _plan_source(self, source: Source) -> SourcePlan:
+        required = tuple(self.required)
+        unavailable = _find_unavailable(source, required)
+        # Do not request conversion rates from a source with a fixed base currency: it would return
+        # its one price as the rate.
+        requested = tuple(
+            pair
+            for pair in (self.all_pairs if source.names_base else required)
+            if pair not in unavailable and not source.find_exclusion(pair)
+        )
+        rates = {
+            pair: rate for pair in (*unavailable, *requested) if (rate := source.find_rate(pair))
+        }
+        return SourcePlan(requested, unavailable, rates)
+
+
+def _has_on_chain(source: Source, pair: str) -> bool:
+    return source.chain is not None and not source.find_exclusion(pair)
+
+
+def _find_unavailable(source: Source, required: Sequence[str]) -> dict[str, SourceError]:
+    unavailable = {}
+    is_ambiguous = source.is_ambiguous(required)
+    for pair in required:
+        if exclusion := source.find_exclusion(pair):
+            unavailable[pair] = SourceError("unlisted", exclusion)
+        elif is_ambiguous:
+            detail = "the source's url and path do not distinguish between the configured pairs"
+            unavailable[pair] = SourceError("wrong_pair", detail)
+    return unavailable

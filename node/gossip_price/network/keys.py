@@ -7,6 +7,7 @@ computed without libp2p so that the operator image does not depend on that libra
 
 from __future__ import annotations
 
+import base64
 import re
 import secrets
 from functools import lru_cache
@@ -21,7 +22,18 @@ from gossip_price.crypto import CURVE_ORDER, keccak256
 _PUBLIC_KEY_PREFIX: Final = bytes.fromhex("08021221")
 #: Header of an identity multihash (code 0) of 37 bytes.
 _IDENTITY_PREFIX: Final = bytes.fromhex("0025")
-_PEER_ID_LENGTH: Final = 39
+#: The length of a binary peer id by its first six bytes, for secp256k1 and Ed25519 keys.
+_PEER_ID_LENGTHS: Final = {
+    _IDENTITY_PREFIX + _PUBLIC_KEY_PREFIX: 39,
+    bytes.fromhex("002408011220"): 38,
+}
+#: Header of a version 1 CID with the libp2p-key codec, which the binary peer id follows.
+_CID_PREFIX: Final = bytes.fromhex("0172")
+#: The longest text form of a peer id is the base32 CID of a secp256k1 key.
+PEER_ID_LENGTH_MAX: Final = 67
+#: A JSON schema pattern that approximates a peer id.
+PEER_ID_PATTERN: Final = r"^((16Uiu2|12D3KooW|z)[1-9A-HJ-NP-Za-km-z]{40,60}|[bk][0-9a-z]{60,66})$"
+PEER_ID_KEYS: Final = "a secp256k1 key (16Uiu2…) or an Ed25519 key (12D3KooW…)"
 
 
 class KeyFormatError(ValueError):
@@ -81,14 +93,43 @@ def compute_peer_id(secret: bytes) -> str:
 
 
 def parse_peer_id(text: str) -> str:
-    """Return `text` if it is the base58 peer id of a secp256k1 key. Raises KeyFormatError."""
+    """Return the base58 form of the peer id of a secp256k1 or Ed25519 key.
+
+    `text` is that form, or a CID in base32, base36 or base58. Raises KeyFormatError.
+    """
     try:
-        raw = base58.b58decode(text)
+        raw = _decode_peer_id(text) if len(text) <= PEER_ID_LENGTH_MAX else b""
     except ValueError:
         raw = b""
-    prefix = _IDENTITY_PREFIX + _PUBLIC_KEY_PREFIX
-    if len(raw) != _PEER_ID_LENGTH or not raw.startswith(prefix):
-        raise KeyFormatError(
-            f"a peer id must be that of a secp256k1 key (16Uiu2…), not {text[:80]!r}"
-        )
-    return text
+    if _PEER_ID_LENGTHS.get(raw[:6]) != len(raw):
+        raise KeyFormatError(f"a peer id must be that of {PEER_ID_KEYS}, not {text[:80]!r}")
+    return text.rstrip() if text.startswith("1") else str(base58.b58encode(raw), "ascii")
+
+
+def normalize_peer_id(text: str) -> str:
+    """Return the base58 form of a peer id, or `text` itself if it is not a supported one."""
+    if text.startswith("1"):
+        return text
+    try:
+        return parse_peer_id(text)
+    except KeyFormatError:
+        return text
+
+
+def _decode_peer_id(text: str) -> bytes:
+    """Return the multihash in a peer id's text. Raises ValueError."""
+    base, digits = text[:1], text[1:]
+    if base == "1":
+        return bytes(base58.b58decode(text))
+    if base == "b":
+        cid = base64.b32decode(digits + "=" * (-len(digits) % 8), casefold=True)
+    elif base == "k" and re.fullmatch("[1-9a-z][0-9a-z]*", digits):
+        number = int(digits, 36)
+        cid = number.to_bytes((number.bit_length() + 7) // 8, "big")
+    elif base == "z":
+        cid = bytes(base58.b58decode(digits))
+    else:
+        raise ValueError("unknown multibase prefix")
+    if not cid.startswith(_CID_PREFIX):
+        raise ValueError("not a CID of a libp2p key")
+    return cid.removeprefix(_CID_PREFIX)

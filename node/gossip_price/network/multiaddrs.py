@@ -36,7 +36,7 @@ _HOSTS: Final = {"ip4": "an IPv4 address", "ip6": "an IPv6 address", "dns": "a D
 class Address:
     """A TCP endpoint with the optional id of the peer expected there.
 
-    `kind` is ip4, ip6, dns, dns4 or dns6. `str()` returns the multiaddress.
+    `kind` is ip4, ip6, dns, dns4 or dns6. `peer_id` is in base58. `str()` returns the multiaddress.
     """
 
     kind: str
@@ -71,7 +71,7 @@ def parse_multiaddr(text: str) -> Address:
         raise ValueError(f"{_HOSTS[kind[:3]]} after /{kind}/")
     if peer is not None:
         try:
-            parse_peer_id(peer)
+            peer = parse_peer_id(peer)
         except KeyFormatError as error:
             raise ValueError(f"a valid peer id after /p2p/ ({error})") from error
     return Address(kind, host, int(port), peer)

@@ -10,7 +10,13 @@ from typing import Any, cast
 import pytest
 
 from gossip_price.adapters.libp2p.channel import Channel, ProtocolError
-from gossip_price.adapters.libp2p.yamux import FRAMES_MAX, WINDOW_BYTES, Session, Stream
+from gossip_price.adapters.libp2p.yamux import (
+    FRAMES_MAX,
+    PIPED_WINDOW_BYTES,
+    WINDOW_BYTES,
+    Session,
+    Stream,
+)
 
 DATA, WINDOW, PING, GO_AWAY = range(4)
 SYN, ACK, FIN, RST = 1, 2, 4, 8
@@ -30,13 +36,15 @@ class FakeChannel:
     def __init__(self) -> None:
         self.reason: str | None = None
         self.unsent = 0
+        self.is_throttled = False
         self.written = b""
 
     def attach(self, on_data: Callable[[bytes], None], on_closed: Callable[[str], None]) -> None:
         self.feed, self._on_closed = on_data, on_closed
 
     def write(self, data: bytes) -> None:
-        self.written += data
+        if self.reason is None:
+            self.written += data
 
     def charge(self, _spent_s: float) -> None: ...
 
@@ -123,7 +131,6 @@ async def test_drain_raises_when_stream_is_reset(channel: FakeChannel) -> None:
 @pytest.mark.parametrize(
     "sent",
     [
-        frame(GO_AWAY, 0, 0, 0),
         data(SYN, 2, b"our numbers are even"),
         frame(WINDOW, SYN, 0, 0),
         frame(DATA, SYN, 1, WINDOW_BYTES + 1),
@@ -131,12 +138,13 @@ async def test_drain_raises_when_stream_is_reset(channel: FakeChannel) -> None:
         b"\1" + bytes(11),
         frame(PING, SYN, 0, 0) * (FRAMES_MAX + 1),
     ],
-    ids=["go away", "local id", "id zero", "beyond window", "bad type", "bad version", "pings"],
+    ids=["local id", "id zero", "beyond window", "bad type", "bad version", "pings"],
 )
 async def test_fatal_frames_raise_protocol_error(channel: FakeChannel, sent: bytes) -> None:
     start(channel)
     with pytest.raises(ProtocolError):
         channel.feed(sent)
+    assert channel.written.endswith(frame(GO_AWAY, 0, 0, 1))
 
 
 async def test_accepts_no_stream_after_session_is_aborted_in_same_read(
@@ -152,3 +160,95 @@ async def test_accepts_no_stream_after_session_is_aborted_in_same_read(
     with pytest.raises(ProtocolError):
         channel.feed(data(SYN, 1, b"one") + data(SYN, 3, b"two"))
     assert len(opened) == 1
+
+
+async def test_fin_is_sent_once_despite_later_window_updates(channel: FakeChannel) -> None:
+    stream = start(channel).open()
+    stream.write(bytes(WINDOW_BYTES + 5))
+    stream.finish()
+    channel.take_written()
+    for _ in range(3):
+        channel.feed(frame(WINDOW, 0, 2, 1000))
+        stream.finish()
+    assert channel.written == data(0, 2, bytes(5)) + frame(WINDOW, FIN, 2, 0)
+
+
+@pytest.mark.parametrize(
+    "after", [b"", frame(WINDOW, RST, 2, 0), frame(GO_AWAY, 0, 0, 0)], ids=["", "rst", "go away"]
+)
+@pytest.mark.parametrize("is_half_closed", [False, True])
+async def test_response_completed_with_fin_can_be_read_after_closing(
+    channel: FakeChannel, after: bytes, is_half_closed: bool
+) -> None:
+    session = start(channel)
+    stream = session.open()
+    if is_half_closed:
+        stream.finish()
+    channel.feed(data(ACK | FIN, 2, b"response") + after)
+    assert await stream.read(8) == b"response"
+    assert not await stream.has_more()
+    assert session.unread == 0
+
+
+async def test_reset_is_not_mistaken_for_the_end_of_input(channel: FakeChannel) -> None:
+    session = start(channel)
+    stream = session.open()
+    channel.feed(data(ACK, 2, b"part") + frame(WINDOW, RST, 2, 0))
+    with pytest.raises(ConnectionError, match="reset by the peer"):
+        await stream.has_more()
+    assert session.unread == 0
+
+
+async def test_error_code_of_a_reset_is_not_a_window_update(channel: FakeChannel) -> None:
+    start(channel).open().write(bytes(WINDOW_BYTES + 5))
+    channel.take_written()
+    channel.feed(frame(WINDOW, RST, 2, 0x1001))
+    assert channel.written == b""
+
+
+async def test_go_away_closes_the_session_without_a_reply(channel: FakeChannel) -> None:
+    session = start(channel)
+    channel.feed(frame(GO_AWAY, 0, 0, 0))
+    assert session.is_closed
+    assert channel.written == b""
+
+
+async def test_aborting_a_session_sends_go_away(channel: FakeChannel) -> None:
+    start(channel).abort("no longer admitted")
+    assert channel.written == frame(GO_AWAY, 0, 0, 0)
+
+
+async def test_too_much_unread_data_resets_a_stream_and_keeps_the_session(
+    channel: FakeChannel,
+) -> None:
+    opened: list[Stream] = []
+    session = start(channel, opened.append)
+    for stream_id in (1, 3, 5):
+        channel.feed(data(SYN, stream_id, bytes(WINDOW_BYTES)))
+    assert [stream.reason is None for stream in opened] == [True, True, False]
+    assert channel.written.endswith(frame(WINDOW, RST, 5, 0))
+    assert (session.is_closed, session.unread) == (False, 2 * WINDOW_BYTES)
+
+
+async def test_busy_piped_stream_gets_a_larger_window(channel: FakeChannel) -> None:
+    opened: list[Stream] = []
+    start(channel, opened.append)
+    channel.feed(frame(WINDOW, SYN, 1, 0))
+    opened[0].pipe(lambda _data: None)
+    channel.take_written()
+    window = WINDOW_BYTES
+    for _ in range(3):
+        channel.feed(data(0, 1, bytes(window)))
+        assert channel.take_written() == frame(WINDOW, 0, 1, PIPED_WINDOW_BYTES)
+        window = PIPED_WINDOW_BYTES
+    with pytest.raises(ProtocolError, match="exceeds the receive window"):
+        channel.feed(frame(DATA, 0, 1, window + 1))
+
+
+@pytest.mark.parametrize(("is_throttled", "missed"), [(False, [0, 1, 2]), (True, [0, 0, 0])])
+async def test_pings_are_not_missed_while_reading_is_paused(
+    channel: FakeChannel, is_throttled: bool, missed: list[int]
+) -> None:
+    session = start(channel)
+    channel.is_throttled = is_throttled
+    assert [session.check_liveness() for _ in missed] == missed

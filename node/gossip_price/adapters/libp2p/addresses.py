@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
+import re
 import socket
 from collections.abc import Iterable
 from dataclasses import replace
+from ipaddress import ip_address
+from itertools import islice
 from typing import Final
-
-from multiaddr import Multiaddr
 
 from gossip_price.network.multiaddrs import FULL, Address, parse_multiaddr
 
@@ -21,7 +22,16 @@ _FAMILIES: Final = {
     "dns6": socket.AF_INET6,
     "dns": socket.AF_UNSPEC,
 }
-#: Maximum number of addresses read from one peer's entry in an identify or DHT message.
+#: Multicodec codes of the binary format. Each takes one byte.
+_CODES: Final = {"ip4": 4, "ip6": 41, "dns": 53, "dns4": 54, "dns6": 55}
+_KINDS: Final = {code: kind for kind, code in _CODES.items()}
+_TCP: Final = b"\x06"
+#: What follows the host in a supported address: a TCP port and an optional peer id, which is not
+#: used. The peer id is last unless its length is wrong, as in a relay's address.
+_TAIL: Final = re.compile(rb"\x06(..)(?:\xa5\x03([\x00-\x7f])(.*))?", re.DOTALL)
+#: Maximum addresses examined in, and kept from, one peer's entry in an identify or DHT message. A
+#: go-libp2p peer lists several transports for each of its interfaces.
+PEER_ADDRESSES_READ_MAX: Final = 128
 PEER_ADDRESSES_MAX: Final = 16
 #: Documentation addresses (RFC 5737, RFC 3849). Connecting a UDP socket to one consults the routing
 #: table without sending a packet.
@@ -85,19 +95,45 @@ def list_resolved(address: Address, results: Iterable[tuple[int, str]]) -> list[
 
 
 def encode_multiaddr(address: Address) -> bytes:
-    """Encode an address in the binary multiaddr format."""
-    return bytes(Multiaddr(str(address)).to_bytes())
+    """Encode an address, without its peer id, in the binary multiaddr format."""
+    if address.is_name:
+        name = address.host.encode()
+        length = [len(name)] if len(name) < 0x80 else [len(name) | 0x80, 1]  # up to 254, as varint
+        host = bytes(length) + name
+    else:
+        host = ip_address(address.host).packed
+    return bytes([_CODES[address.kind]]) + host + _TCP + address.port.to_bytes(2, "big")
 
 
 def decode_multiaddrs(encoded: Iterable[bytes]) -> list[str]:
-    """Decode a peer's binary multiaddresses to text, skipping invalid and undialable ones."""
+    """Decode a peer's binary multiaddresses to text, skipping invalid and undialable ones.
+
+    Loopback addresses come last, because callers keep only the first few.
+    """
     found = []
-    for each in list(encoded)[:PEER_ADDRESSES_MAX]:
+    for each in islice(encoded, PEER_ADDRESSES_READ_MAX):
         try:
-            address = parse_multiaddr(str(Multiaddr(each)))
-        # The library raises many exception types for invalid input.
-        except Exception:  # noqa: BLE001, S112
+            address = _decode_multiaddr(each)
+        except (ValueError, LookupError):
             continue
         if address.port and not address.is_unspecified:
-            found.append(str(replace(address, peer_id=None)))
-    return found
+            found.append(address)
+    found.sort(key=lambda address: not address.is_name and ip_address(address.host).is_loopback)
+    return [str(address) for address in found[:PEER_ADDRESSES_MAX]]
+
+
+def _decode_multiaddr(data: bytes) -> Address:
+    """Decode a TCP address. Raises ValueError or LookupError for any other input."""
+    kind = _KINDS[data[0]]
+    if kind.startswith("ip"):
+        start, length = 1, 4 if kind == "ip4" else 16
+    elif data[1] < 0x80:
+        start, length = 2, data[1]
+    else:
+        start, length = 3, data[1] & 0x7F | data[2] << 7
+    tail = _TAIL.fullmatch(data, start + length)
+    if tail is None or (tail[2] is not None and tail[2][0] != len(tail[3])):
+        raise ValueError("not a plain TCP address")
+    packed = data[start : start + length]
+    host = ip_address(packed) if kind.startswith("ip") else packed.decode()
+    return parse_multiaddr(f"/{kind}/{host}/tcp/{int.from_bytes(tail[1], 'big')}")

@@ -1,30 +1,33 @@
 """A TCP connection with buffered reads, encrypted once the Noise handshake completes.
 
-A peer cannot make the buffers grow without bound. The connection is aborted if the peer sends too
-much data before the stream multiplexer is attached, or leaves too much of our output unread.
+A peer cannot make the buffers grow without bound. Until the stream multiplexer is attached, reading
+pauses while the receive buffer is full. The connection is aborted if the peer leaves too much of
+our output unread.
 """
 
 from __future__ import annotations
 
 import asyncio
+import threading
 import time
 from collections.abc import Callable
 from ipaddress import IPv6Network
 from typing import Any, Final
 
 from gossip_price.adapters.rate_limiter import LeakyBucket
+from gossip_price.network.multiaddrs import Address
 
-#: Receive buffer limit before authentication. A multistream-select message takes at most 1 KiB, and
-#: a handshake message a few hundred bytes.
+#: Before the multiplexer is attached, the size of one socket read and the buffered amount at which
+#: reading pauses. A multistream-select message takes at most 1 KiB, and a handshake message a few
+#: hundred bytes.
 UNAUTHENTICATED_BYTES_MAX: Final = 8 * 1024
-#: Receive buffer limit after authentication. It is larger because the peer's first streams can
-#: immediately follow the multiplexer negotiation.
-UNREAD_MAX: Final = 1024 * 1024
-#: Limit of the socket's write buffer. It exceeds the sum of an honest peer's stream windows.
+#: The size of one socket read afterwards.
+READ_BYTES_MAX: Final = 256 * 1024
+#: Limit of the socket's write buffer. It holds several of the largest messages.
 UNSENT_MAX: Final = 8 * 1024 * 1024
 #: A Noise message has at most 65,535 bytes, including a 16-byte authentication tag.
 PLAINTEXT_MAX: Final = 65_535 - 16
-#: Processing time limit per member, across its connections: a burst in seconds and a sustained
+#: CPU time limit per member, across its connections: a burst in seconds and a sustained
 #: fraction of one core. An honest member of a busy network uses about 0.1%.
 MEMBER_CPU_BURST_S: Final = 1.0
 MEMBER_CPU_SHARE: Final = 0.05
@@ -36,6 +39,19 @@ PAUSE_MAX_S: Final = 5.0
 
 class ProtocolError(ConnectionError):
     """The remote peer violated a wire protocol."""
+
+
+class _Scratch(threading.local):
+    """The memory into which a thread's sockets are read.
+
+    Allocating it for each read, as a plain asyncio.Protocol does, costs more than the read.
+    """
+
+    def __init__(self) -> None:
+        self.view = memoryview(bytearray(READ_BYTES_MAX))
+
+
+_scratch = _Scratch()
 
 
 class ReadBuffer:
@@ -59,13 +75,19 @@ class ReadBuffer:
         self._end_reason = self._end_reason or reason
         self._wake()
 
-    async def read(self, count: int) -> bytes:
-        """Read exactly `count` bytes. Raises ConnectionError if the input ends first."""
+    async def wait(self, count: int) -> bool:
+        """Wait until `count` bytes are buffered. Returns False if the input ends first."""
         while len(self._data) < count:
             if self._end_reason is not None:
-                raise ConnectionError(self._end_reason)
+                return False
             self._waiter = asyncio.get_running_loop().create_future()
             await self._waiter
+        return True
+
+    async def read(self, count: int) -> bytes:
+        """Read exactly `count` bytes. Raises ConnectionError if the input ends first."""
+        if not await self.wait(count):
+            raise ConnectionError(self._end_reason)
         return self.take(count)
 
     def take(self, count: int) -> bytes:
@@ -79,8 +101,8 @@ class ReadBuffer:
             self._waiter.set_result(None)
 
 
-class Channel(asyncio.Protocol):
-    """One TCP connection, with Noise encryption and a limit on the peer's processing time."""
+class Channel(asyncio.BufferedProtocol):
+    """One TCP connection, with Noise encryption and a limit on the peer's CPU time."""
 
     def __init__(self, opened: Callable[[Channel], None] | None = None) -> None:
         """Create a channel that calls `opened(channel)` once the socket is connected."""
@@ -89,16 +111,17 @@ class Channel(asyncio.Protocol):
         self._noise: Any = None
         self._rest = b""
         self._unread = ReadBuffer()
-        self._unread_max = UNAUTHENTICATED_BYTES_MAX
         self._on_data: Callable[[bytes], None] | None = None
         self._on_closed: Callable[[str], None] | None = None
-        #: Limits the processing time, in seconds. It is replaced by a per-peer bucket for members.
+        #: Limits the CPU time, in seconds. It is replaced by a per-peer bucket for members.
         self.cpu_limiter = LeakyBucket(NON_MEMBER_CPU_SHARE, NON_MEMBER_CPU_BURST_S)
+        #: Whether reading is paused because the peer exceeded that limit.
+        self.is_throttled = False
         #: The reason for closing, or None while open. The socket closes shortly after this is set.
         self.reason: str | None = None
         self.closed = asyncio.Event()
 
-    # --- asyncio.Protocol callbacks -------------------------------------------------------------
+    # --- asyncio.BufferedProtocol callbacks -----------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the socket's transport and call the `opened` callback."""
@@ -106,16 +129,21 @@ class Channel(asyncio.Protocol):
         if self._opened is not None:
             self._opened(self)
 
-    def data_received(self, data: bytes) -> None:
-        """Decrypt and dispatch received bytes, and charge the time spent to the peer."""
-        began_s = time.perf_counter()
+    def get_buffer(self, sizehint: int) -> memoryview:  # noqa: ARG002  # asyncio's API
+        """Return the memory for the next socket read."""
+        view = _scratch.view
+        return view if self._on_data is not None else view[:UNAUTHENTICATED_BYTES_MAX]
+
+    def buffer_updated(self, nbytes: int) -> None:
+        """Decrypt and dispatch received bytes, and charge the CPU time spent to the peer."""
+        # The thread's clock stands still while the process is throttled, preempted or stopped.
+        began_s = time.thread_time()
+        data = _scratch.view[:nbytes].tobytes()
         try:
             self._dispatch(self._decrypt(data) if self._noise is not None else data)
         except ProtocolError as error:
             self.abort(str(error))
-        # This uses elapsed time, because reading the thread's CPU clock would add a sixth to the
-        # cost of a message.
-        self.charge(time.perf_counter() - began_s)
+        self.charge(time.thread_time() - began_s)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Propagate the closed socket to the reader and the stream multiplexer."""
@@ -125,10 +153,9 @@ class Channel(asyncio.Protocol):
     def _dispatch(self, data: bytes) -> None:
         if self._on_data is not None:
             self._on_data(data)
-        elif len(self._unread) + len(data) > self._unread_max:
-            raise ProtocolError(f"receive buffer exceeded {self._unread_max} bytes")
         else:
             self._unread.feed(data)
+            self._update_reading()
 
     def _decrypt(self, data: bytes) -> bytes:
         if self._rest:
@@ -147,22 +174,39 @@ class Channel(asyncio.Protocol):
         return plain[0] if len(plain) == 1 else b"".join(plain)
 
     def charge(self, spent_s: float) -> None:
-        """Charge processing time to the peer, and pause reading if it exceeds its rate limit."""
-        # Cap the charge, because the elapsed time may include a suspension of this process.
+        """Charge CPU time to the peer, and pause reading if it exceeds its rate limit."""
+        # Cap the charge, because a guest system can count a pause of its virtual machine as CPU
+        # time.
         delay_s = self.cpu_limiter.spend(min(spent_s, self.cpu_limiter.burst))
-        if delay_s > 0 and self.reason is None and self._transport.is_reading():
-            self._transport.pause_reading()
-            asyncio.get_running_loop().call_later(min(delay_s, PAUSE_MAX_S), self._resume)
+        if delay_s > 0 and not self.is_throttled:
+            self.is_throttled = True
+            self._update_reading()
+            asyncio.get_running_loop().call_later(min(delay_s, PAUSE_MAX_S), self._end_throttling)
 
-    def _resume(self) -> None:
-        if self.reason is None:
+    def _end_throttling(self) -> None:
+        self.is_throttled = False
+        self._update_reading()
+
+    def _update_reading(self) -> None:
+        if self._transport.is_closing():
+            return
+        if self.is_throttled or len(self._unread) >= UNAUTHENTICATED_BYTES_MAX:
+            self._transport.pause_reading()
+        else:
             self._transport.resume_reading()
 
     # --- reading and writing --------------------------------------------------------------------
 
     async def read(self, count: int) -> bytes:
         """Read exactly `count` bytes. Raises ConnectionError if the connection closes first."""
-        return await self._unread.read(count)
+        if count > UNAUTHENTICATED_BYTES_MAX:
+            raise ProtocolError(
+                f"handshake message of {count} bytes exceeds the limit of"
+                f" {UNAUTHENTICATED_BYTES_MAX}"
+            )
+        data = await self._unread.read(count)
+        self._update_reading()
+        return data
 
     def write(self, data: bytes) -> None:
         """Send or buffer bytes, and abort the connection if the buffer exceeds UNSENT_MAX."""
@@ -189,8 +233,8 @@ class Channel(asyncio.Protocol):
 
     def start_encryption(self, noise: Any) -> None:
         """Switch to encrypted transport after the handshake, and decrypt any buffered bytes."""
-        buffered = self._unread.take(UNAUTHENTICATED_BYTES_MAX)
-        self._noise, self._unread_max = noise, UNREAD_MAX
+        buffered = self._unread.take(len(self._unread))
+        self._noise = noise
         if buffered:
             self._dispatch(self._decrypt(buffered))
 
@@ -204,9 +248,10 @@ class Channel(asyncio.Protocol):
             on_closed(self.reason)
         elif len(self._unread):
             try:
-                on_data(self._unread.take(UNREAD_MAX))
+                on_data(self._unread.take(len(self._unread)))
             except ProtocolError as error:
                 self.abort(str(error))
+            self._update_reading()
 
     # --- state and closing ----------------------------------------------------------------------
 
@@ -215,6 +260,14 @@ class Channel(asyncio.Protocol):
         """The peer's IPv4 address, or its IPv6 /64 prefix, since one host can use a whole /64."""
         host = str((self._transport.get_extra_info("peername") or ("unknown",))[0])
         return host if ":" not in host else str(IPv6Network((host.partition("%")[0], 64), False))
+
+    @property
+    def remote_address(self) -> Address | None:
+        """The address from which the peer's packets arrive, if the system reported one."""
+        name = self._transport.get_extra_info("peername")
+        if not name:
+            return None
+        return Address("ip6" if ":" in name[0] else "ip4", name[0].partition("%")[0], name[1])
 
     @property
     def unsent(self) -> int:

@@ -13,19 +13,22 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, Generic, TypeVar
 from weakref import WeakSet
 
-from gossip_price.adapters.libp2p.addresses import decode_multiaddrs, encode_multiaddr
 from gossip_price.adapters.libp2p.channel import Channel
 from gossip_price.adapters.libp2p.config import Tuning
 from gossip_price.adapters.libp2p.counters import Counters
-from gossip_price.adapters.libp2p.delimited import encode_delimited, read_delimited
+from gossip_price.adapters.libp2p.identify import (
+    IDENTIFY,
+    IDENTIFY_PUSH,
+    encode_identify,
+    read_identify,
+)
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.negotiation import accept, propose
 from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
 from gossip_price.adapters.libp2p.noise import Noise
-from gossip_price.adapters.libp2p.schemas import Identify
 from gossip_price.adapters.libp2p.yamux import PROTOCOL as YAMUX
 from gossip_price.adapters.libp2p.yamux import Session, Stream
 from gossip_price.adapters.rate_limiter import KeyedBuckets
@@ -34,12 +37,10 @@ from gossip_price.network.multiaddrs import Address
 log = logging.getLogger(__name__)
 
 PING: Final = "/ipfs/ping/1.0.0"
-IDENTIFY: Final = "/ipfs/id/1.0.0"
 _PING_BYTES: Final = 32
 #: Timeouts for negotiating a stream's protocol, and for an idle ping or DHT stream.
 NEGOTIATION_S: Final = 5.0
 IDLE_S: Final = 60.0
-IDENTIFY_BYTES_MAX: Final = 8 * 1024
 #: Time allowed at shutdown for connections to flush their write buffers.
 CLOSE_TIMEOUT_S: Final = 0.5
 #: Two peers that dial each other simultaneously get two connections. Beyond that the oldest is
@@ -52,17 +53,18 @@ HANDSHAKES_BURST: Final = 512
 HANDSHAKES_RATE: Final = 4
 
 Handler = Callable[[Stream], Awaitable[None]]
+Handshake = TypeVar("Handshake")
 
 
-class PendingHandshakes:
+class PendingHandshakes(Generic[Handshake]):
     """Tracks and limits the inbound handshakes in progress, per IP address and in total."""
 
     def __init__(self, per_ip: int, total: int) -> None:
         self._per_ip = per_ip
         self._total = total
-        self._by_ip: dict[str, dict[Channel, None]] = {}
+        self._by_ip: dict[str, dict[Handshake, None]] = {}
 
-    def enter(self, ip: str, handshake: Channel) -> Channel | None:
+    def enter(self, ip: str, handshake: Handshake) -> Handshake | None:
         """Register a new handshake and return the one that it evicts, if any.
 
         If the IP address is at its limit, its oldest handshake is evicted. Otherwise, if the total
@@ -79,7 +81,7 @@ class PendingHandshakes:
         self._by_ip.setdefault(ip, {})[handshake] = None
         return victim
 
-    def leave(self, ip: str, handshake: Channel) -> None:
+    def leave(self, ip: str, handshake: Handshake) -> None:
         """Remove a finished handshake. Does nothing if it was already removed."""
         handshakes = self._by_ip.get(ip, {})
         handshakes.pop(handshake, None)
@@ -98,22 +100,33 @@ class Host:
         counters: Counters,
         may_connect: Callable[[str], bool],
         on_connection: Callable[[Session], None],
+        on_addresses: Callable[[str, list[str]], None] = lambda _peer, _addresses: None,
     ) -> None:
-        """Create a host that calls `on_connection(session)` when a connection opens or closes."""
+        """Create a host that calls `on_connection(session)` when a connection opens or closes.
+
+        It calls `on_addresses(peer, addresses)` when a peer pushes new listen addresses.
+        """
         self.identity = identity
-        self.announced: Sequence[Address] = ()
         self.sessions: dict[str, list[Session]] = {}
         self._tuning = tuning
         self._counters = counters
         self._may_connect = may_connect
         self._on_connection = on_connection
+        self._on_addresses = on_addresses
+        self._announced: Sequence[Address] = ()
+        #: For each identified peer, the protocols of this host that it does not serve.
+        self._lacking: dict[str, frozenset[str]] = {}
         self._noise = Noise(identity)
         self._handshakes = KeyedBuckets(HANDSHAKES_RATE, HANDSHAKES_BURST)
-        self._pending = PendingHandshakes(tuning.pending_per_ip, tuning.pending_total)
+        self._pending = PendingHandshakes[Channel](tuning.pending_per_ip, tuning.pending_total)
         self._channels: WeakSet[Channel] = WeakSet()
         self._servers: list[asyncio.Server] = []
         self._tasks: set[asyncio.Task[None]] = set()
-        self._handlers: dict[str, Handler] = {PING: _serve_pings, IDENTIFY: self._identify}
+        self._handlers: dict[str, Handler] = {
+            PING: _serve_pings,
+            IDENTIFY: self._send_identify,
+            IDENTIFY_PUSH: self._receive_push,
+        }
 
     def serve(self, protocol: str, handler: Handler) -> None:
         """Register a handler for inbound streams of `protocol`. A stream closes when it returns."""
@@ -209,6 +222,7 @@ class Host:
         sessions.remove(session)
         if not sessions:
             del self.sessions[session.peer]
+            self._lacking.pop(session.peer, None)
         self._on_connection(session)
 
     def list_sessions(self) -> list[Session]:
@@ -244,16 +258,13 @@ class Host:
         stream.on_closed = partial(_cancel, task)
 
     async def _serve(self, stream: Stream) -> None:
-        try:
-            async with asyncio.timeout(NEGOTIATION_S):
-                protocol = await accept(stream, self._handlers)
-            await self._handlers[protocol](stream)
-        except BaseException:
-            stream.on_closed = _do_nothing
-            stream.reset()
-            raise
-        stream.on_closed = _do_nothing
-        stream.leave()
+        with stream:
+            try:
+                async with asyncio.timeout(NEGOTIATION_S):
+                    protocol = await accept(stream, self._handlers)
+                await self._handlers[protocol](stream)
+            finally:
+                stream.on_closed = _do_nothing
 
     def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run peer-related work in a task whose failure is logged and affects no other peer."""
@@ -273,24 +284,51 @@ class Host:
             self._counters.bugs += 1
             log.exception("peer_handler_failed")
 
-    async def _identify(self, stream: Stream) -> None:
-        """Serve the identify protocol: send the public key, protocols and announced addresses."""
-        message = Identify(
-            public_key=self.identity.public_key,
-            protocols=sorted(self._handlers),
-            listen_addrs=[encode_multiaddr(address) for address in self.announced],
-        )
-        stream.write(encode_delimited(message))
+    # --- identify -------------------------------------------------------------------------------
+
+    @property
+    def announced(self) -> Sequence[Address]:
+        """The addresses that identify reports. A change is pushed to the connected peers."""
+        return self._announced
+
+    @announced.setter
+    def announced(self, addresses: Sequence[Address]) -> None:
+        if addresses != self._announced:
+            self._announced = addresses
+            for peer in self.sessions:
+                if self.may_serve(peer, IDENTIFY_PUSH):
+                    self.start(self._push(peer))
+
+    def may_serve(self, peer: str, protocol: str) -> bool:
+        """Return False if identify showed that a peer does not serve a protocol of this host.
+
+        Listing protocols is optional, so a peer that lists none may serve any.
+        """
+        return protocol not in self._lacking.get(peer, ())
 
     async def request_addresses(self, peer: str) -> list[str]:
-        """Request a peer's listen addresses with the identify protocol. Raises OSError."""
-        stream = await self.open(peer, [IDENTIFY])
-        try:
-            async with asyncio.timeout(NEGOTIATION_S):
-                message = await read_delimited(stream, Identify, IDENTIFY_BYTES_MAX)
-        finally:
-            stream.reset()
-        return decode_multiaddrs(message.listen_addrs)
+        """Identify a peer, record its protocols and return its addresses. Raises OSError."""
+        with await self.open(peer, [IDENTIFY]) as stream:
+            return await self._receive_identify(stream)
+
+    async def _receive_push(self, stream: Stream) -> None:
+        addresses = await self._receive_identify(stream)
+        if addresses:
+            self._on_addresses(stream.session.peer, addresses)
+
+    async def _receive_identify(self, stream: Stream) -> list[str]:
+        found, peer = await read_identify(stream), stream.session.peer
+        if found.protocols and peer in self.sessions:
+            self._lacking[peer] = frozenset(self._handlers) - found.protocols
+        return found.addresses
+
+    async def _push(self, peer: str) -> None:
+        with await self.open(peer, [IDENTIFY_PUSH]) as stream:
+            await self._send_identify(stream)
+
+    async def _send_identify(self, stream: Stream) -> None:
+        observed = stream.session.remote_address
+        stream.write(encode_identify(self.identity, self._handlers, self._announced, observed))
 
     # --- shutdown -------------------------------------------------------------------------------
 
@@ -318,6 +356,8 @@ class Host:
 async def _serve_pings(stream: Stream) -> None:
     while True:
         async with asyncio.timeout(IDLE_S):
+            if not await stream.has_more():
+                return
             stream.write(await stream.read(_PING_BYTES))
             await stream.drain()
 

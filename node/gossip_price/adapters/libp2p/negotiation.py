@@ -14,8 +14,9 @@ _HEADER: Final = "/multistream/1.0.0"
 _NOT_AVAILABLE: Final = "na"
 #: Maximum message length. The longest protocol id that this node uses has 41 characters.
 LINE_BYTES_MAX: Final = 1024
-#: Maximum number of protocols that a peer may propose before the negotiation fails.
-PROPOSALS_MAX: Final = 8
+#: Maximum number of protocols that a peer may propose before the negotiation fails. The
+#: specification sets no limit, and other implementations propose up to about six.
+PROPOSALS_MAX: Final = 32
 
 
 class Duplex(Protocol):

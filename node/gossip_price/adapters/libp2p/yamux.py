@@ -2,7 +2,7 @@
 
 Received data is dispatched synchronously, without tasks or locks, so gossip handles a frame in the
 call that read it from the socket. A peer that exceeds a receive window or does not read our output
-is disconnected. Streams beyond the limit are reset.
+is disconnected. A stream that exceeds a limit of our own, which the peer cannot know, is reset.
 """
 
 from __future__ import annotations
@@ -11,17 +11,22 @@ import asyncio
 import struct
 import time
 from collections.abc import Callable
-from typing import Final
+from typing import Final, Self
 
 from gossip_price.adapters.libp2p.channel import Channel, ProtocolError, ReadBuffer
 from gossip_price.adapters.rate_limiter import LeakyBucket
+from gossip_price.network.multiaddrs import Address
 
 PROTOCOL: Final = "/yamux/1.0.0"
 _HEADER: Final = struct.Struct("!BBHII")  # version, type, flags, stream id, length
 _DATA, _WINDOW, _PING, _GO_AWAY = range(4)
 _SYN, _ACK, _FIN, _RST = 1, 2, 4, 8
+_NORMAL, _PROTOCOL_ERROR = 0, 1  # Go Away codes
 #: Initial window: the bytes that either side may send on a stream before a window update.
 WINDOW_BYTES: Final = 256 * 1024
+#: A busy piped stream, whose input is never buffered here, gets this window, so that a large gossip
+#: message does not wait a round trip for each window update.
+PIPED_WINDOW_BYTES: Final = 1024 * 1024
 #: The largest data frame body that fits into one Noise message with its header.
 _FRAME_BYTES: Final = 65_519 - _HEADER.size
 #: Large reads proceed in steps, so that window updates are sent before the window is exhausted.
@@ -40,14 +45,17 @@ ACTIVE_PING_CHECKS: Final = 12
 HALF_CLOSE_TIMEOUT_S: Final = 5.0
 #: Maximum bytes queued for one stream's send window. Further messages are dropped.
 SEND_QUEUE_MAX: Final = 8 * 1024 * 1024
-#: Processing time charged to the peer per inbound stream, for its task and protocol negotiation.
+#: CPU time charged to the peer per inbound stream, for its task and protocol negotiation.
 STREAM_COST_S: Final = 0.002
-#: Processing time charged per read, for waking the reader task and sending its response.
+#: CPU time charged per read, for waking the reader task and sending its response.
 READ_COST_S: Final = 0.000_1
 
 
 class Stream:
-    """A Yamux stream. Writes never block, and input is either awaited or piped to a callback."""
+    """A Yamux stream. Writes never block, and input is either awaited or piped to a callback.
+
+    As a context manager, it is closed after a block that succeeds and reset after one that raises.
+    """
 
     def __init__(self, session: Session, stream_id: int) -> None:
         self.session = session
@@ -56,15 +64,27 @@ class Stream:
         self._on_data: Callable[[bytes], None] | None = None
         self._send_window = WINDOW_BYTES
         self._receive_window = WINDOW_BYTES
+        self._window_size = WINDOW_BYTES  # the receive window when all input is consumed
         self._consumed = 0  # bytes consumed since the last window update
         self._send_queue = bytearray()
         self._is_finished = False  # The local side is half-closed.
+        self._is_fin_sent = False
         self._is_remote_finished = False
+        self._reset_timer: asyncio.TimerHandle | None = None
         self._drained: asyncio.Future[None] | None = None
         #: The reason for closing, or None while the stream is open.
         self.reason: str | None = None
         #: Called once when the stream closes.
         self.on_closed: Callable[[], None] = _do_nothing
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, error_type: type[BaseException] | None, *_details: object) -> None:
+        if error_type is None:
+            self.leave()
+        else:
+            self.reset()
 
     # --- reading --------------------------------------------------------------------------------
 
@@ -76,16 +96,27 @@ class Stream:
             self.session.charge(READ_COST_S)
             count -= len(piece)
             pieces.append(piece)
-            self.session.unread -= len(piece)
+            self._release(len(piece))
             self._grant(len(piece))
         return pieces[0] if len(pieces) == 1 else b"".join(pieces)
+
+    async def has_more(self) -> bool:
+        """Wait for input, and return False if the peer closed its side without sending more.
+
+        Raises ConnectionError if the stream is reset or the connection closes first.
+        """
+        if await self._unread.wait(1):
+            return True
+        if not self._is_remote_finished:
+            raise ConnectionError(self.reason)
+        return False
 
     def pipe(self, on_data: Callable[[bytes], None]) -> None:
         """Pass all buffered and future input to `on_data`, which may raise ProtocolError."""
         self._on_data = on_data
         buffered = self._unread.take(WINDOW_BYTES)
         if buffered:
-            self.session.unread -= len(buffered)
+            self._release(len(buffered))
             on_data(buffered)
             self._grant(len(buffered))
         if self._is_remote_finished:
@@ -94,26 +125,34 @@ class Stream:
     def receive(self, data: bytes) -> None:
         """Dispatch or buffer a chunk of data that the session received for this stream."""
         self._receive_window -= len(data)
-        if self.reason is not None:
+        if self.reason is not None or self._is_remote_finished:
             return
         if self._on_data is not None:
             self._on_data(data)
             self._grant(len(data))
+        elif self.session.unread + len(data) > UNREAD_BYTES_MAX:
+            self.reset()
         else:
-            self.session.add_unread(len(data))
+            self.session.unread += len(data)
             self._unread.feed(data)
 
+    def _release(self, count: int) -> None:
+        if self.reason is None:  # Closing released the rest.
+            self.session.unread -= count
+
     def _grant(self, count: int) -> None:
-        """Record consumed bytes, and send a window update once half the window is consumed."""
+        """Record consumed bytes, and send a window update after half the initial window."""
         self._consumed += count
         if (
             self._consumed >= WINDOW_BYTES // 2
             and self.reason is None
             and not self._is_remote_finished
         ):
-            self.session.send(_WINDOW, 0, self._id, self._consumed)
-            self._receive_window += self._consumed
-            self._consumed = 0
+            size = WINDOW_BYTES if self._on_data is None else PIPED_WINDOW_BYTES
+            increase = self._consumed + size - self._window_size
+            self.session.send(_WINDOW, 0, self._id, increase)
+            self._receive_window += increase
+            self._window_size, self._consumed = size, 0
 
     @property
     def receive_window(self) -> int:
@@ -165,7 +204,8 @@ class Stream:
             self.session.send(_DATA, 0, self._id, len(piece), piece)
         if not self._send_queue:
             self._wake()
-            if self._is_finished and self.reason is None:
+            if self._is_finished and not self._is_fin_sent and self.reason is None:
+                self._is_fin_sent = True
                 self.session.send(_WINDOW, _FIN, self._id, 0)
                 self._end_if_both()
 
@@ -189,7 +229,9 @@ class Stream:
         if self.reason is None:
             self.pipe(_ignore)
             self.finish()
-            asyncio.get_running_loop().call_later(HALF_CLOSE_TIMEOUT_S, self.reset)
+        if self.reason is None and self._reset_timer is None:
+            loop = asyncio.get_running_loop()
+            self._reset_timer = loop.call_later(HALF_CLOSE_TIMEOUT_S, self.reset)
 
     def handle_fin(self) -> None:
         """Handle the peer's FIN, after which it sends no more data."""
@@ -200,7 +242,7 @@ class Stream:
         self._end_if_both()
 
     def _end_if_both(self) -> None:
-        if self._is_finished and self._is_remote_finished and not self._send_queue:
+        if self._is_fin_sent and self._is_remote_finished:
             self.end("stream closed")
 
     def reset(self) -> None:
@@ -210,11 +252,18 @@ class Stream:
             self.end("stream reset locally")
 
     def end(self, reason: str) -> None:
-        """Mark the stream closed, discard its buffers, wake waiting tasks and call `on_closed`."""
+        """Mark the stream closed, wake waiting tasks and call `on_closed`.
+
+        Input that the peer completed with FIN can still be read. Other buffered data is discarded.
+        """
         if self.reason is None:
             self.reason = reason
             self._send_queue.clear()
-            self.session.unread -= len(self._unread.take(UNREAD_BYTES_MAX))
+            self.session.unread -= len(self._unread)
+            if not self._is_remote_finished:
+                self._unread.take(len(self._unread))
+            if self._reset_timer is not None:
+                self._reset_timer.cancel()
             self._unread.end(reason)
             self._wake()
             self.session.forget(self._id)
@@ -275,6 +324,11 @@ class Session:
         return self._channel.unsent + sum(each.unsent for each in self._streams.values())
 
     @property
+    def remote_address(self) -> Address | None:
+        """The address from which the peer's packets arrive, if the system reported one."""
+        return self._channel.remote_address
+
+    @property
     def buffered(self) -> int:
         """The total number of unsent and unread bytes held for this connection."""
         return self.unsent + self.unread
@@ -290,15 +344,16 @@ class Session:
 
     def close(self, reason: str) -> None:
         """Send Go Away and close the connection after flushing the socket's write buffer."""
-        self.send(_GO_AWAY, 0, 0, 0)
+        self.send(_GO_AWAY, 0, 0, _NORMAL)
         self._channel.close(reason)
 
     def abort(self, reason: str) -> None:
-        """Close the connection immediately, without waiting for the peer."""
+        """Close the connection immediately. Go Away is sent only if the socket takes it now."""
+        self.send(_GO_AWAY, 0, 0, _NORMAL)
         self._channel.abort(reason)
 
     def set_cpu_limiter(self, cpu_limiter: LeakyBucket) -> None:
-        """Replace the default non-member limit on this connection's processing time."""
+        """Replace the default non-member limit on this connection's CPU time."""
         self._channel.cpu_limiter = cpu_limiter
 
     # --- used by streams ------------------------------------------------------------------------
@@ -308,14 +363,8 @@ class Session:
         self._channel.write(_HEADER.pack(0, kind, flags, stream_id, length) + body)
 
     def charge(self, spent_s: float) -> None:
-        """Charge processing time to the peer's rate limit."""
+        """Charge CPU time to the peer's rate limit."""
         self._channel.charge(spent_s)
-
-    def add_unread(self, count: int) -> None:
-        """Count newly buffered unread bytes. Raises ProtocolError if they exceed the limit."""
-        self.unread += count
-        if self.unread > UNREAD_BYTES_MAX:
-            raise ProtocolError(f"unread stream data exceeded {UNREAD_BYTES_MAX} bytes")
 
     def forget(self, stream_id: int) -> None:
         """Remove a closed stream from the session."""
@@ -325,6 +374,13 @@ class Session:
 
     def _receive(self, data: bytes) -> None:
         self._received_s = time.monotonic()
+        try:
+            self._parse(data)
+        except ProtocolError:
+            self.send(_GO_AWAY, 0, 0, _PROTOCOL_ERROR)
+            raise
+
+    def _parse(self, data: bytes) -> None:
         if self._head:
             data, self._head = self._head + data, b""
         offset, end, frames = 0, len(data), 0
@@ -356,17 +412,19 @@ class Session:
             self._handle_ping(flags, length)
             return
         if kind == _GO_AWAY:
-            raise ProtocolError("the peer closed the session with Go Away")
+            self._channel.abort(f"the peer closed the session with Go Away code {length}")
+            return
         if flags & _SYN:
             self._handle_syn(stream_id)
         stream = self._streams.get(stream_id)
         if kind == _WINDOW:
-            if stream is not None and length:
+            # With RST, go-libp2p puts an error code in the length field.
+            if stream is not None and length and not flags & _RST:
                 stream.handle_window_update(length)
             self._apply_flags(stream, flags)
             return
         # Up to one window of data may still be in flight for a closed stream.
-        if length > (WINDOW_BYTES if stream is None else stream.receive_window):
+        if length > (PIPED_WINDOW_BYTES if stream is None else stream.receive_window):
             raise ProtocolError("Yamux data frame exceeds the receive window")
         self._reader, self._body, self._flags = stream, length, flags
         if not length:
@@ -405,9 +463,10 @@ class Session:
         """Ping the peer if due, and return the number of consecutive unanswered pings.
 
         Call this at a fixed interval. An idle connection is pinged on every call, and an active one
-        occasionally. Any received data counts as a response.
+        occasionally. Any received data counts as a response, and so does being throttled, because
+        the response is then not read.
         """
-        is_active = self._received_s >= self._checked_s
+        is_active = self._received_s >= self._checked_s or self._channel.is_throttled
         self._missed = 0 if is_active else self._missed + self._is_ping_sent
         self._checked_s = time.monotonic()
         self._checks += 1

@@ -2,8 +2,17 @@
 
 from __future__ import annotations
 
+from enum import Enum
+
 from gossip_price.network.document import Peers
 from gossip_price.network.epochs import EpochChain, Role, find_role
+
+
+class Access(Enum):
+    """Whether only listed peers may connect, or any peer may connect as a listener."""
+
+    PRIVATE = "Private"
+    OPEN = "Open"
 
 
 def get_admitted(chain: EpochChain, peers: Peers, unix_s: int) -> frozenset[str]:

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
-from typing import Final, Self
+from typing import TYPE_CHECKING, Final, Self
 
 from gossip_price.network.document import DAY_S, Document
 from gossip_price.network.quantities import GIB, MIB
-from gossip_price.network.spec_history import HistoryPart
+
+if TYPE_CHECKING:  # a running node does not load pydantic
+    from gossip_price.network.spec_history import HistoryPart
 
 #: PostgreSQL's default `max_wal_size`.
 WAL_BYTES: Final = GIB
@@ -65,9 +67,10 @@ def estimate_packed_bytes(shape: Shape) -> float:
 
 def estimate_database_bytes(shape: Shape, history: HistoryPart | None, days: float) -> float:
     """Return the size of the tables and indexes `days` after the network started."""
-    history = history or HistoryPart()
-    kept = min(days, (history.retention or math.inf) / DAY_S)
-    recent = min(kept, (history.compact_after or math.inf) / DAY_S)
+    kept = recent = days
+    if history is not None:
+        kept = min(days, (history.retention or math.inf) / DAY_S)
+        recent = min(kept, (history.compact_after or math.inf) / DAY_S)
     # Dead rows take space only once rows leave the table.
     rows = min(days, recent * _VACUUM_SLACK) * shape.pairs * estimate_row_bytes(shape)
     packed = min(days - recent, (kept - recent) * _VACUUM_SLACK) * estimate_packed_bytes(shape)

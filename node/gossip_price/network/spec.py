@@ -30,6 +30,7 @@ from gossip_price.network.document import (
 from gossip_price.network.go_settings import find_go_file
 from gossip_price.network.keys import parse_address
 from gossip_price.network.price_bounds import BOUNDED_PAIRS_MAX
+from gossip_price.network.price_policy import Weights
 from gossip_price.network.problems import Problem, ProblemsError, collect_problems, show
 from gossip_price.network.protocols import compute_protocol
 from gossip_price.network.source_mapping import format_sources
@@ -42,7 +43,6 @@ from gossip_price.network.spec_parts import (
     NodesPart,
     PriceNetwork,
     PricePart,
-    Weights,
 )
 from gossip_price.network.spec_pushers import find_pusher_problems
 from gossip_price.network.spec_values import Part

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from enum import Enum
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import AfterValidator, Field, StrictBool, StrictStr, model_validator
 
+from gossip_price.network.admission import Access
 from gossip_price.network.document import MEMBERS_MAX
 from gossip_price.network.multiaddrs import FULL_PATTERN, check_full
 from gossip_price.network.pod_values import EgressRule
@@ -22,13 +22,6 @@ READER_TOO_WIDE: Final = (
 _LABEL_NAME_MAX: Final = 317
 _LabelValue = Annotated[StrictStr, Field(max_length=63)]
 _Range = Annotated[StrictStr, Field(pattern=r"^[0-9a-fA-F:.]+/[0-9]{1,3}$", max_length=49)]
-
-
-class Access(Enum):
-    """Whether only listed peers may connect, or any peer may connect as a listener."""
-
-    PRIVATE = "Private"
-    OPEN = "Open"
 
 
 class PeersPart(Part):

@@ -33,6 +33,7 @@ from gossip_price.network.document import (
 from gossip_price.network.multiaddrs import HOST_PATTERN, check_host
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import UNBOUNDED, BoundsSpec, PriceBounds
+from gossip_price.network.price_policy import Weights
 from gossip_price.network.problems import make_hidden_error
 from gossip_price.network.source_mapping import SOURCES_MAX, SecretKey, SourceValue
 from gossip_price.network.spec_access import AccessPart
@@ -64,13 +65,6 @@ class DeletionPolicy(Enum):
 
     RETAIN = "Retain"
     DELETE = "Delete"
-
-
-class Weights(Enum):
-    """How sources are weighted in a node's median: equally or by trading volume."""
-
-    EQUAL = "Equal"
-    VOLUME = "Volume"
 
 
 class Mode(Enum):

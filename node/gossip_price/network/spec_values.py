@@ -27,7 +27,13 @@ from gossip_price.network.conversions import Derived, order_derived
 from gossip_price.network.document import DAY_S, PAIR_PATTERN
 from gossip_price.network.durations import parse_duration
 from gossip_price.network.empty_sections import omit_empty_sections
-from gossip_price.network.keys import KeyFormatError, parse_peer_id
+from gossip_price.network.keys import (
+    PEER_ID_KEYS,
+    PEER_ID_LENGTH_MAX,
+    PEER_ID_PATTERN,
+    KeyFormatError,
+    parse_peer_id,
+)
 from gossip_price.network.problems import make_hidden_error
 
 #: Maximum number of derived pairs in a configuration.
@@ -65,7 +71,7 @@ def _check_peer_id(text: str) -> str:
     try:
         return parse_peer_id(text)
     except KeyFormatError as error:
-        raise ValueError("the peer id of a secp256k1 key (16Uiu2…)") from error
+        raise ValueError(f"the peer id of {PEER_ID_KEYS}") from error
 
 
 def check_proxy(value: object) -> str:
@@ -163,7 +169,7 @@ PlainProxy = Annotated[
 PeerId = Annotated[
     StrictStr,
     AfterValidator(_check_peer_id),
-    Field(json_schema_extra={"pattern": r"^16Uiu2[1-9A-HJ-NP-Za-km-z]{40,60}$", "maxLength": 66}),
+    Field(json_schema_extra={"pattern": PEER_ID_PATTERN, "maxLength": PEER_ID_LENGTH_MAX}),
 ]
 
 

@@ -44,6 +44,8 @@ class JournalFile:
         self._connection: sqlite3.Connection | None = None
         #: The log size that the connection is configured for.
         self._wal_bytes = 0
+        #: Whether the connection's commits wait for fsync.
+        self._is_synced = True
         self._is_damage_logged = False
         self._lock: int | None = _acquire_lock(path)
         try:
@@ -120,7 +122,9 @@ class JournalFile:
                 self._connection = self._connect()
                 self._check_owner(self._connection)
             connection = self._connection
-            connection.execute(f"PRAGMA synchronous = {'FULL' if synced else 'NORMAL'}")
+            if synced != self._is_synced:
+                connection.execute(f"PRAGMA synchronous = {'FULL' if synced else 'NORMAL'}")
+                self._is_synced = synced
             connection.execute("BEGIN IMMEDIATE")
             try:
                 yield connection
@@ -184,7 +188,7 @@ class JournalFile:
         except BaseException:
             connection.close()
             raise
-        self._wal_bytes = 0
+        self._wal_bytes, self._is_synced = 0, True
         return connection
 
     def _create(self, connection: sqlite3.Connection, now_ms: int) -> None:

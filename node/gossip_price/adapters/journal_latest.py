@@ -42,9 +42,10 @@ class LatestIndex(msgspec.Struct, array_like=True):
             return
         epoch = self.epochs.setdefault(signed.report.epoch, _Epoch())
         if round_ > epoch.newest_round:
+            places = range(len(prices) // PRICE_BYTES) if _NO_PRICE in prices else ()
             epoch.unpriced = {
                 place: epoch.unpriced.get(place, epoch.newest_round)
-                for place in range(len(prices) // PRICE_BYTES)
+                for place in places
                 if prices.startswith(_NO_PRICE, place * PRICE_BYTES)
             }
             epoch.newest_round = round_

@@ -40,6 +40,10 @@ _STEPS: Final = 8
 #: Space in the write-ahead log that deleting a row may take.
 _ROW_WAL_BYTES: Final = 32 * 1024
 _SLACK_BYTES_MAX: Final = 1024 * 1024
+#: Writes without a report take a few pages each. This many may follow a measurement that found
+#: `_AMPLE_BYTES` to spare.
+_UNMEASURED_MAX: Final = 8
+_AMPLE_BYTES: Final = 1024 * 1024
 _LOG_EVERY_S: Final = 600
 
 _REPORT_BYTES: Final = "length(signed) + coalesce(length(observations), 0)"
@@ -75,6 +79,8 @@ class JournalSpace:
         self._format1 = Format1Pruner()
         self._used_bytes = self._capacity_bytes = 0
         self._step_rows = 1
+        #: How many more writes without a report need no measurement.
+        self._unmeasured = 0
         self._dropped: Counter[str] = Counter()
         self._logged: Counter[str] = Counter()
         self._log_after_s: dict[str, float] = {}
@@ -88,7 +94,7 @@ class JournalSpace:
             self._measure(connection)
 
     def get_usage(self) -> JournalUsage:
-        """Return the usage as of the last write."""
+        """Return the usage as of the last write of a report, or a later one."""
         dropped = (self._dropped[kind] for kind in ("stored", "pending", "observations"))
         return JournalUsage(self._used_bytes, self._capacity_bytes, *dropped)
 
@@ -98,7 +104,7 @@ class JournalSpace:
 
     def note_rollback(self) -> None:
         """Discard what a failed transaction may have made untrue."""
-        self._finished_from = 0
+        self._finished_from = self._unmeasured = 0
 
     def expire(self, connection: sqlite3.Connection, before_round: int = 0) -> None:
         """Delete some of the votes and finished reports before `before_round`.
@@ -115,12 +121,16 @@ class JournalSpace:
 
     def make_room(self, incoming_bytes: int) -> None:
         """Drop data until a write of `incoming_bytes` fits, in a bounded number of steps."""
+        if not incoming_bytes and self._unmeasured:
+            self._unmeasured -= 1
+            return
         # Rows do not fill their pages.
         needed = 2 * incoming_bytes
         for _ in range(_STEPS + 2 * needed // (self._step_rows * 4096)):
             with self._file.transaction(synced=False) as connection:
                 self._measure(connection)
                 excess = self._used_bytes + needed - self._capacity_bytes
+                self._unmeasured = _UNMEASURED_MAX if -excess >= _AMPLE_BYTES else 0
                 if excess <= 0:
                     break
                 step = _Step(self._step_rows, min(excess, _STEP_BYTES_MAX))

@@ -3268,8 +3268,8 @@ spec:
                         maxItems: 256
                         items:
                           type: string
-                          pattern: ^16Uiu2[1-9A-HJ-NP-Za-km-z]{40,60}$
-                          maxLength: 66
+                          pattern: ^((16Uiu2|12D3KooW|z)[1-9A-HJ-NP-Za-km-z]{40,60}|[bk][0-9a-z]{60,66})$
+                          maxLength: 67
                           description: An entry of `admitted`.
                       listeners:
                         type: array
@@ -3277,8 +3277,8 @@ spec:
                         maxItems: 1024
                         items:
                           type: string
-                          pattern: ^16Uiu2[1-9A-HJ-NP-Za-km-z]{40,60}$
-                          maxLength: 66
+                          pattern: ^((16Uiu2|12D3KooW|z)[1-9A-HJ-NP-Za-km-z]{40,60}|[bk][0-9a-z]{60,66})$
+                          maxLength: 67
                           description: An entry of `listeners`.
                     default: {}
                   extraEgress:

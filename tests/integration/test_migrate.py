@@ -93,10 +93,35 @@ async def test_every_table_and_column_has_a_comment(sql: asyncpg.Connection) -> 
 
 @pytest.mark.parametrize("module", MIGRATIONS, ids=lambda path: path.stem)
 def test_revisions_are_additive(module: Path) -> None:
-    text = module.read_text()
+    # Replacing a constraint in one statement is allowed. A test must show that it is equivalent.
+    text = re.sub(r"DROP CONSTRAINT (\S+), ADD CONSTRAINT \1", "", module.read_text())
     # A quoted TRUNCATE by itself names a trigger's event.
     assert re.search(r"\b(DROP|RENAME|TRUNCATE |DELETE FROM|ALTER COLUMN)\b", text) is None
     assert "def downgrade" not in text
+
+
+@pytest.mark.parametrize("column", ["id", "epoch", "prices", "first_signer"])
+async def test_faster_constraint_accepts_exactly_the_values_of_the_released_one(
+    column: str, sql: asyncpg.Connection
+) -> None:
+    digit, count = ("[0-9a-fA-F]", 40) if column == "first_signer" else ("[0-9a-f]", 64)
+    definition = await sql.fetchval(
+        "SELECT pg_get_expr(conbin, conrelid) FROM pg_constraint WHERE conname = $1",
+        f"prices_{column}_check",
+    )
+    assert "octet_length" in definition
+    good = "0x" + ("0123456789abcdef" * 4)[:count]
+    values = ["", "0x", good, good[:-1], good + "0", good + "\n"] + [
+        good[:at] + other + good[at + replaced :]
+        for at in range(len(good))
+        for other in "0xXaAgG \né"
+        for replaced in (0, 1, 2)
+    ]
+    verdicts = await sql.fetch(
+        f"SELECT {definition}, {column} ~ $2 FROM unnest($1::text[]) AS {column}",  # noqa: S608
+        *(values, f"^0x{digit}{{{count}}}$"),
+    )
+    assert {tuple(verdict) for verdict in verdicts} == {(True, True), (False, False)}
 
 
 def test_revisions_are_consecutive_and_include_the_required_one() -> None:

@@ -23,8 +23,9 @@ def parse_hash(text: str) -> bytes:
 
 def format_price(price: int) -> str:
     """Format a price as a decimal: 2935028250000000000000 becomes 2935.02825."""
-    digits = str(price).rjust(PRICE_DECIMALS + 1, "0")
-    return f"{digits[:-PRICE_DECIMALS]}.{digits[-PRICE_DECIMALS:]}".rstrip("0").rstrip(".")
+    digits = str(price).zfill(PRICE_DECIMALS + 1)
+    whole, fraction = digits[:-PRICE_DECIMALS], digits[-PRICE_DECIMALS:].rstrip("0")
+    return f"{whole}.{fraction}" if fraction else whole
 
 
 def parse_price(text: str) -> int:

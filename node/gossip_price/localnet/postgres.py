@@ -48,7 +48,8 @@ ROLE: Final = "postgres"
 #: sockaddr_un.sun_path holds 108 bytes on Linux and 104 on macOS, including the final NUL.
 _SOCKET_PATH_MAX: Final = 103
 _SOCKET_NAME: Final = ".s.PGSQL.5432"
-_START_TIMEOUT_S: Final = 30.0
+#: After a crash under load, the server first replays up to `max_wal_size` of its log.
+_START_TIMEOUT_S: Final = 120.0
 #: Time to wait after each shutdown signal. A fast shutdown writes a checkpoint. If it times out,
 #: the server is stopped without one and replays its write-ahead log at the next start.
 _STOP_TIMEOUT_S: Final = 2.0
@@ -57,12 +58,13 @@ _POLL_S: Final = 0.02
 _LOG_BYTES_MAX: Final = 8 << 20
 _SHARED_MEMORY_IN_USE: Final = "pre-existing shared memory block"
 
-#: Sized for a few rows a minute on a developer's machine. Commits are still synced to disk.
+#: Sized for a developer's machine. Commits are still synced to disk. The buffers and the WAL have
+#: Postgres's default sizes, and take that memory and space only as prices are written.
 _SETTINGS: Final = {
     "listen_addresses": "",
-    "shared_buffers": "16MB",
+    "shared_buffers": "128MB",
     "max_connections": "64",
-    "max_wal_size": "128MB",
+    "max_wal_size": "1GB",
     "min_wal_size": "32MB",
     "wal_level": "minimal",
     "max_wal_senders": "0",

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 import asyncpg
 
 from gossip_price.adapters.postgres.connection import Connection
-from gossip_price.adapters.postgres.digest import ROWS_DIGEST
+from gossip_price.adapters.postgres.digest import IS_NEW_QUORUM, ROW_HASH, ROWS_DIGEST
 from gossip_price.adapters.postgres.insert import format_time
 from gossip_price.adapters.postgres.packed import read_packed, to_ms_sql
 from gossip_price.adapters.postgres.packed_ids import IdBatch
@@ -51,13 +51,20 @@ SELECT round, report.* FROM unnest($1::bigint[]) AS given (round), LATERAL (
     SELECT left(p.epoch, 80) AS epoch, left(p.prices, 80) AS root, count(*) AS count,
            {ROWS_DIGEST} AS digest,
            array_agg(left(p.pair, 80)) AS pairs, array_agg(left(p.price::text, 80)) AS prices,
-           (array_agg(DISTINCT
-               concat(left(p.first_signer, 80), ' ', left(p.sign_data::text, {SIGN_DATA_MAX}))
-               COLLATE "C"))[1:{_SIGNER_SETS_MAX + 1}] AS signer_sets,
+           (array_agg(DISTINCT p.quorum) FILTER (WHERE p.quorum IS NOT NULL))
+               [:{_SIGNER_SETS_MAX + 1}] AS signer_sets,
            {to_ms_sql("max(p.lastsigned_time)")} AS last_signed_ms,
            {to_ms_sql("min(p.created_time)")} AS stored_ms,
            left(min(p.writer COLLATE "C"), 80) AS writer
-    FROM prices AS p WHERE p.round = given.round GROUP BY p.epoch, p.prices
+    FROM (
+        SELECT epoch, prices, pair, price, lastsigned_time, created_time, writer,
+               {ROW_HASH} AS hash,
+               CASE WHEN {IS_NEW_QUORUM} THEN
+                   concat(left(first_signer, 80), ' ', left(sign_data::text, {SIGN_DATA_MAX}))
+               END COLLATE "C" AS quorum
+        FROM prices AS p WHERE p.round = given.round
+    ) AS p
+    GROUP BY p.epoch, p.prices
 ) AS report
 """  # noqa: S608  # only constants are interpolated
 

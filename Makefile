@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-latency bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-latency bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -46,6 +46,11 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
 	@exec .venv/bin/python -m pytest tests/compat/live -m '$(MARKERS)' $(ARGS)
+
+test-interop: .venv/.ready ## test both transports against go-libp2p (installs Go if needed)
+	@scripts/build-go-peers
+	@# The tests mostly wait.
+	@exec .venv/bin/python -m pytest -n 3 --dist worksteal tests/interop $(ARGS)
 
 test-explore: .venv/.ready ## run the property tests with random instead of seeded inputs
 	@HYPOTHESIS_PROFILE=explore exec .venv/bin/python -m pytest -m hypothesis -n auto $(ARGS)

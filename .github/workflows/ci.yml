@@ -59,6 +59,19 @@ jobs:
       - run: make test
       - run: make test-sim
 
+  interop:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: tests/interop/gopeer/go.mod
+          cache-dependency-path: tests/interop/gopeer/go.sum
+      - uses: actions/setup-python@v5
+        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      - run: make test-interop
+
   system:
     uses: ./.github/workflows/system.yml
     with: { markers: not long }

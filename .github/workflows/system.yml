@@ -45,7 +45,8 @@ jobs:
 
   faults:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    # The long run repeats every test on each transport.
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
@@ -55,7 +56,7 @@ jobs:
       # iproute2 and faketime.
       - name: make faults
         run: sudo -E env "PATH=$PATH" make faults
-        timeout-minutes: 20
+        timeout-minutes: 110
 
   operator:
     runs-on: ubuntu-24.04

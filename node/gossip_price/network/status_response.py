@@ -15,6 +15,7 @@ from msgspec import Meta, Struct, defstruct, json, structs
 
 from gossip_price.network.document import PAIR_PATTERN
 from gossip_price.network.protocols import PROTOCOL_VERSION
+from gossip_price.network.spec_transport import TransportName
 
 #: Maximum length of `peers.ids`: all members of the largest network, plus some listeners.
 PEER_IDS_MAX: Final = 512
@@ -165,6 +166,13 @@ class Status(ResponseBody):
     protocol: Annotated[
         int, Meta(ge=1, description="The highest protocol version that the node supports.")
     ] = PROTOCOL_VERSION
+    transport: Annotated[
+        str,
+        Meta(
+            description="The node's libp2p implementation: `builtin` or `py-libp2p`. Earlier"
+            " releases omit it, and run `builtin`."
+        ),
+    ] = TransportName.BUILTIN.value
     disagreement: LatestDisagreement = None
 
 

@@ -19,6 +19,7 @@ from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.protocols import PROTOCOLS_KNOWN
+from gossip_price.network.spec_transport import TransportName
 from gossip_price.network.status_response import (
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
@@ -48,6 +49,7 @@ class Self:
     peer_id: str
     address: str | None
     version: str
+    transport: TransportName = TransportName.BUILTIN
 
 
 class _Settled(NamedTuple):
@@ -169,6 +171,7 @@ class StatusBoard:
             peer_id=self._me.peer_id,
             version=self._me.version,
             protocol=max(PROTOCOLS_KNOWN),
+            transport=self._me.transport.value,
             epoch=_name_epoch(newest),
             proven_epoch=None if proven is None else _name_epoch(proven),
             peers=StatusPeers(

@@ -258,3 +258,13 @@ async def test_head_request_does_not_subscribe(client: httpx.AsyncClient, ring: 
     response = await client.head(URL)
     assert (response.status_code, ring.subscribers) == (200, 0)
     assert response.headers["content-type"] == "text/event-stream; charset=utf-8"
+
+
+def test_buffer_drops_old_events_that_hold_too_many_bytes() -> None:
+    ring = EventRing(1_000, bytes_max=100)
+    for held_bytes in (40, 0, 40, 20):
+        ring.append("observation", dict, held_bytes=held_bytes)
+    assert (ring.first, ring.last) == (1, 4)
+    ring.append("observation", dict, held_bytes=41)
+    assert (ring.first, ring.last) == (4, 5)
+    assert ring.read("", 2, 5) is None

@@ -152,3 +152,10 @@ async def test_port_in_use_error_names_the_address(capsys: pytest.CaptureFixture
     with pytest.raises(OSError, match=f"cannot listen on {server.address}"):
         await command._serve(server.address, Walk())
     await server.aclose()
+
+
+def test_rates_of_all_currencies_equal_single_rates_at_any_time() -> None:
+    walk = Walk(listed=["C001"])
+    for second in (NOW_S, NOW_S + 1, NOW_S + 4, NOW_S + 70_000, NOW_S):
+        rates = walk.compute_rates("FOO", second)
+        assert rates == {quote: Walk().compute_rate("FOO", quote, second) for quote in rates}

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple, Protocol
 from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord, RestoredState
 from gossip_price.core.limits import JOURNAL_AGE_S
 from gossip_price.core.merkle import compute_leaf
-from gossip_price.core.types import Key, compute_price_id, unpack_prices
+from gossip_price.core.types import Key, compute_price_id, pack_prices, unpack_prices
 from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
@@ -111,6 +111,8 @@ class RecentPrices:
         self._stored_ms: dict[bytes, int] = {}
         #: Report ID by price ID. The index is built on the first lookup.
         self._reports: dict[bytes, bytes] | None = None
+        #: The reports that settled after the last lookup, as far as the index has room for them.
+        self._unindexed: list[tuple[bytes, Document, bytes]] = []
         self._is_indexed = False
         self._index_lock = asyncio.Lock()
 
@@ -137,7 +139,10 @@ class RecentPrices:
                     del self._keys[:-KEYS_MAX]
                 document = self._get_chain().find(diagnostic.epoch)
                 if self._reports is not None and document is not None:
-                    _index(self._reports, diagnostic.id, document, diagnostic.prices)
+                    self._unindexed.append(
+                        (diagnostic.id, document, pack_prices(diagnostic.prices))
+                    )
+                    del self._unindexed[: -1 - IDS_MAX // len(document.pairs)]
             case DiagnosticKind.STORED:
                 self._stored_ms.setdefault(diagnostic.id, self._wall_ms())
                 _trim(self._stored_ms, STORED_MAX)
@@ -270,7 +275,7 @@ class RecentPrices:
         """Return the index from price ID to report ID, building it on the first call."""
         async with self._index_lock:
             if self._reports is None or not self._is_indexed:
-                # `observe` adds the reports that settle meanwhile.
+                # `observe` queues the reports that settle meanwhile.
                 self._reports = {}
                 newest_first: dict[bytes, bytes] = {}
                 for _, report in islice(self.walk(END, 0), LOOK_MAX):
@@ -285,6 +290,10 @@ class RecentPrices:
                     await asyncio.sleep(0)
                 self._reports = dict(reversed(newest_first.items())) | self._reports
                 self._is_indexed = True
+            while self._unindexed:
+                id_, document, packed = self._unindexed.pop(0)
+                _index(self._reports, id_, document, unpack_prices(packed))
+                await asyncio.sleep(0)
             return self._reports
 
     def _find_in_memory(self, id_: bytes) -> SettledReport | None:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from heapq import nlargest
 from typing import Final
 
-from gossip_price.core.observations import compute_median, count_agreeing
+from gossip_price.core.observations import compute_median, compute_price, count_agreeing
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import list_unpriced, unpack_prices
 from gossip_price.network.disagreement import REMEDY, format_basis_points, format_spread
@@ -20,7 +20,7 @@ from gossip_price.network.status_response import (
     DisagreeingPair,
     Disagreement,
 )
-from gossip_price.readmodel.live.rounds import RoundSeen, get_price
+from gossip_price.readmodel.live.rounds import RoundSeen
 
 #: Minimum time between two warnings.
 REPEAT_MS: Final = 60_000
@@ -148,18 +148,20 @@ def _find_disagreement(seen: RoundSeen, prices: bytes) -> Disagreement | None:
 def _list_disagreeing(seen: RoundSeen, prices: bytes) -> Iterator[DisagreeingPair]:
     """Yield the unpriced pairs that a quorum observed, but not within `maxDeviation`."""
     document = seen.document
-    for index in list_unpriced(unpack_prices(prices)) if prices else range(len(document.pairs)):
-        observed = (get_price(packed, index) for packed in seen.observations.values())
-        ordered = sorted(filter(None, observed))
+    unpriced = list_unpriced(unpack_prices(prices)) if prices else range(len(document.pairs))
+    if not unpriced or len(seen.observations) < document.minimum_signers:
+        return
+    by_pair = list(zip(*map(unpack_prices, seen.observations.values()), strict=True))
+    for index in unpriced:
+        ordered = sorted(filter(None, by_pair[index]))
         if len(ordered) < document.minimum_signers:
             continue
-        median = compute_median(ordered)
-        agreeing = count_agreeing(ordered, median, document.max_deviation)
-        if agreeing < document.minimum_signers:
+        if not compute_price(ordered, document.minimum_signers, document.max_deviation):
+            median = compute_median(ordered)
             yield DisagreeingPair(
                 pair=document.pairs[index],
                 observations=len(ordered),
-                agreeing=agreeing,
+                agreeing=count_agreeing(ordered, median, document.max_deviation),
                 low=format_price(ordered[0]),
                 median=format_price(median),
                 high=format_price(ordered[-1]),

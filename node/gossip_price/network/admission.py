@@ -6,6 +6,7 @@ from enum import Enum
 
 from gossip_price.network.document import Peers
 from gossip_price.network.epochs import EpochChain, Role, find_role
+from gossip_price.network.keys import normalize_peer_id
 
 
 class Access(Enum):
@@ -23,7 +24,7 @@ def get_admitted(chain: EpochChain, peers: Peers, unix_s: int) -> frozenset[str]
     are not included: they are admitted through their configured addresses.
     """
     members = {member.peer_id for doc in chain.list_live(unix_s) for member in doc.members}
-    return frozenset({*members, *peers.admitted, *peers.listeners})
+    return frozenset({*members, *map(normalize_peer_id, (*peers.admitted, *peers.listeners))})
 
 
 def find_roles(

@@ -251,7 +251,7 @@ def _check_members(document: Document, require: Any) -> None:
         try:
             addresses.append(parse_address(member.address))
             spelled = format_address(addresses[-1]) == member.address
-            parse_peer_id(member.peer_id)
+            peer_id = parse_peer_id(member.peer_id)
         except KeyFormatError as error:
             require(False, f"members[{position}]", member.address, str(error))
         else:
@@ -260,6 +260,12 @@ def _check_members(document: Document, require: Any) -> None:
                 f"members[{position}]",
                 member.address,
                 "expected an EIP-55 checksummed address",
+            )
+            require(
+                peer_id == member.peer_id.rstrip(),
+                f"members[{position}]",
+                member.peer_id,
+                f"expected the peer id in base58, {peer_id}",
             )
     require(
         addresses == sorted(set(addresses)),

@@ -14,13 +14,12 @@ from typing import NamedTuple
 
 from gossip_price import user_files
 from gossip_price.network.admission import Access
+from gossip_price.network.config_errors import Problem, ProblemsError, show
 from gossip_price.network.conversions import Derived
 from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.network.durations import format_duration
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.price_bounds import PriceBounds
-from gossip_price.network.price_policy import Weights
-from gossip_price.network.problems import Problem, ProblemsError, show
+from gossip_price.network.price_policy import PriceBounds, Weights
 from gossip_price.network.signer_uri import SignerUri
 from gossip_price.network.sources import Source
 from gossip_price.network.spec_transport import TransportName

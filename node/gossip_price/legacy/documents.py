@@ -20,7 +20,7 @@ from gossip_price.network.document import (
     Peers,
     decode_as,
 )
-from gossip_price.network.price_bounds import PriceBounds
+from gossip_price.network.price_policy import PriceBounds
 
 
 class PairTerms(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="camel"):

@@ -21,9 +21,8 @@ from pydantic import (
 )
 from typing_extensions import TypedDict  # pydantic accepts typing.TypedDict only from Python 3.12
 
-QUANTITY_PATTERN: Final = re.compile(
-    r"\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?", re.ASCII
-)
+from gossip_price.network.quantities import QUANTITY_PATTERN
+
 #: Built-in resource names. Any other name needs a domain prefix or must be a huge page size.
 _BUILT_IN_RESOURCES: Final = ("cpu", "memory", "ephemeral-storage")
 _RANGE: Final = re.compile(r"[0-9a-fA-F:.]+/[0-9]{1,3}")

@@ -10,7 +10,7 @@ import json
 from collections.abc import Mapping
 from contextlib import suppress
 from decimal import Decimal, InvalidOperation
-from typing import Annotated, Final, NamedTuple, Self
+from typing import Annotated, Final, Self
 
 from pydantic import (
     BeforeValidator,
@@ -21,32 +21,26 @@ from pydantic import (
     model_validator,
 )
 
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.problems import collect_problems, make_hidden_error
 from gossip_price.network.spec_values import Pair, Part
+
+__all__ = [
+    "BOUNDED_PAIRS_MAX",
+    "UNBOUNDED",
+    "BoundsSpec",
+    "PriceBounds",
+    "describe_bounds",
+    "format_bounds",
+    "make_bounds_variables",
+    "parse_bounds",
+]
 
 #: Keeps GP_PRICE_BOUNDS below the 128 KiB that Linux allows for one environment variable.
 BOUNDED_PAIRS_MAX: Final = 512
 _PRICE_LENGTH_MAX: Final = 40
 _EXPONENT_MAX: Final = 20
 _DESCRIBED_MAX: Final = 3
-
-
-class PriceBounds(NamedTuple):
-    """Inclusive limits in the quote currency; None means unlimited."""
-
-    min_price: Decimal | None = None
-    max_price: Decimal | None = None
-
-    def find_violation(self, price: Decimal) -> str | None:
-        """Return a message that names the limit that `price` violates, if any."""
-        if self.min_price is not None and price < self.min_price:
-            return f"{price:f} is below minPrice {self.min_price:f}"
-        if self.max_price is not None and price > self.max_price:
-            return f"{price:f} is above maxPrice {self.max_price:f}"
-        return None
-
-
-UNBOUNDED: Final = PriceBounds()
 
 
 def _parse_price(value: object) -> Decimal:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import math
+import re
 from decimal import Decimal
 from typing import Final
 
-from gossip_price.network.pod_values import QUANTITY_PATTERN
-
+QUANTITY_PATTERN: Final = re.compile(
+    r"\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?", re.ASCII
+)
 MIB: Final = 2**20
 GIB: Final = 2**30
 _FACTORS: Final = {

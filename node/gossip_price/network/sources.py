@@ -12,10 +12,9 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote
 
-from gossip_price.network.chain_markets import Chain
 from gossip_price.network.document import SYMBOL_PATTERN
 from gossip_price.network.source_syntax import (
     ALIAS,
@@ -30,6 +29,11 @@ from gossip_price.network.source_syntax import (
     is_text,
 )
 from gossip_price.network.symbols import EXCLUSION, Market, list_patterns
+
+if TYPE_CHECKING:  # a node without an on-chain source does not load pydantic
+    from gossip_price.network.chain_markets import Chain
+else:
+    Chain = object  # the settings and the spec resolve the annotations of `Source`
 
 #: A source name is used as a metric label and is stored in each row's list of sources.
 NAME_PATTERN: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")

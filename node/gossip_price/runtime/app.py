@@ -22,10 +22,10 @@ from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport
 from gossip_price.adapters.network_file import NetworkWatch, read_network
 from gossip_price.api import Health, HttpServer
 from gossip_price.network.admission import Access, get_admitted
+from gossip_price.network.config_errors import Problem
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id
-from gossip_price.network.problems import Problem
 from gossip_price.network.spec_transport import TransportName
 from gossip_price.node_config import NodeConfig, SettingsError, check_against
 from gossip_price.readmodel.status import Self

@@ -34,10 +34,10 @@ from gossip_price.engine import Engine, Stepper, watch_store
 from gossip_price.legacy.documents import find_price_bounds, list_format1
 from gossip_price.legacy.journal import resume
 from gossip_price.network.admission import find_roles
+from gossip_price.network.config_errors import Problem
 from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
-from gossip_price.network.problems import Problem
 from gossip_price.network.protocols import advertise_protocol
 from gossip_price.network.sizing import compute_journal_limit
 from gossip_price.node_config import NodeConfig, SettingsError, find_unused_proxies

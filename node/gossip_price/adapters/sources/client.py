@@ -11,7 +11,7 @@ import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import httpx
 
@@ -25,11 +25,14 @@ from gossip_price.adapters.sources.response import (
     check_range,
     show,
 )
-from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
+from gossip_price.adapters.sources.stream_request import StreamRequest
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.core.types import Now
 from gossip_price.network.sources import Reading, Request, Source
 from gossip_price.ports import Clock
+
+if TYPE_CHECKING:
+    from gossip_price.adapters.sources.stream import StreamClient
 
 #: Attempts per request in one observation. Two retries cover a dropped connection without flooding
 #: the source.

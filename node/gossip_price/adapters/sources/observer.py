@@ -7,17 +7,17 @@ from __future__ import annotations
 
 import asyncio
 import random
+import ssl
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from itertools import filterfalse
 from pathlib import Path
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import httpx
 
-from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import QuoteResult, SourceClient
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client, make_tls
@@ -30,7 +30,6 @@ from gossip_price.adapters.sources.pricing import (
     derive,
 )
 from gossip_price.adapters.sources.response import Quote, SourceError, to_units
-from gossip_price.adapters.sources.stream import StreamClient
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import (
     ARITHMETIC,
@@ -44,9 +43,13 @@ from gossip_price.network.coverage import (
     list_requested_pairs,
     resolve_derived,
 )
-from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.ports import Clock
+
+if TYPE_CHECKING:  # these load pydantic and websockets, so only the sources that need them do
+    from gossip_price.adapters.sources.chain import ChainClient
+    from gossip_price.adapters.sources.stream import StreamClient
 
 _ResultsBySource = dict[str, dict[str, QuoteResult]]
 """Results by source name and pair, filled in as responses arrive."""
@@ -145,23 +148,33 @@ class HttpPriceSource:
         self._bounds = bounds
         self._is_weighted = is_weighted
         self._clock = clock
-        tls = make_tls(ca_file)
+        # Without the CA bundle, which takes 1 MB, the context trusts no server.
+        is_plain = ca_file is None and not _uses_tls(sources, proxy)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if is_plain else make_tls(ca_file)
         self._http: httpx.AsyncClient = make_client(proxy, tls)
-        self._streams = {
-            source.name: StreamClient(
-                source,
-                source.stream,
-                max_age_s=max_age_s,
-                timeout_s=timeout_s,
-                clock=clock,
-                tls=tls,
-                proxy=proxy,
-            )
-            for source in sources
-            if may_stream and source.stream is not None
-        }
-        self._clients: dict[str, SourceClient | ChainClient] = {
-            source.name: SourceClient(
+        self._streams: dict[str, StreamClient] = {}
+        self._clients: dict[str, SourceClient | ChainClient] = {}
+        for source in sources:
+            if may_stream and source.stream is not None:
+                from gossip_price.adapters.sources import stream  # noqa: PLC0415  # see the imports
+
+                self._streams[source.name] = stream.StreamClient(
+                    source,
+                    source.stream,
+                    max_age_s=max_age_s,
+                    timeout_s=timeout_s,
+                    clock=clock,
+                    tls=tls,
+                    proxy=proxy,
+                )
+            if source.chain is not None:
+                from gossip_price.adapters.sources import chain  # noqa: PLC0415  # see the imports
+
+                self._clients[source.name] = chain.ChainClient(
+                    source, source.chain, self._http, timeout_s=timeout_s, clock=clock
+                )
+                continue
+            self._clients[source.name] = SourceClient(
                 source,
                 self._http,
                 self._streams.get(source.name),
@@ -171,10 +184,6 @@ class HttpPriceSource:
                 jitter=jitter,
                 sleep=sleep,
             )
-            if source.chain is None
-            else ChainClient(source, source.chain, self._http, timeout_s=timeout_s, clock=clock)
-            for source in sources
-        }
         self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
         #: The most recent observation's aggregated results, by pair.
@@ -372,6 +381,13 @@ class HttpPriceSource:
 def _get_quote(result: QuoteResult) -> Quote | None:
     """Return the quote that the source sent, even if it was rejected."""
     return result.quote if isinstance(result, SourceError) else result
+
+
+def _uses_tls(sources: Sequence[Source], proxy: str | None) -> bool:
+    """Return whether a connection to the proxy or to any endpoint of the sources may use TLS."""
+    endpoints = [part for one in sources for part in (one, one.single, one.stream) if part]
+    urls = [proxy or "http:", *(endpoint.url for endpoint in endpoints)]
+    return not all(url.lower().startswith(("http:", "ws:")) for url in urls)
 
 
 async def _wait_for_sources(

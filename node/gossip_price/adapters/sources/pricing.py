@@ -18,7 +18,7 @@ from msgspec import Struct
 from gossip_price.adapters.sources.response import Quote, SourceError, check_range, to_units
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import ARITHMETIC, Factor, multiply
-from gossip_price.network.price_bounds import UNBOUNDED, PriceBounds
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 
 #: A quote that deviates from the median by more than this fraction is an outlier. A fixed fraction
 #: is used instead of standard deviations, because one bad quote among three inflates the standard

@@ -11,7 +11,6 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Mapping
-from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
@@ -23,6 +22,7 @@ from websockets.protocol import Event
 from gossip_price.adapters.sources.credentials import Secrets, find_keys
 from gossip_price.adapters.sources.fetch import USER_AGENT, explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, show
+from gossip_price.adapters.sources.stream_request import StreamRequest
 from gossip_price.network.sources import Reading, Source, Stream
 from gossip_price.ports import Clock
 
@@ -60,15 +60,6 @@ _PIECE_BYTES: Final = 4 * 1024
 log = logging.getLogger(__name__)
 #: A disabled logger for websockets, whose log lines would expose secret headers and query values.
 _DISABLED_LOGGER: Final = logging.Logger("websockets", logging.CRITICAL + 1)
-
-
-@dataclass(frozen=True)
-class StreamRequest:
-    """The pairs and credentials of a connection. Changing either requires a new connection."""
-
-    pairs: tuple[str, ...]
-    headers: Mapping[str, str] = field(repr=False)
-    query: Mapping[str, str] = field(repr=False)
 
 
 class _Connect(connect):

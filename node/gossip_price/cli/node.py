@@ -13,9 +13,10 @@ from typing import Final
 
 from gossip_price.adapters.keyfiles import KeyFileError
 from gossip_price.adapters.signer.remote import SignerSetupError
+from gossip_price.cli.node_settings import load_config
 from gossip_price.network.document import DocumentError
+from gossip_price.node_config import SettingsError
 from gossip_price.ports import ForeignJournalError, JournalError, SignerError
-from gossip_price.settings import SettingsError, load_settings
 
 #: httpx and httpcore import these if installed, for a command line and an event loop that a node
 #: does not use. They cost 11 MB per process.
@@ -40,10 +41,13 @@ def run(options: argparse.Namespace) -> int:
     if find_spec("libp2p") is None:  # report a missing extra before any settings errors
         raise ModuleNotFoundError("No module named 'libp2p'", name="libp2p")
     try:
-        settings = load_settings(os.environ, options.config)
+        settings = load_config(os.environ, options.config)
     except SettingsError as error:
         sys.stderr.write(f"{error}\n")
         return 2
+    except OSError as error:
+        sys.stderr.write(f"{error}\n")
+        return 1
     # These imports are deferred so that invalid settings are reported quickly and a bootstrap node
     # does not load the modules of a member.
     from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above

@@ -80,7 +80,7 @@ def test_node_exit_code_shows_whether_a_restart_could_help(
 
     word = SimpleNamespace(value="any")
     settings = SimpleNamespace(log_format=word, log_level=word, bootstrap=False)
-    monkeypatch.setattr(node, "load_settings", lambda _environment, _config: settings)
+    monkeypatch.setattr(node, "load_config", lambda _environment, _config: settings)
     monkeypatch.setitem(
         sys.modules, "gossip_price.runtime.member", SimpleNamespace(run_member=run_member)
     )

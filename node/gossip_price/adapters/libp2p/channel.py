@@ -8,11 +8,16 @@ our output unread.
 from __future__ import annotations
 
 import asyncio
+import itertools
+import struct
 import threading
 import time
 from collections.abc import Callable
 from ipaddress import IPv6Network
 from typing import Any, Final
+
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
@@ -27,6 +32,8 @@ READ_BYTES_MAX: Final = 256 * 1024
 UNSENT_MAX: Final = 8 * 1024 * 1024
 #: A Noise message has at most 65,535 bytes, including a 16-byte authentication tag.
 PLAINTEXT_MAX: Final = 65_535 - 16
+#: A nonce is the number of earlier messages in its direction. Packing fails instead of wrapping.
+_NONCE: Final = struct.Struct("<4xQ")
 #: CPU time limit per member, across its connections: a burst in seconds and a sustained
 #: fraction of one core. An honest member of a busy network uses about 0.1%.
 MEMBER_CPU_BURST_S: Final = 1.0
@@ -52,6 +59,26 @@ class _Scratch(threading.local):
 
 
 _scratch = _Scratch()
+
+
+class _Cipher:
+    """Noise's CipherState for one direction after the handshake.
+
+    The Noise library's own adds four Python calls to each message.
+    """
+
+    def __init__(self, key: bytes) -> None:
+        self._aead = ChaCha20Poly1305(key)
+        self._nonces = map(_NONCE.pack, itertools.count())
+
+    def encrypt(self, data: bytes) -> bytes:
+        return self._aead.encrypt(next(self._nonces), data, None)
+
+    def decrypt(self, data: bytes | memoryview) -> bytes:
+        try:
+            return self._aead.decrypt(next(self._nonces), data, None)
+        except InvalidTag:
+            raise ProtocolError("cannot decrypt Noise message: authentication failed") from None
 
 
 class ReadBuffer:
@@ -108,7 +135,8 @@ class Channel(asyncio.BufferedProtocol):
         """Create a channel that calls `opened(channel)` once the socket is connected."""
         self._opened = opened
         self._transport: Any = None
-        self._noise: Any = None
+        self._sending: _Cipher | None = None
+        self._receiving: _Cipher | None = None
         self._rest = b""
         self._unread = ReadBuffer()
         self._on_data: Callable[[bytes], None] | None = None
@@ -138,9 +166,9 @@ class Channel(asyncio.BufferedProtocol):
         """Decrypt and dispatch received bytes, and charge the CPU time spent to the peer."""
         # The thread's clock stands still while the process is throttled, preempted or stopped.
         began_s = time.thread_time()
-        data = _scratch.view[:nbytes].tobytes()
+        data = _scratch.view[:nbytes]
         try:
-            self._dispatch(self._decrypt(data) if self._noise is not None else data)
+            self._dispatch(self._decrypt(data))
         except ProtocolError as error:
             self.abort(str(error))
         self.charge(time.thread_time() - began_s)
@@ -157,7 +185,9 @@ class Channel(asyncio.BufferedProtocol):
             self._unread.feed(data)
             self._update_reading()
 
-    def _decrypt(self, data: bytes) -> bytes:
+    def _decrypt(self, data: bytes | memoryview) -> bytes:
+        if self._receiving is None:
+            return bytes(data)
         if self._rest:
             data = self._rest + data
         offset, plain = 0, []
@@ -165,12 +195,9 @@ class Channel(asyncio.BufferedProtocol):
             end = offset + 2 + (data[offset] << 8 | data[offset + 1])
             if end > len(data):
                 break
-            try:
-                plain.append(self._noise.decrypt(data[offset + 2 : end]))
-            except Exception as error:  # NoiseInvalidMessage or an error from cryptography
-                raise ProtocolError(f"cannot decrypt Noise message: {error!r}") from error
+            plain.append(self._receiving.decrypt(data[offset + 2 : end]))
             offset = end
-        self._rest = data[offset:]
+        self._rest = bytes(data[offset:])
         return plain[0] if len(plain) == 1 else b"".join(plain)
 
     def charge(self, spent_s: float) -> None:
@@ -212,13 +239,13 @@ class Channel(asyncio.BufferedProtocol):
         """Send or buffer bytes, and abort the connection if the buffer exceeds UNSENT_MAX."""
         if self.reason is not None:
             return
-        if self._noise is None:
+        if self._sending is None:
             self._transport.write(data)
         elif len(data) <= PLAINTEXT_MAX:
-            self.write_noise(self._noise.encrypt(data))
+            self.write_noise(self._sending.encrypt(data))
         else:
             for offset in range(0, len(data), PLAINTEXT_MAX):
-                self.write_noise(self._noise.encrypt(data[offset : offset + PLAINTEXT_MAX]))
+                self.write_noise(self._sending.encrypt(data[offset : offset + PLAINTEXT_MAX]))
         if self._transport.get_write_buffer_size() > UNSENT_MAX:
             # Defer the abort, because the caller may be iterating over the connected peers.
             asyncio.get_running_loop().call_soon(self.abort, "send buffer limit exceeded")
@@ -231,10 +258,10 @@ class Channel(asyncio.BufferedProtocol):
         """Send one Noise message with its length prefix."""
         self._transport.write(len(message).to_bytes(2, "big") + message)
 
-    def start_encryption(self, noise: Any) -> None:
+    def start_encryption(self, sending_key: bytes, receiving_key: bytes) -> None:
         """Switch to encrypted transport after the handshake, and decrypt any buffered bytes."""
         buffered = self._unread.take(len(self._unread))
-        self._noise = noise
+        self._sending, self._receiving = _Cipher(sending_key), _Cipher(receiving_key)
         if buffered:
             self._dispatch(self._decrypt(buffered))
 

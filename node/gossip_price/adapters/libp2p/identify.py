@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from gossip_price import __version__
 from gossip_price.adapters.libp2p.addresses import decode_multiaddrs, encode_multiaddr
@@ -52,7 +52,7 @@ def encode_identify(
 
 async def read_identify(stream: Stream) -> Identification:
     """Read a peer's message until it closes the stream. Raises OSError if no part is valid."""
-    parts = []
+    parts: list[Any] = []
     try:
         async with asyncio.timeout(TIMEOUT_S):
             while not parts or (len(parts) < PARTS_MAX and await stream.has_more()):

@@ -52,7 +52,12 @@ def verify_signature(id_: bytes, signature: bytes, data: bytes) -> None:
     try:
         if kind == _ED25519:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, data)
-        elif not coincurve.PublicKey(key).verify(signature, data):
+        elif not _load_secp256k1(key).verify(signature, data):
             raise InvalidSignature
     except InvalidSignature:
         raise ValueError("signature does not match the peer's public key") from None
+
+
+@lru_cache(maxsize=1024)  # Decompressing a key adds a sixth to each verification.
+def _load_secp256k1(key: bytes) -> coincurve.PublicKey:
+    return coincurve.PublicKey(key)

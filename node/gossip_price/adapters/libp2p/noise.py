@@ -54,7 +54,8 @@ class Noise:
             _read(noise, await channel.read_noise())
             channel.write_noise(noise.write_message(self._payload))
             peer = _verify_payload(_read(noise, await channel.read_noise()), state)
-        channel.start_encryption(noise)
+        ciphers = noise.noise_protocol
+        channel.start_encryption(ciphers.cipher_state_encrypt.k, ciphers.cipher_state_decrypt.k)
         return peer, bytes(state.rs.public_bytes)
 
 

@@ -11,7 +11,13 @@ from gossip_price.core.heartbeats import (
     compute_heartbeat_interval_ms,
     compute_quiet_interval_ms,
 )
-from gossip_price.core.limits import HEARTBEAT_ANNOUNCE_MS, HEARTBEAT_MISSED, HEARTBEAT_MS
+from gossip_price.core.limits import (
+    HEARTBEAT_ANNOUNCE_MS,
+    HEARTBEAT_MISSED,
+    HEARTBEAT_MS,
+    HEARTBEAT_SHARE_MS,
+)
+from support.protocol.networks import make_network
 
 HOUR_MS = 3_600_000
 STEP_MS = 100
@@ -101,3 +107,22 @@ def test_repeated_readvertising_does_not_postpone_the_heartbeat() -> None:
     for at_ms in range(QUIET_MS, due_ms, STEP_MS):
         timer.readvertise(b"member", 1, 4, at_ms)
         assert timer.get_deadline_ms(is_all_signed=True) == due_ms
+
+
+def test_waiting_heartbeat_is_sent_alone_if_no_observation_comes() -> None:
+    timer, start_ms = make_quiet(), QUIET_MS + 4_900
+    timer.announce_report(b"member", 1, 4, QUIET_MS)
+    timer.wait_for_observation(make_network(4, interval=5, settle=30).document, start_ms, QUIET_MS)
+    assert not timer.is_due(start_ms - 1, is_all_signed=True, can_piggyback=True)
+    assert timer.is_due(start_ms, is_all_signed=True, can_piggyback=True)
+    assert not timer.is_due(start_ms, is_all_signed=True, can_piggyback=False)
+    assert timer.get_deadline_ms(is_all_signed=True) == start_ms + HEARTBEAT_SHARE_MS
+
+
+def test_urgent_heartbeat_does_not_wait_for_an_observation() -> None:
+    timer = make_quiet()
+    timer.announce_report(b"member", 1, 4, QUIET_MS)
+    timer.hurry(QUIET_MS)
+    document = make_network(4, interval=5, settle=30).document
+    timer.wait_for_observation(document, QUIET_MS + 4_900, QUIET_MS)
+    assert timer.get_deadline_ms(is_all_signed=True) == QUIET_MS

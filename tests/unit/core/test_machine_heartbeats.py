@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 import msgspec
 import pytest
 
 from gossip_price.core import events as ev
 from gossip_price.core import heartbeats, reqresp
-from gossip_price.core.limits import HEARTBEAT_EARLY_MS
+from gossip_price.core.limits import HEARTBEAT_EARLY_MS, HEARTBEAT_MS, HEARTBEAT_SHARE_MS
 from gossip_price.core.reachability import (
     MemberPresence,
     State,
@@ -279,3 +281,23 @@ def test_nearly_due_heartbeat_shares_an_outgoing_envelope(
         beats.append(sum(len(one.heartbeats) for one in sent))
     assert (messages[1] < messages[0]) is is_one_dead
     assert beats[1] == beats[0]
+
+
+@pytest.mark.parametrize(
+    ("interval", "settle", "is_shared"),
+    [(5, 30, True), (2, 30, True), (10, 30, False), (5, 8, False)],
+)
+def test_heartbeat_waits_for_an_observation_only_if_peers_can_still_repair(
+    interval: int, settle: int, is_shared: bool
+) -> None:
+    world = World(make_network(4, interval=interval, settle=settle))
+    world.run_until(START + 40)
+    before = [len(node.published) for node in world.nodes]
+    world.run_until(START + 70)
+    for node, count in zip(world.nodes, before, strict=True):
+        envelopes = [one for one in map(decode, node.published[count:]) if one.heartbeats]
+        assert len(envelopes) >= 2
+        assert all(one.observations for one in envelopes) == is_shared
+        if is_shared:
+            times = [one.heartbeats[0].clock_ms for one in envelopes]
+            assert max(b - a for a, b in pairwise(times)) <= HEARTBEAT_MS + HEARTBEAT_SHARE_MS

@@ -474,7 +474,8 @@ def test_heartbeat_lists_the_newest_open_reports_when_over_the_limit(
     beats = [beat for data in node.published for beat in decode(data).heartbeats]
     votes = {vote.id: vote.round for vote in node.journal.votes.values()}
     rounds = [votes[id_] for id_ in decode_open(beats[-1].open)]
-    assert rounds == sorted(votes.values(), reverse=True)[:2]
+    earlier = [start for start in votes.values() if (start + 1) * 1000 < beats[-1].clock_ms]
+    assert rounds == sorted(earlier, reverse=True)[:2]
 
 
 # --- Byzantine peers ----------------------------------------------------------------------------

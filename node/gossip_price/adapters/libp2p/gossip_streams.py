@@ -54,18 +54,18 @@ class GossipStreams:
         host: Host,
         *,
         make_reader: Callable[[Peer], Callable[[bytes], None]],
-        on_opened: Callable[[Peer], None],
+        greet: Callable[[Peer], None],
         on_changed: Callable[[str], None],
     ) -> None:
         """Register the pubsub protocols on `host`.
 
         `make_reader(peer)` returns the callback for the bytes of a new inbound stream.
-        `on_opened(peer)` is called for a new outbound stream, and `on_changed(peer_id)` when any
+        `greet(peer)` must send this node's subscriptions. `on_changed(peer_id)` is called when a
         stream opens or closes or a process disconnects.
         """
         self._host = host
         self._make_reader = make_reader
-        self._on_opened = on_opened
+        self._greet = greet
         self._on_changed = on_changed
         #: Connected processes by peer id, usually one each.
         self.peers: dict[str, list[Peer]] = {}
@@ -121,7 +121,7 @@ class GossipStreams:
             stream.on_closed()
             return
         self._on_changed(peer.name)
-        self._on_opened(peer)
+        self._greet(peer)
 
     def _handle_closed(self, peer: Peer, stream: Stream, opened_s: float) -> None:
         if peer.stream is stream:
@@ -150,6 +150,9 @@ class GossipStreams:
             before.reset()
         if peer.stream is None and (peer.opening is None or peer.retry_s > RETRY_S):
             self._open(peer, wait_s=0)  # The peer evidently supports pubsub on this connection.
+        # go-libp2p forgets this node's subscriptions when it has to replace its own stream.
+        for each in self.peers[peer.name]:
+            self._greet(each)
         self._on_changed(peer.name)
         try:
             stream.pipe(self._make_reader(peer))

@@ -15,11 +15,15 @@ from typing import Any, Final
 from gossip_price.adapters.libp2p.gossip_rules import METADATA_BYTES_MAX, SEEN_MAX
 
 #: Lifetime and capacity of the message cache.
-CACHE_S: Final = 5.0
+CACHE_S: Final = 6.0
 CACHE_BYTES_MAX: Final = 16 * 1024 * 1024
-#: At each interval, an IHAVE lists the messages received within the window.
+#: A new subscriber receives this node's own messages of this period.
+REPLAY_S: Final = 5.0
+#: The delay before a message is advertised, and the period of `REQUESTS_PER_ID`.
 IHAVE_INTERVAL_S: Final = 1.0
-IHAVE_WINDOW_S: Final = 3.0
+#: An id is requested from this many peers, so that two Byzantine peers cannot withhold a message by
+#: advertising it first.
+REQUESTS_PER_ID: Final = 3
 #: Maximum ids in an IHAVE or IWANT that this node sends. It also limits the messages processed per
 #: frame, so that a complete response to an IWANT fits.
 IDS_MAX: Final = 512
@@ -40,6 +44,7 @@ class CachedMessage:
     author: str
     message: Any
     size: int
+    is_advertised: bool = False
     #: Peers that have already received the message through IWANT. Each gets it only once.
     served_to: frozenset[Hashable] = frozenset()
 
@@ -50,7 +55,8 @@ class MessageCache:
     def __init__(self) -> None:
         self._messages: OrderedDict[bytes, CachedMessage] = OrderedDict()
         self._bytes = 0
-        self._requested: dict[bytes, float] = {}
+        #: For each requested id, the time of the first request and the peers that were asked.
+        self._requested: dict[bytes, tuple[float, tuple[str, ...]]] = {}
 
     def add(self, id_: bytes, topic: str, author: str, message: Any) -> None:
         """Add a message, and evict those beyond the lifetime or capacity."""
@@ -78,23 +84,22 @@ class MessageCache:
                 cached.served_to |= {peer}
                 yield cached.message
 
-    def request(self, ihaves: Iterable[Any], seen: Container[bytes]) -> list[bytes]:
-        """Return the unseen ids of a frame's IHAVEs to request now, and record the request.
-
-        An id can be requested again after `IHAVE_INTERVAL_S`.
-        """
-        now_s = time.monotonic()
-        missing = [
-            id_
-            for id_ in _read_ids(ihaves)
-            if id_ not in seen
-            and len(id_) <= _ID_BYTES_MAX
-            and self._requested.get(id_, 0) < now_s - IHAVE_INTERVAL_S
-        ][:IDS_MAX]
+    def request(self, peer: str, ihaves: Iterable[Any], seen: Container[bytes]) -> list[bytes]:
+        """Return the unseen ids of a frame's IHAVEs to request from `peer`, and record that."""
         if len(self._requested) > SEEN_MAX:
             self._requested.clear()
-        self._requested.update(dict.fromkeys(missing, now_s))
-        return missing
+        unseen = (id_ for id_ in _read_ids(ihaves) if id_ not in seen and len(id_) <= _ID_BYTES_MAX)
+        return list(islice((id_ for id_ in unseen if self._begin_request(id_, peer)), IDS_MAX))
+
+    def _begin_request(self, id_: bytes, peer: str) -> bool:
+        now_s = time.monotonic()
+        since_s, asked = self._requested.get(id_, (now_s, ()))
+        if since_s < now_s - IHAVE_INTERVAL_S:
+            since_s, asked = now_s, ()
+        if peer in asked or len(asked) >= REQUESTS_PER_ID:
+            return False
+        self._requested[id_] = since_s, (*asked, peer)
+        return True
 
     def finish_request(self, id_: bytes) -> bool:
         """Forget the request for a message that has arrived, and return whether there was one."""

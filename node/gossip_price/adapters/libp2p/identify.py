@@ -12,7 +12,7 @@ from gossip_price.adapters.libp2p.addresses import decode_multiaddrs, encode_mul
 from gossip_price.adapters.libp2p.delimited import encode_delimited, read_delimited
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.schemas import Identify
-from gossip_price.adapters.libp2p.yamux import Stream
+from gossip_price.adapters.libp2p.stack import Stream
 from gossip_price.network.multiaddrs import Address
 
 IDENTIFY: Final = "/ipfs/id/1.0.0"

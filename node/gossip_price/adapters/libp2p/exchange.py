@@ -13,10 +13,9 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from gossip_price.adapters.libp2p.counters import Counters
-from gossip_price.adapters.libp2p.host import Host
 from gossip_price.adapters.libp2p.negotiation import UnsupportedProtocolError
 from gossip_price.adapters.libp2p.running_time import wait_running_time
-from gossip_price.adapters.libp2p.yamux import Stream
+from gossip_price.adapters.libp2p.stack import Host, Stream
 from gossip_price.core.limits import SYNC_REQUEST_BYTES_MAX, SYNC_RESPONSE_BYTES_MAX
 from gossip_price.ports import RequestError
 
@@ -47,7 +46,7 @@ class Exchange:
 
     def __init__(
         self,
-        host: Host,
+        host: Host[Stream],
         network_id: bytes,
         *,
         counters: Counters,
@@ -99,6 +98,8 @@ class Exchange:
             stream = await self._host.open(peer, [self._protocol])
             _write(stream, data)
             response = await _read(stream, SYNC_RESPONSE_BYTES_MAX)
+            stream.leave()
+            stream = None
         except UnsupportedProtocolError as error:
             raise RequestError("refused", str(error)) from error
         except _OversizeError as error:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.rate_limiter import LeakyBucket
@@ -21,6 +21,10 @@ class Session(Protocol):
     @property
     def peer(self) -> str:
         """The remote peer id."""
+
+    @property
+    def process(self) -> bytes:
+        """The peer's static Noise key, which distinguishes two processes with one peer id."""
 
     @property
     def is_inbound(self) -> bool:
@@ -52,12 +56,20 @@ class Session(Protocol):
     def set_cpu_limiter(self, cpu_limiter: LeakyBucket) -> None:
         """Replace the default non-member limit on the connection's CPU time."""
 
+    def charge(self, spent_s: float) -> None:
+        """Charge CPU time to the peer's limit."""
+
     def check_liveness(self) -> int:
         """Ping the peer if due, and return the number of consecutive unanswered pings."""
 
 
 class Stream(Protocol):
     """A stream whose protocol has been negotiated."""
+
+    #: The reason for closing, or None while the stream is open.
+    reason: str | None
+    #: Called once when the stream closes.
+    on_closed: Callable[[], None]
 
     @property
     def session(self) -> Session:
@@ -66,17 +78,26 @@ class Stream(Protocol):
     async def read(self, count: int) -> bytes:
         """Read exactly `count` bytes. Raises ConnectionError if the stream ends first."""
 
+    async def has_more(self) -> bool:
+        """Wait for input, and return False if the peer closed its side without sending more."""
+
     def write(self, data: bytes) -> bool:
         """Queue bytes for sending, and return False if they were dropped."""
 
     async def drain(self) -> None:
         """Wait until the queued bytes have been sent."""
 
+    def leave(self) -> None:
+        """Half-close after the queued bytes, and reset if the peer does not close in time."""
+
     def reset(self) -> None:
         """Close both directions immediately."""
 
 
-class Host(Protocol):
+Stream_co = TypeVar("Stream_co", bound=Stream, covariant=True)
+
+
+class Host(Protocol[Stream_co]):
     """Listens, dials and opens streams."""
 
     identity: Identity
@@ -90,7 +111,7 @@ class Host(Protocol):
     def list_sessions(self) -> Sequence[Session]:
         """Return all open connections."""
 
-    def serve(self, protocol: str, handler: Callable[[Stream], Awaitable[None]]) -> None:
+    def serve(self, protocol: str, handler: Callable[[Stream_co], Awaitable[None]]) -> None:
         """Register a handler for inbound streams. It is cancelled if its stream is reset."""
 
     async def listen(self, addresses: Iterable[Address]) -> list[Address]:
@@ -99,8 +120,10 @@ class Host(Protocol):
     async def dial(self, peer: str, address: Address) -> None:
         """Connect to `peer` at `address`. Raises OSError or ValueError."""
 
-    async def open(self, peer: str, protocols: Sequence[str]) -> Stream:
-        """Open a stream to a connected peer. Raises ConnectionError or TimeoutError."""
+    async def open(
+        self, peer: str, protocols: Sequence[str], process: bytes | None = None
+    ) -> Stream_co:
+        """Open a stream to a connected peer, or to one of its processes. Raises OSError."""
 
     def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Run peer-related work in a task whose failure is logged and affects no other peer."""
@@ -118,6 +141,9 @@ class Router(Protocol):
     def publish(self, topic: str, data: bytes) -> None:
         """Sign a message and queue it for every connected subscriber of the topic."""
 
+    def handle_connection(self, session: Session) -> None:
+        """Update the router after a connection opens or closes."""
+
     def learn(self, peer: str, hears: frozenset[str]) -> None:
         """Record the direct peers that a connected peer announced."""
 
@@ -133,3 +159,11 @@ class Discovery(Protocol):
 
     async def find_neighbours(self, hint: Callable[[str, Iterable[str]], None]) -> None:
         """Look up this node's own id, and call `hint(peer, addresses)` for each result."""
+
+
+class Stack(NamedTuple):
+    """One implementation's parts, connected to each other."""
+
+    host: Host[Stream]
+    router: Router
+    discovery: Discovery

@@ -1,0 +1,16 @@
+"""The libp2p transport on the `libp2p` package (py-libp2p). Importing it loads the library.
+
+    transport.py     selects this stack         library_import.py  isolates the library's logging
+    host.py          Noise, swarm, identify     guest.py           trio on asyncio, CPU limits
+      tcp.py           TCP connection           negotiation.py     multistream-select
+      session.py       Yamux connection         stream.py          Yamux stream
+    gossip.py        Pubsub and its streams     router.py          GossipSub with our forwarding
+    dht.py           Kademlia peer discovery
+
+See `docs/development/py-libp2p.md` for the design and the resource limits.
+"""
+
+from gossip_price.adapters.pylibp2p import library_import  # noqa: F401  # It must come first.
+from gossip_price.adapters.pylibp2p.transport import PyLibp2pTransport
+
+__all__ = ["PyLibp2pTransport"]

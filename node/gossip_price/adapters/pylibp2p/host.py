@@ -1,0 +1,381 @@
+"""py-libp2p's host: its swarm, Noise handshake, protocol negotiation, identify and ping.
+
+    TCP ─▶ multistream-select ─▶ Noise ─▶ gating ─▶ multistream-select ─▶ Yamux ─▶ swarm
+
+This module upgrades each connection step by step, because the library's upgrader has no gate for
+peer ids and no limits. The swarm has no transports and none of its background services run.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from functools import partial
+from typing import Any, Final
+from weakref import WeakSet
+
+import trio
+from libp2p.crypto import secp256k1, x25519
+from libp2p.exceptions import BaseLibp2pError
+from libp2p.host.basic_host import BasicHost
+from libp2p.host.ping import ID as PING
+from libp2p.host.ping import handle_ping
+from libp2p.identity.identify.identify import identify_handler_for
+from libp2p.network.config import ConnectionConfig
+from libp2p.network.swarm import Swarm
+from libp2p.peer.id import ID
+from libp2p.peer.peerstore import PeerStore
+from libp2p.protocol_muxer.multiselect import Multiselect
+from libp2p.security.noise.transport import PROTOCOL_ID as NOISE
+from libp2p.security.noise.transport import Transport as Noise
+from libp2p.stream_muxer.yamux.yamux import PROTOCOL_ID as YAMUX
+from multiaddr import Multiaddr
+
+from gossip_price.adapters.libp2p import host as limits
+from gossip_price.adapters.libp2p.channel import ProtocolError
+from gossip_price.adapters.libp2p.config import Tuning
+from gossip_price.adapters.libp2p.counters import Counters
+from gossip_price.adapters.libp2p.identify import IDENTIFY, IDENTIFY_PUSH, read_identify
+from gossip_price.adapters.libp2p.identity import Identity, format_peer_id
+from gossip_price.adapters.pylibp2p.guest import GUEST, Service, Tasks
+from gossip_price.adapters.pylibp2p.negotiation import accept, propose
+from gossip_price.adapters.pylibp2p.session import Session
+from gossip_price.adapters.pylibp2p.stream import Stream, TrioStream
+from gossip_price.adapters.pylibp2p.tcp import Socket
+from gossip_price.adapters.rate_limiter import KeyedBuckets
+from gossip_price.network.multiaddrs import Address
+
+log = logging.getLogger(__name__)
+
+#: The errors that a peer can cause. Any other is a bug.
+_PEER_ERRORS: Final = (OSError, ValueError, BaseLibp2pError, trio.TooSlowError)
+#: The swarm's own connection limits are never reached, because they would not favour members.
+_UNLIMITED: Final = 2**31
+
+
+class _Swarm(Service, Swarm):  # type: ignore[misc]  # The library is untyped.
+    pass
+
+
+class Host:
+    """Listens, dials, upgrades connections and dispatches streams. See `stack.Host`."""
+
+    def __init__(
+        self,
+        identity: Identity,
+        secret: bytes,
+        *,
+        tuning: Tuning,
+        counters: Counters,
+        may_connect: Callable[[str], bool],
+        on_connection: Callable[[Session], None],
+        on_addresses: Callable[[str, list[str]], None],
+    ) -> None:
+        """Create a host for `identity`, whose private key is `secret`.
+
+        It calls `on_connection(session)` when a connection opens or closes, and
+        `on_addresses(peer, addresses)` when a peer pushes new listen addresses.
+        """
+        self.identity = identity
+        self.sessions: dict[str, list[Session]] = {}
+        #: The trio tasks that belong to no connection.
+        self.tasks = Tasks(self._report)
+        self._tuning = tuning
+        self._counters = counters
+        self._may_connect = may_connect
+        self._on_connection = on_connection
+        self._on_addresses = on_addresses
+        self._announced: Sequence[Address] = ()
+        #: For each identified peer, the protocols of this host that it does not serve.
+        self._lacking: dict[str, frozenset[str]] = {}
+        self._handshakes = KeyedBuckets(limits.HANDSHAKES_RATE, limits.HANDSHAKES_BURST)
+        self._pending = limits.PendingHandshakes[Socket](
+            tuning.pending_per_ip, tuning.pending_total
+        )
+        self._sockets: WeakSet[Socket] = WeakSet()
+        self._servers: list[asyncio.Server] = []
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._is_running = False
+        keys = secp256k1.create_new_key_pair(secret)
+        self._noise = Noise(keys, noise_privkey=x25519.create_new_key_pair().private_key)
+        self.library = self._make_library_host(keys)
+        self._send_identify = identify_handler_for(self.library)
+        self.library.set_stream_handler(PING, handle_ping)  # The default one never forgets a peer.
+        self.serve(IDENTIFY_PUSH, self._receive_push)
+
+    def _make_library_host(self, keys: Any) -> Any:
+        own, peerstore = ID(self.identity.id), PeerStore()
+        peerstore.add_key_pair(own, keys)
+        config = ConnectionConfig(
+            max_connections=_UNLIMITED,
+            high_watermark=_UNLIMITED,
+            max_connections_per_peer=_UNLIMITED,
+        )
+        swarm = _Swarm(own, peerstore, upgrader=None, connection_config=config)
+        host = BasicHost(
+            swarm,
+            addrs_factory=lambda _: [Multiaddr(str(each)) for each in self._announced],
+            disable_identify_address_discovery=True,
+        )
+        swarm.set_stream_handler(self._accept_stream)
+        return host
+
+    async def listen(self, addresses: Iterable[Address]) -> list[Address]:
+        """Start the library, listen on the addresses and return them with their bound ports.
+
+        Raises OSError, with the address in its message, if one cannot be bound.
+        """
+        # These would store whatever each peer says about itself, without a limit.
+        self.library.get_network().notifees.clear()
+        await GUEST.enter()
+        self._is_running = True
+        loop, listening = asyncio.get_running_loop(), []
+        make_socket = partial(Socket, self._accept_connection)
+        for address in addresses:
+            try:
+                server = await loop.create_server(make_socket, address.host, address.port)
+            except OSError as error:
+                await self.aclose()
+                raise OSError(
+                    error.errno, f"cannot listen on {address}: {error.strerror}"
+                ) from None
+            self._servers.append(server)
+            port = server.sockets[0].getsockname()[1]
+            listening.append(Address(address.kind, address.host, port))
+        return listening
+
+    # --- connections ----------------------------------------------------------------------------
+
+    async def dial(self, peer: str, address: Address) -> None:
+        """Connect to `address` and verify that it belongs to `peer`. Raises OSError."""
+        loop = asyncio.get_running_loop()
+        _, socket = await loop.create_connection(Socket, address.host, address.port)
+        self._sockets.add(socket)
+        await self._upgrade(socket, peer)
+
+    def _accept_connection(self, socket: Socket) -> None:
+        """Apply the handshake limits to an inbound connection and start upgrading it."""
+        self._sockets.add(socket)
+        ip = socket.host
+        if not self._is_running or not self._handshakes.get(ip).take(1):
+            socket.abort()
+            return
+        if (victim := self._pending.enter(ip, socket)) is not None:
+            victim.abort()
+        task = self.start(self._upgrade(socket, None))
+        task.add_done_callback(lambda _: self._pending.leave(ip, socket))
+
+    async def _upgrade(self, socket: Socket, dialed: str | None) -> None:
+        try:
+            async with asyncio.timeout(self._tuning.upgrade_timeout_s):
+                secured = await self.tasks.call(self._shake_hands, socket, dialed)
+            # Check again: since the handshake, the peer may have been banned or a limit reached.
+            self._check_gate(secured)
+        except BaseException:
+            socket.abort()
+            raise
+        session = Session(socket, secured, self._report)
+        self.sessions.setdefault(session.peer, []).append(session)
+        session.on_closed = partial(self._forget, session)
+        session.tasks.spawn(self._run_session, session)
+        self._on_connection(session)
+        for old in self.sessions.get(session.peer, [])[: -limits.CONNECTIONS_PER_PEER_MAX]:
+            old.abort("replaced by a newer connection")
+
+    async def _shake_hands(self, socket: Socket, dialed: str | None) -> Any:
+        """Negotiate and perform the Noise handshake, then negotiate Yamux."""
+        await _agree(socket, NOISE)
+        try:
+            if dialed is None:
+                secured = await self._noise.secure_inbound(socket)
+            else:
+                secured = await self._noise.secure_outbound(socket, ID.from_base58(dialed))
+        except Exception as error:  # The handshake raises the exceptions of several libraries.
+            raise ProtocolError(f"Noise handshake failed: {error!r}") from error
+        self._check_gate(secured)
+        socket.is_authenticated = True
+        try:
+            await _agree(secured, YAMUX)
+        except Exception as error:  # So does decryption.
+            raise ProtocolError(f"multiplexer negotiation failed: {error!r}") from error
+        return secured
+
+    def _check_gate(self, secured: Any) -> None:
+        peer = format_peer_id(secured.get_remote_peer().to_bytes())
+        if not self._may_connect(peer):
+            raise ConnectionError(f"connection gating refused {peer}")
+
+    async def _run_session(self, session: Session) -> None:
+        swarm = self.library.get_network()
+        try:
+            await swarm.add_conn(session.muxer, "inbound" if session.is_inbound else "outbound")
+            await session.muxer.event_closed.wait()
+        finally:
+            session.abort("closed by the multiplexer")
+            for connection in swarm.get_connections(session.muxer.peer_id):
+                if connection.muxed_conn is session.muxer:
+                    swarm.remove_conn(connection)
+
+    def _forget(self, session: Session) -> None:
+        sessions = self.sessions[session.peer]
+        sessions.remove(session)
+        if not sessions:
+            del self.sessions[session.peer]
+            self._lacking.pop(session.peer, None)
+        self._on_connection(session)
+
+    def list_sessions(self) -> list[Session]:
+        """Return all open connections. A peer can have two after simultaneous dials."""
+        return [session for sessions in self.sessions.values() for session in sessions]
+
+    # --- streams --------------------------------------------------------------------------------
+
+    async def open(
+        self, peer: str, protocols: Sequence[str], process: bytes | None = None
+    ) -> Stream:
+        """Open a stream to a connected peer, or to one of its processes. Raises OSError."""
+        session = self.get_session(peer, process)
+        return await session.tasks.call(session.open, protocols, discard=Stream.reset)
+
+    def get_session(self, peer: str, process: bytes | None = None) -> Session:
+        """Return the newest connection, since an older one may be dead. Raises ConnectionError."""
+        for session in reversed(self.sessions.get(peer, ())):
+            if process in (None, session.process):
+                return session
+        raise ConnectionError(f"{peer} is not connected")
+
+    def serve(self, protocol: str, handler: Callable[[Stream], Awaitable[None]]) -> None:
+        """Register an asyncio handler for inbound streams. A stream closes when it returns."""
+
+        async def run(stream: Stream) -> None:
+            try:
+                await handler(stream)
+            except BaseException:
+                stream.reset()
+                raise
+
+        async def handle(stream: TrioStream) -> None:
+            task, done = self.start(run(stream.stream)), trio.Event()
+            task.add_done_callback(lambda _: done.set())
+            try:
+                await done.wait()
+            finally:
+                task.cancel()
+
+        self.library.set_stream_handler(protocol, handle)
+
+    async def _accept_stream(self, accepted: Any) -> None:
+        """Serve an inbound stream until its handler returns or the stream is reset."""
+        sessions = self.sessions.get(str(accepted.muxed_conn.peer_id), ())
+        session = next((each for each in sessions if each.muxer is accepted.muxed_conn), None)
+        if session is None:
+            return
+        stream = Stream(session, accepted.muxed_stream)
+        try:
+            with trio.CancelScope() as scope:
+                stream.on_closed = scope.cancel
+                wrapped = TrioStream(stream)
+                handler = await accept(wrapped, self.library.get_mux())
+                await handler(wrapped)
+                await wrapped.close()
+        except Exception as error:  # noqa: BLE001  # It would end the whole connection.
+            self._report(error)
+        finally:
+            stream.reset()
+
+    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run peer-related work in a task whose failure is logged and affects no other peer."""
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._end_task)
+        return task
+
+    def _end_task(self, task: asyncio.Task[None]) -> None:
+        self._tasks.discard(task)
+        if not task.cancelled() and (error := task.exception()) is not None:
+            self._report(error)
+
+    def _report(self, error: BaseException) -> None:
+        if isinstance(error, BaseExceptionGroup):
+            for each in error.exceptions:
+                self._report(each)
+        elif isinstance(error, _PEER_ERRORS):
+            log.debug("peer task failed: %r", error)
+        else:  # A bug triggered by a peer's input must not stop the node.
+            self._counters.bugs += 1
+            log.error("peer_handler_failed", exc_info=error)
+
+    # --- identify -------------------------------------------------------------------------------
+
+    @property
+    def announced(self) -> Sequence[Address]:
+        """The addresses that identify reports. A change is pushed to the connected peers."""
+        return self._announced
+
+    @announced.setter
+    def announced(self, addresses: Sequence[Address]) -> None:
+        if addresses != self._announced:
+            self._announced = addresses
+            for session in self.list_sessions():
+                if self.may_serve(session.peer, IDENTIFY_PUSH):
+                    session.writers.spawn(self._push, session)
+
+    def may_serve(self, peer: str, protocol: str) -> bool:
+        """Return False if identify showed that a peer does not serve a protocol of this host."""
+        return protocol not in self._lacking.get(peer, ())
+
+    async def request_addresses(self, peer: str) -> list[str]:
+        """Identify a peer, record its protocols and return its addresses. Raises OSError."""
+        stream = await self.open(peer, [IDENTIFY])
+        try:
+            return await self._receive_identify(stream)
+        finally:
+            stream.leave()
+
+    async def _receive_push(self, stream: Stream) -> None:
+        if addresses := await self._receive_identify(stream):
+            self._on_addresses(stream.session.peer, addresses)
+
+    async def _receive_identify(self, stream: Stream) -> list[str]:
+        found, peer = await read_identify(stream), stream.session.peer
+        if found.protocols and peer in self.sessions:
+            own = frozenset(self.library.get_mux().get_protocols())
+            self._lacking[peer] = own - found.protocols
+        return found.addresses
+
+    async def _push(self, session: Session) -> None:
+        await self._send_identify(TrioStream(await session.open([IDENTIFY_PUSH])))
+
+    # --- shutdown -------------------------------------------------------------------------------
+
+    async def aclose(self) -> None:
+        """Stop listening and close all connections, aborting those that do not flush in time."""
+        if not self._is_running:
+            return
+        self._is_running = False
+        for server in self._servers:
+            server.close()
+        self.tasks.cancel()
+        for session in self.list_sessions():
+            await session.close()
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        closing = [asyncio.create_task(socket.closed.wait()) for socket in self._sockets]
+        if closing:
+            await asyncio.wait(closing, timeout=limits.CLOSE_TIMEOUT_S)
+        for socket in self._sockets:
+            socket.abort()
+        await asyncio.sleep(0)  # Let the event loop close the sockets.
+        for waiter in closing:
+            waiter.cancel()
+        await GUEST.leave()
+
+
+async def _agree(connection: Any, protocol: str) -> None:
+    """Negotiate the only protocol that this host supports for a step of the upgrade."""
+    if connection.is_initiator:
+        await propose(connection, [protocol])
+    else:
+        await accept(connection, Multiselect({protocol: None}))

@@ -26,10 +26,12 @@ from gossip_price.user_files import JSON_BYTES_MAX, UserFileError, read_text, re
 
 log = logging.getLogger(__name__)
 
-#: Polling interval for the network file. The watcher compares content instead of modification time
-#: or inode, because a mounted ConfigMap is updated by swapping a symbolic link to a directory, and
-#: an editor may preserve the modification time.
 POLL_S: Final = 2.0
+#: The watcher skips reading a file whose inode, size and change time are unchanged, but only for
+#: this long, because a network file system may report them from a cache.
+UNREAD_MS_MAX: Final = 30_000
+#: Writes within this time may get the same timestamp, so a newer status proves nothing.
+_TIMESTAMP_STEP_MS: Final = 3_000
 REMEDY: Final = "remedy: restore the network file that the other members use"
 
 ApplyEpochs = Callable[[EpochChain], None]
@@ -151,6 +153,9 @@ class NetworkWatch:
         self._admitted: frozenset[str] | None = None
         self._announced: tuple[str, ...] = ()
         self._content: str | None = None
+        #: The file's status, and the monotonic times at which it was first seen and last read.
+        self._status: tuple[int, ...] | None = None
+        self._seen_ms = self._read_ms = 0
         self._last_error = ""
 
     @property
@@ -169,7 +174,7 @@ class NetworkWatch:
             await asyncio.sleep(POLL_S)
 
     def poll(self) -> None:
-        """Read the file once and pass on changes to epochs, admitted peers and addresses.
+        """Check the file once and pass on changes to epochs, admitted peers and addresses.
 
         The set of admitted peers also depends on the time, so it can change while the file does
         not.
@@ -179,7 +184,8 @@ class NetworkWatch:
         except DocumentError as error:
             self._log_rejection(str(error))
         except OSError as error:
-            self._content = None  # reload the file when it reappears, even if unchanged
+            # Reload the file when it reappears, even if unchanged.
+            self._content = self._status = None
             self._log_rejection(str(error))
         now_s = self._clock.now().wall_ms // 1000
         admitted = get_admitted(self._chain, self._network.peers, now_s)
@@ -192,6 +198,8 @@ class NetworkWatch:
             self._announce(announced)
 
     def _read(self) -> None:
+        if self._is_unchanged():
+            return
         content = _read_text(self._path, is_polled=True)
         if content == self._content:
             return
@@ -206,6 +214,25 @@ class NetworkWatch:
             fields = {"path": str(self._path), "epoch": chain.newest.epoch}
             log.info("network_file_accepted", extra=fields)
         self._network, self._chain, self._last_error = network, chain, ""
+
+    def _is_unchanged(self) -> bool:
+        """Return whether the file's status shows that reading it again is unnecessary.
+
+        Swapping the symbolic link of a mounted ConfigMap changes the inode. An editor can preserve
+        the modification time, but not the change time.
+        """
+        try:
+            found = self._path.stat()
+        except OSError:
+            return False  # reading reports the cause
+        status = (found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns)
+        now_ms = self._clock.now().mono_ms
+        if status != self._status:
+            self._status, self._seen_ms = status, now_ms
+        elif self._seen_ms + _TIMESTAMP_STEP_MS <= self._read_ms > now_ms - UNREAD_MS_MAX:
+            return True
+        self._read_ms = now_ms
+        return False
 
     def _log_rejection(self, reason: str) -> None:
         if reason != self._last_error:

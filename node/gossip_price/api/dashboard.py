@@ -9,9 +9,7 @@ from __future__ import annotations
 import gzip
 from collections.abc import Iterator
 from dataclasses import dataclass
-from importlib.resources import files
-from importlib.resources.abc import Traversable
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from typing import Final
 
 from starlette.exceptions import HTTPException
@@ -55,12 +53,22 @@ HEADERS: Final = {
 
 @dataclass(frozen=True)
 class Asset:
-    """A static file. `packed` is its gzip encoding, or None if gzip would not shrink it."""
+    """A static file, held in its gzip encoding if that is smaller, as browsers request it."""
 
-    content: bytes
-    packed: bytes | None
+    body: bytes
+    is_packed: bool
     content_type: str
     etag: str
+
+    @property
+    def content(self) -> bytes:
+        """The file's original bytes."""
+        return gzip.decompress(self.body) if self.is_packed else self.body
+
+    @property
+    def packed(self) -> bytes | None:
+        """The gzip encoding, or None if gzip would not shrink the file."""
+        return self.body if self.is_packed else None
 
 
 def make_page_routes() -> list[BaseRoute]:
@@ -90,11 +98,11 @@ def read_assets() -> dict[str, Asset]:
 
     Raises ValueError if a file has an unknown suffix.
     """
-    directory = files(__package__) / STATIC_DIRECTORY
+    directory = Path(__file__).parent / STATIC_DIRECTORY
     return {path: _make_asset(path, file.read_bytes()) for path, file in _walk(directory, "")}
 
 
-def _walk(directory: Traversable, prefix: str) -> Iterator[tuple[str, Traversable]]:
+def _walk(directory: Path, prefix: str) -> Iterator[tuple[str, Path]]:
     for entry in directory.iterdir():
         path = prefix + entry.name
         if entry.is_dir():
@@ -110,10 +118,10 @@ def _make_asset(path: str, content: bytes) -> Asset:
             f"cannot serve dashboard file {path}: its suffix is not one of {sorted(CONTENT_TYPES)}"
         )
     # A fixed mtime makes the compressed bytes identical in every process.
-    packed = None if suffix in _PACKED else gzip.compress(content, 9, mtime=0)
-    if packed is not None and len(packed) >= len(content):
-        packed = None
-    return Asset(content, packed, CONTENT_TYPES[suffix], make_etag(content))
+    packed = content if suffix in _PACKED else gzip.compress(content, 9, mtime=0)
+    is_packed = len(packed) < len(content)
+    body = packed if is_packed else content
+    return Asset(body, is_packed, CONTENT_TYPES[suffix], make_etag(content))
 
 
 def _make_response(request: Request, asset: Asset) -> Response:

@@ -1,22 +1,22 @@
 """Serves the API reference at `/docs` and `/openapi.json`.
 
-The HTML page is rendered from the OpenAPI document at startup. It has no JavaScript and works
-without internet access.
+The HTML page is rendered from the OpenAPI document. It has no JavaScript and works without internet
+access. Both are built on the first request, because most nodes never get one.
 """
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Iterator, Mapping
 from html import escape
-from importlib.resources import files
+from pathlib import Path
 from typing import Any
 
+from msgspec import json
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
-
-from gossip_price.api.openapi import encode_openapi, make_openapi
 
 _CODE = re.compile(r"`([^`]+)`")
 _BOLD = re.compile(r"\*\*([^*]+)\*\*")
@@ -24,16 +24,27 @@ _BOLD = re.compile(r"\*\*([^*]+)\*\*")
 
 def make_docs_routes() -> list[BaseRoute]:
     """Return the routes for `/openapi.json`, `/docs`, and the page's stylesheet and icon."""
-    openapi = encode_openapi()
-    page = make_page(make_openapi())
-    style = (files(__package__) / "docs.css").read_bytes()
-    icon = (files(__package__) / "static" / "icon.svg").read_bytes()
+    style = (Path(__file__).parent / "docs.css").read_bytes()
+    icon = (Path(__file__).parent / "static" / "icon.svg").read_bytes()
+    built: list[bytes] = []
+
+    async def build() -> list[bytes]:
+        """Return the OpenAPI document and the page."""
+        from gossip_price.api.openapi import make_openapi  # noqa: PLC0415  # see above
+
+        await asyncio.sleep(0)  # lets a round that is being agreed go first
+        if not built:
+            openapi = make_openapi()
+            built.extend((json.encode(openapi), make_page(openapi).encode()))
+        return built
 
     async def show_openapi(_request: Request) -> Response:
+        openapi, _ = await build()
         return _make_response(openapi, "application/json")
 
     async def show_page(_request: Request) -> Response:
-        return _make_response(page.encode(), "text/html")
+        _, page = await build()
+        return _make_response(page, "text/html")
 
     async def show_style(_request: Request) -> Response:
         return _make_response(style, "text/css")

@@ -9,8 +9,6 @@ from __future__ import annotations
 from http import HTTPStatus
 from typing import Any, Final
 
-from msgspec import json
-
 from gossip_price import __version__
 from gossip_price.api import (
     history_responses,
@@ -174,11 +172,6 @@ def make_openapi() -> dict[str, Any]:
             "responses": {str(status): _describe_problem(status) for status in _PROBLEMS},
         },
     }
-
-
-def encode_openapi() -> bytes:
-    """Return the OpenAPI document encoded as JSON."""
-    return json.encode(make_openapi())
 
 
 def _describe(one: Endpoint, by_type: dict[int, dict[str, Any]]) -> dict[str, Any]:

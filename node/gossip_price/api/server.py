@@ -15,11 +15,12 @@ from collections.abc import Callable, Generator, Sequence
 from email.utils import formatdate
 from typing import Final, cast
 
-import uvicorn
 from prometheus_client import CollectorRegistry
 from starlette.routing import BaseRoute
 from starlette.types import ASGIApp
+from uvicorn.config import Config
 from uvicorn.protocols.http.h11_impl import H11Protocol
+from uvicorn.server import Server
 
 from gossip_price.api.pacer import Pacer
 from gossip_price.api.routes import (
@@ -61,7 +62,7 @@ class AppServer:
         self._host, self._port = _parse_address(address)
         self._ready, self._stopping = asyncio.Event(), asyncio.Event()
         self._server = _Server(
-            uvicorn.Config(
+            Config(
                 app,
                 http=_Protocol,
                 ws="none",
@@ -229,12 +230,10 @@ class _Protocol(H11Protocol):
         return [cast("_Protocol", one) for one in self.connections]
 
 
-class _Server(uvicorn.Server):
+class _Server(Server):
     """A uvicorn server that runs in an existing event loop and installs no signal handlers."""
 
-    def __init__(
-        self, config: uvicorn.Config, ready: asyncio.Event, stopping: asyncio.Event
-    ) -> None:
+    def __init__(self, config: Config, ready: asyncio.Event, stopping: asyncio.Event) -> None:
         super().__init__(config)
         self.__ready = ready
         self.__stopping = stopping

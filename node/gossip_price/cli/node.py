@@ -6,21 +6,16 @@ import argparse
 import asyncio
 import os
 import sys
-from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Final
 
 from gossip_price.adapters.keyfiles import KeyFileError
 from gossip_price.adapters.signer.remote import SignerSetupError
+from gossip_price.cli import footprint
 from gossip_price.cli.node_settings import load_config
 from gossip_price.network.document import DocumentError
 from gossip_price.node_config import SettingsError
 from gossip_price.ports import ForeignJournalError, JournalError, SignerError
-
-#: httpx and httpcore import these if installed, for a command line and an event loop that a node
-#: does not use. They cost 11 MB per process.
-_UNUSED: Final = ("pygments", "rich", "trio")
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -52,13 +47,15 @@ def run(options: argparse.Namespace) -> int:
     # does not load the modules of a member.
     from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
 
+    footprint.import_http_server()
     if settings.bootstrap:
         from gossip_price.runtime.app import run_bootstrap as run_process  # noqa: PLC0415  # see above
     else:
-        _import_http_client()
+        footprint.import_http_client()
         from gossip_price.runtime.member import run_member as run_process  # noqa: PLC0415  # see above
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
+    footprint.freeze_imports()
     try:
         asyncio.run(run_process(settings))
     except (
@@ -75,16 +72,3 @@ def run(options: argparse.Namespace) -> int:
         sys.stderr.write(f"{error}\n")
         return 1
     return 0
-
-
-def _import_http_client() -> None:
-    """Import httpx without its optional dependencies, which stay available to other packages."""
-    hidden = [name for name in _UNUSED if name not in sys.modules]
-    for name in hidden:
-        sys.modules[name] = None  # type: ignore[assignment]  # makes the import fail
-    try:
-        import_module("httpx")
-        import_module("httpcore")
-    finally:
-        for name in hidden:
-            del sys.modules[name]

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+import os
 import re
+import time
 from pathlib import Path
 
 import pytest
@@ -23,9 +25,10 @@ SIX = FIVE.follow(start_index=4, members=6)
 class ManualClock:
     def __init__(self) -> None:
         self.wall_s = START
+        self.mono_ms = 0
 
     def now(self) -> Now:
-        return Now(self.wall_s * 1000, 0)
+        return Now(self.wall_s * 1000, self.mono_ms)
 
 
 class Follower:
@@ -85,6 +88,35 @@ def test_new_epoch_is_applied_once_and_its_members_are_admitted(follower: Follow
     assert follower.poll() == []
     assert [chain.newest.epoch for chain in follower.taken] == [2]
     assert follower.admitted[-1] == {member.peer_id for member in FIVE.document.members}
+
+
+def test_an_unchanged_file_is_read_rarely_and_every_change_is_seen(
+    follower: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    reads: list[Path] = []
+    read_text = network_file.read_text
+    monkeypatch.setattr(
+        network_file, "read_text", lambda path, **how: reads.append(path) or read_text(path, **how)
+    )
+    before = follower.path.stat()
+    follower.poll()
+    assert len(reads) == 2  # a second write could still get the same timestamp
+    follower.clock.mono_ms += 4_000
+    follower.poll()
+    assert len(reads) == 3
+    follower.clock.mono_ms += network_file.UNREAD_MS_MAX
+    follower.poll()
+    assert len(reads) == 4
+
+    # An edit in place that keeps the size and the modification time.
+    while follower.path.stat().st_ctime_ns == before.st_ctime_ns:
+        time.sleep(0.005)
+        follower.path.write_bytes(b"?" * before.st_size)
+        os.utime(follower.path, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert len(follower.poll()) == 1
+    write(follower, FOUR, FIVE)
+    assert follower.poll() == []
+    assert follower.watch.chain.newest.epoch == 2
 
 
 def test_announced_addresses_are_passed_on_when_they_change(follower: Follower) -> None:

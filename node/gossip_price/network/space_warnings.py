@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.network.history_limits import format_age
-from gossip_price.network.quantities import GIB, MIB, format_quantity, parse_quantity
+from gossip_price.network.quantities import GIB, format_quantity, parse_quantity
 from gossip_price.network.sizing import (
     JOURNAL_DAYS,
     Shape,
@@ -20,8 +20,6 @@ from gossip_price.network.spec_parts import NetworkSpec
 WARNING_DAYS: Final = 30
 SUGGESTED_COMPACT_AFTER_S: Final = 6 * 3_600
 _YEAR_DAYS: Final = 365
-#: The `max_wal_size` of the embedded server.
-_EMBEDDED_WAL_BYTES: Final = 128 * MIB
 
 
 def find_volume_warnings(spec: NetworkSpec, shape: Shape) -> list[str]:
@@ -72,7 +70,7 @@ def find_disk_warning(
     week = journals * estimate_journal_volume(shape)
 
     def is_full(days: float) -> bool:
-        database = estimate_database_volume(shape, history, days, _EMBEDDED_WAL_BYTES)
+        database = estimate_database_volume(shape, history, days)
         return week * min(1, days / JOURNAL_DAYS) + (database if has_database else 0) > space
 
     hours = next((h for h in range(WARNING_DAYS * 24 + 1) if is_full(h / 24)), None)

@@ -69,7 +69,7 @@ async def run_bootstrap(settings: NodeConfig) -> None:
     )
     health = BootstrapHealth()
     context = NodeContext(
-        Self(True, compute_peer_id(identity), None, __version__),
+        Self(True, compute_peer_id(identity), None, __version__, settings.transport),
         get_chain=lambda: watch.chain,
         transport=transport,
         find_problems=health.find_ready_problems,

@@ -3,9 +3,14 @@
 from __future__ import annotations
 
 import re
+from typing import Any
 
 import pytest
 
+from gossip_price.cli.network_options import read_members
+from gossip_price.network.admission import get_admitted
+from gossip_price.network.document import Document, DocumentError, Peers
+from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import (
     PEER_ID_LENGTH_MAX,
     PEER_ID_PATTERN,
@@ -14,6 +19,8 @@ from gossip_price.network.keys import (
     parse_peer_id,
 )
 from gossip_price.network.multiaddrs import parse_multiaddr
+from gossip_price.network.spec_access import PeersPart
+from support.protocol.networks import make_network
 
 #: Each id in base58, then as a CID in base32, base36 and base58, as py-cid encodes them.
 FORMS = [
@@ -62,3 +69,28 @@ def test_error_names_the_supported_keys(text: str) -> None:
     with pytest.raises(KeyFormatError, match=r"secp256k1 key .* or an Ed25519 key"):
         parse_peer_id(text)
     assert normalize_peer_id(text) == text
+
+
+def replace_peer_id(text: str) -> dict[str, Any]:
+    mapping = make_network(4).document.to_mapping()
+    mapping["members"] = [mapping["members"][0] | {"peerId": text}, *mapping["members"][1:]]
+    return mapping
+
+
+def test_epoch_accepts_an_ed25519_member_only_in_base58() -> None:
+    assert Document.parse(replace_peer_id(ED25519)).index_by_peer[ED25519] == 0
+    with pytest.raises(DocumentError, match=f"expected the peer id in base58, {ED25519}"):
+        Document.parse(replace_peer_id(ED25519_CID))
+
+
+def test_network_file_admits_a_listener_given_as_a_cid() -> None:
+    chain = EpochChain([make_network(4).document])
+    assert ED25519 in get_admitted(chain, Peers(listeners=(ED25519_CID,)), 0)
+
+
+def test_spec_and_member_option_accept_ed25519_ids() -> None:
+    address = f"/dns/node.example/tcp/1/p2p/{ED25519_CID}"
+    peers = PeersPart(bootstrap=(address,), admitted=(ED25519,), listeners=(ED25519_CID,))
+    assert peers.admitted == peers.listeners == (ED25519,)
+    (member,) = read_members("--member", [f"0x{'11' * 20},{ED25519_CID}"])
+    assert member.peer_id == ED25519

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -364,21 +364,29 @@ def _plan(source: Source, pairs: tuple[str, ...]) -> tuple[Request, ...]:
         return tuple(_make_listing(source, chunk) for chunk in chunks)
     # Collect the pairs that each URL covers. Direct readings come first, so that a single pair is
     # requested by its base currency.
-    readings_by_url: dict[str, dict[str, Reading]] = {}
+    inverted_by_url: dict[str, dict[str, bool]] = {}
     for is_inverted in (False, True) if source.invertible else (False,):
         for pair in pairs:
             url = _fill_url(source.find_market(pair, is_inverted=is_inverted), source.url)
-            reading = _make_reading(source, pair, is_inverted=is_inverted)
-            readings_by_url.setdefault(url, {})[pair] = reading
-    if not source.invertible:
-        return tuple(Request(url, tuple(given.values())) for url, given in readings_by_url.items())
-    requests = []
+            inverted_by_url.setdefault(url, {})[pair] = is_inverted
+    chosen = _choose_urls(inverted_by_url, pairs) if source.invertible else inverted_by_url
+    return tuple(
+        Request(url, tuple(_make_reading(source, one, is_inverted=given[one]) for one in given))
+        for url, given in chosen.items()
+    )
+
+
+def _choose_urls(
+    inverted_by_url: Mapping[str, dict[str, bool]], pairs: Sequence[str]
+) -> dict[str, dict[str, bool]]:
+    """Assign each pair to one URL, by greedily picking the URL that covers the most that remain."""
+    chosen = {}
     left = set(pairs)
-    while left:  # Greedily pick the URL that covers the most remaining pairs.
-        url, given = max(readings_by_url.items(), key=lambda item: len(left & item[1].keys()))
-        requests.append(Request(url, tuple(given[pair] for pair in given if pair in left)))
+    while left:
+        url, given = max(inverted_by_url.items(), key=lambda item: len(left & item[1].keys()))
+        chosen[url] = {pair: given[pair] for pair in given if pair in left}
         left -= given.keys()
-    return tuple(requests)
+    return chosen
 
 
 def _make_listing(source: Source, pairs: Sequence[str]) -> Request:

@@ -113,6 +113,8 @@ class ParsedResponse:
         #: Whether a failed lookup searched a container large enough to be a market list.
         self.lists_many = False
         self._body_excerpt = f" in {show(body)}" if len(body) <= _SHOWN_MAX else ""
+        #: The echoes that were last found, which are usually the same for all pairs.
+        self._confirmed: object = ()
         #: Cached results of `_search` by (container id, path element).
         self._found: dict[tuple[int, str], tuple[object, int]] = {}
         #: Cached indexes by (list id, key), because many pairs are looked up in the same list.
@@ -124,11 +126,8 @@ class ParsedResponse:
         The returned price is finite, positive, of bounded magnitude and within the book. Raises
         `SourceError` otherwise, or if the response is for another pair or shows a dead market.
         """
-        for path, expected in reading.echoes:
-            found = self._follow(path)
-            if found != expected:
-                detail = f"{_name(path)} is {show(found)}, not {expected}"
-                raise SourceError("wrong_pair", detail)
+        if reading.echoes != self._confirmed:
+            self._check_echoes(reading)
         price = _read_price(self._follow(reading.path, reading.pair_elements))
         book = self._read_book(reading) if reading.bid_path else None
         if book is not None and all(book):
@@ -155,6 +154,14 @@ class ParsedResponse:
         if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:
             raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
         return quote
+
+    def _check_echoes(self, reading: Reading) -> None:
+        for path, expected in reading.echoes:
+            found = self._follow(path)
+            if found != expected:
+                detail = f"{_name(path)} is {show(found)}, not {expected}"
+                raise SourceError("wrong_pair", detail)
+        self._confirmed = reading.echoes
 
     def _read_book(self, reading: Reading) -> tuple[Decimal, Decimal] | None:
         """Return the best orders in ascending order, or None if the response has neither field.

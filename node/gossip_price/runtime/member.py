@@ -162,7 +162,13 @@ async def _run(
     )
     site = NodeSite(
         NodeContext(
-            Self(False, peer_id, None if address is None else format_address(address), __version__),
+            Self(
+                False,
+                peer_id,
+                None if address is None else format_address(address),
+                __version__,
+                settings.transport,
+            ),
             get_chain=lambda: watch.chain,
             transport=transport,
             # `health` is assigned later

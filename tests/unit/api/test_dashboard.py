@@ -145,7 +145,7 @@ def test_rejects_static_file_with_unknown_suffix(
 ) -> None:
     (tmp_path / "static").mkdir()
     (tmp_path / "static" / "index.exe").touch()
-    monkeypatch.setattr("gossip_price.api.dashboard.files", lambda _package: tmp_path)
+    monkeypatch.setattr("gossip_price.api.dashboard.STATIC_DIRECTORY", tmp_path / "static")
     with pytest.raises(ValueError, match=r"index\.exe: its suffix is not one of"):
         make_page_routes()
 

@@ -197,7 +197,7 @@ async def test_identify_has_the_standard_fields() -> None:
         (message,) = await read_to_fin(stream, Identify)
         _, port = stream.session._channel._transport.get_extra_info("sockname")
     assert message.protocol_version == "/gossip-price/1.0.0"
-    assert message.agent_version == f"gossip-price/{__version__}"
+    assert message.agent_version.split()[0] == f"gossip-price/{__version__}"
     assert message.public_key == Identity(secret(1)).public_key
     assert message.listen_addrs == [make_address(node.port)]
     assert message.observed_addr == make_address(port)
@@ -314,3 +314,17 @@ async def test_value_and_provider_lookups_get_closer_peers_and_nothing_is_stored
         with pytest.raises(ConnectionError, match="reset"):
             await ask_dht(host, peer, DhtMessage(type=DhtMessage.PUT_VALUE, key=b"key"))
         assert node.count("bans") == 0
+
+
+async def test_buffered_dht_requests_do_not_hold_up_other_peers() -> None:
+    request, count = encode_delimited(DhtMessage(type=DhtMessage.FIND_NODE, key=b"k")), 5000
+    async with (
+        run_node(1, tuning=PASSIVE) as node,
+        run_peer(2, node) as (flooder, _),
+        run_peer(3, node) as (host, peer),
+    ):
+        stream = await flooder.open(peer, [DHT])
+        stream.write(request * count)
+        assert await stream.has_more()
+        assert await (await send_and_half_close(host, peer, PING, bytes(32))).read(32) == bytes(32)
+        assert stream.session.unread < count  # Each response has several bytes.

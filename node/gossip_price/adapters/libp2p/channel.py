@@ -143,8 +143,8 @@ class Channel(asyncio.BufferedProtocol):
         self._on_closed: Callable[[str], None] | None = None
         #: Limits the CPU time, in seconds. It is replaced by a per-peer bucket for members.
         self.cpu_limiter = LeakyBucket(NON_MEMBER_CPU_SHARE, NON_MEMBER_CPU_BURST_S)
-        #: Whether reading is paused because the peer exceeded that limit.
-        self.is_throttled = False
+        self._unthrottled = asyncio.Event()
+        self._unthrottled.set()
         #: The reason for closing, or None while open. The socket closes shortly after this is set.
         self.reason: str | None = None
         self.closed = asyncio.Event()
@@ -206,12 +206,23 @@ class Channel(asyncio.BufferedProtocol):
         # time.
         delay_s = self.cpu_limiter.spend(min(spent_s, self.cpu_limiter.burst))
         if delay_s > 0 and not self.is_throttled:
-            self.is_throttled = True
+            self._unthrottled.clear()
             self._update_reading()
             asyncio.get_running_loop().call_later(min(delay_s, PAUSE_MAX_S), self._end_throttling)
 
+    @property
+    def is_throttled(self) -> bool:
+        """Whether reading is paused because the peer exceeded its CPU limit."""
+        return not self._unthrottled.is_set()
+
+    async def pace(self) -> None:
+        """Let other tasks run, and wait while the peer is throttled."""
+        await asyncio.sleep(0)
+        while self.is_throttled:  # Another of the peer's streams may have woken first.
+            await self._unthrottled.wait()
+
     def _end_throttling(self) -> None:
-        self.is_throttled = False
+        self._unthrottled.set()
         self._update_reading()
 
     def _update_reading(self) -> None:

@@ -366,6 +366,13 @@ class Session:
         """Charge CPU time to the peer's rate limit."""
         self._channel.charge(spent_s)
 
+    async def pace(self) -> None:
+        """Let other tasks run, and wait while the peer is over its CPU limit.
+
+        Reading buffered input does not yield, so a handler calls this between costly requests.
+        """
+        await self._channel.pace()
+
     def forget(self, stream_id: int) -> None:
         """Remove a closed stream from the session."""
         self._streams.pop(stream_id, None)

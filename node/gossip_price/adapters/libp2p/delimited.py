@@ -13,7 +13,7 @@ from typing import Any, Final
 from google.protobuf.message import DecodeError
 
 from gossip_price.adapters.libp2p.channel import ProtocolError
-from gossip_price.adapters.libp2p.yamux import Stream
+from gossip_price.adapters.libp2p.stack import Stream
 
 #: Maximum size of a length prefix, from the multiformats specification of unsigned varints.
 _LENGTH_BYTES_MAX: Final = 9

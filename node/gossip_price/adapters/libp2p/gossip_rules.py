@@ -85,7 +85,7 @@ class MessageRules:
             topicIDs=[topic],
         )
         message.signature = self._identity.sign(_SIGNATURE_PREFIX + message.SerializeToString())
-        self._mark_seen(compute_message_id(message))
+        self.mark_seen(compute_message_id(message))
         return message
 
     def validate(self, message: Any, forwarder: str) -> str | None:
@@ -144,7 +144,7 @@ class MessageRules:
         if not known.rate_limiter.take(1):
             self._counters.excess += 1
             return None
-        self._mark_seen(id_)
+        self.mark_seen(id_)
         return author
 
     def _get_author(self, name: str) -> _Author:
@@ -156,7 +156,8 @@ class MessageRules:
         self._authors.move_to_end(name)
         return author
 
-    def _mark_seen(self, id_: bytes) -> None:
+    def mark_seen(self, id_: bytes) -> None:
+        """Record a message id, and forget those beyond the lifetime or capacity."""
         now_s = self.seen[id_] = time.monotonic()
         while len(self.seen) > SEEN_MAX or next(iter(self.seen.values())) < now_s - SEEN_S:
             self.seen.popitem(last=False)

@@ -11,14 +11,13 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Final
+from typing import Final, Generic, TypeVar
 
 from gossip_price.adapters.libp2p.gossip_rules import PROTOCOLS
-from gossip_price.adapters.libp2p.host import Host
-from gossip_price.adapters.libp2p.yamux import Session, Stream
+from gossip_price.adapters.libp2p.stack import Host, Session, Stream
 
 log = logging.getLogger(__name__)
 
@@ -26,6 +25,8 @@ log = logging.getLogger(__name__)
 #: maximum until a stream stays open that long, because some peers do not support pubsub.
 RETRY_S: Final = 1.0
 RETRY_MAX_S: Final = 30.0
+
+S = TypeVar("S", bound=Stream)
 
 
 @dataclass(eq=False)
@@ -46,25 +47,25 @@ class Peer:
     is_link_broken: bool = False
 
 
-class GossipStreams:
+class GossipStreams(Generic[S]):
     """The pubsub streams of one host."""
 
     def __init__(
         self,
-        host: Host,
+        host: Host[S],
         *,
-        make_reader: Callable[[Peer], Callable[[bytes], None]],
+        read: Callable[[Peer, S], Awaitable[None]],
         greet: Callable[[Peer], None],
         on_changed: Callable[[str], None],
     ) -> None:
         """Register the pubsub protocols on `host`.
 
-        `make_reader(peer)` returns the callback for the bytes of a new inbound stream.
+        `read(peer, stream)` processes an inbound stream, and is cancelled when the stream closes.
         `greet(peer)` must send this node's subscriptions. `on_changed(peer_id)` is called when a
         stream opens or closes or a process disconnects.
         """
         self._host = host
-        self._make_reader = make_reader
+        self._read = read
         self._greet = greet
         self._on_changed = on_changed
         #: Connected processes by peer id, usually one each.
@@ -140,7 +141,7 @@ class GossipStreams:
             if peer.inbound_stream or not any(other.stream or other.opening for other in peers):
                 self._open(peer, _increase(peer.retry_s))
 
-    async def _handle_stream(self, stream: Stream) -> None:
+    async def _handle_stream(self, stream: S) -> None:
         """Process a peer's inbound stream until it closes or a newer stream replaces it."""
         peer = self._find_peer(stream.session)
         if peer is None:
@@ -155,8 +156,7 @@ class GossipStreams:
             self._greet(each)
         self._on_changed(peer.name)
         try:
-            stream.pipe(self._make_reader(peer))
-            await asyncio.get_running_loop().create_future()  # Cancelled when the stream closes.
+            await self._read(peer, stream)
         finally:
             if peer.inbound_stream is stream:
                 peer.inbound_stream = None

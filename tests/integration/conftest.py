@@ -1,4 +1,7 @@
-"""Postgres fixtures: one embedded server per session and a fresh database per test."""
+"""Postgres fixtures, and the choice of transport for the libp2p tests.
+
+There is one embedded server per session and a fresh database per test.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +18,7 @@ import pytest
 
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from support.p2p.p2p_plugin import pytest_configure, pytest_generate_tests, transport  # noqa: F401
 
 _numbers = itertools.count(1)
 #: Privileges granted to this role in the template database carry over to every copy.

@@ -64,8 +64,8 @@ async def test_message_reaches_peer_that_its_author_skips() -> None:
         run_node(3, bootstrap=(author.address, favoured.address), tuning=FIXED) as ignored,
     ):
         await publish_until_received(author, [favoured, ignored], b"path")
-        gossip = author.transport._gossip
-        gossip._peers[peer_id(3)][0].stream = None  # Stay connected, but send nothing to node 3.
+        (peer,) = author.transport._gossip._streams.peers[peer_id(3)]
+        peer.stream = None  # Stay connected, but send nothing to node 3.
         await author.transport.publish(b"not for everybody")
         await until(partial(_has, ignored, b"not for everybody"))
 

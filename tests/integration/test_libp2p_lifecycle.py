@@ -25,6 +25,7 @@ from support.p2p.p2p_network import (
     RunningNode,
     admit_all,
     make_config,
+    make_transport,
     peer_id,
     publish_until_received,
     run_node,
@@ -38,7 +39,9 @@ TESTS = Path(__file__).resolve().parents[1]
 
 
 @asynccontextmanager
-async def run_process(number: int, bootstrap: str) -> AsyncIterator[asyncio.subprocess.Process]:
+async def run_process(
+    number: int, bootstrap: str, transport: str
+) -> AsyncIterator[asyncio.subprocess.Process]:
     """Run a test node in a subprocess, and yield the process once the node is listening."""
     paths = [str(TESTS), str(TESTS.parent / "node")]
     process = await asyncio.create_subprocess_exec(
@@ -46,6 +49,7 @@ async def run_process(number: int, bootstrap: str) -> AsyncIterator[asyncio.subp
         str(TESTS / "support/p2p/p2p_process.py"),
         str(number),
         bootstrap,
+        transport,
         env={**os.environ, "PYTHONPATH": os.pathsep.join(paths)},
         stdout=subprocess.PIPE,
     )
@@ -60,9 +64,9 @@ async def run_process(number: int, bootstrap: str) -> AsyncIterator[asyncio.subp
         await process.wait()
 
 
-async def test_disconnects_peer_that_stops_answering_pings() -> None:
+async def test_disconnects_peer_that_stops_answering_pings(transport: str) -> None:
     tuning = replace(QUICK, ping_interval_s=0.3)
-    async with run_node(1, tuning=tuning) as hub, run_process(2, hub.address) as process:
+    async with run_node(1, tuning=tuning) as hub, run_process(2, hub.address, transport) as process:
         await until(lambda: peer_id(2) in hub.transport.get_peers())
         process.send_signal(signal.SIGSTOP)
         await until(lambda: peer_id(2) not in hub.transport.get_peers())
@@ -99,10 +103,10 @@ async def test_responsive_peer_stays_connected() -> None:
         assert hub.count("dead_connections") == leaf.count("dead_connections") == 0
 
 
-async def test_killed_peer_is_removed_and_can_reconnect() -> None:
+async def test_killed_peer_is_removed_and_can_reconnect(transport: str) -> None:
     async with run_node(1) as hub:
         for _ in range(2):
-            async with run_process(2, hub.address) as process:
+            async with run_process(2, hub.address, transport) as process:
                 await until(lambda: peer_id(2) in hub.transport.get_peers())
                 process.kill()
                 await until(lambda: peer_id(2) not in hub.transport.get_peers())
@@ -305,6 +309,6 @@ async def test_close_flushes_messages_disconnects_and_ends_wait_failed() -> None
 
 
 async def test_closing_unstarted_transport_returns_immediately() -> None:
-    transport = LibP2pTransport(make_config(1), admit_all, lambda _snapshot: None)
+    transport = make_transport(make_config(1), admit_all, lambda _snapshot: None)
     assert transport.get_peers() == frozenset()
     await transport.aclose()

@@ -21,7 +21,8 @@ from gossip_price.adapters.libp2p.negotiation import propose
 from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
 from gossip_price.adapters.libp2p.noise import Noise
 from gossip_price.adapters.libp2p.yamux import PROTOCOL as YAMUX
-from gossip_price.adapters.libp2p.yamux import Stream
+from gossip_price.adapters.libp2p.yamux import Session, Stream
+from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
 from hostile.attacker import Identity as Author
 from hostile.attacker import make_frame
@@ -118,6 +119,7 @@ async def test_does_not_request_oversized_message_ids() -> None:
     frames: list[Any] = []
     async with run_node(1) as node, run_peer(2, node, {MESHSUB: listen(frames)}) as (host, peer):
         stream = await host.open(peer, [MESHSUB])
+        await until(lambda: bool(frames))  # The node can request only once it has its own stream.
         control = rpc_pb2.ControlMessage()
         honest = b"an id of the usual length"
         control.ihave.add(topicID=TOPIC, messageIDs=[bytes(100_000), honest])
@@ -220,7 +222,7 @@ async def test_peer_that_disconnects_during_stream_negotiation_is_removed() -> N
             async with run_peer(2, node, {MESHSUB: negotiate_and_close}):
                 await until(lambda: not node.transport.get_peers())
         await until(lambda: not node.transport._host._tasks)
-        assert node.transport._gossip._peers == {}
+        assert node.transport._gossip._streams.peers == {}
 
 
 async def test_dial_tries_next_resolved_address_after_timeout(
@@ -259,10 +261,15 @@ async def test_slow_reader_is_disconnected_at_total_buffer_limit(
             await publish_until_received(hub, [honest], b"go on")
 
 
-async def test_bans_peer_that_sends_thousands_of_tiny_frames() -> None:
+async def test_thousands_of_empty_frames_are_ignored() -> None:
     async with run_node(1) as node, run_peer(2, node) as (host, peer):
-        (await host.open(peer, [MESHSUB])).write(bytes(100_000))
-        await until(lambda: node.count("bans") == 1)
+        (await host.open(peer, [MESHSUB])).write(bytes(100_000) + make_frame(sign(2, b"end")))
+        await until(lambda: b"end" in node.payloads)
+        assert node.count("bans") == 0
+
+
+def get_cpu_limiter(session: Any) -> LeakyBucket:
+    return (session._channel if isinstance(session, Session) else session.tasks).cpu_limiter
 
 
 async def test_reconnecting_does_not_reset_processing_time_limit() -> None:
@@ -272,7 +279,7 @@ async def test_reconnecting_does_not_reset_processing_time_limit() -> None:
             async with run_peer(2, node):
                 await until(lambda: peer_id(2) in node.transport.get_peers())
                 (session,) = node.transport._host.sessions[peer_id(2)]
-                limiters.add(session._channel.cpu_limiter)
+                limiters.add(get_cpu_limiter(session))
             await until(lambda: not node.transport.get_peers())
         assert len(limiters) == 1
 
@@ -353,10 +360,20 @@ async def test_reading_is_paused_for_peer_that_floods_pings() -> None:
     async with run_node(1) as node, run_peer(2, node) as (host, peer):
         await until(lambda: peer_id(2) in node.transport.get_peers())
         (session,) = node.transport._host.sessions[peer_id(2)]
+        session.set_cpu_limiter(LeakyBucket(rate=1e-6, burst=0.05))
         stream = await host.open(peer, ["/ipfs/ping/1.0.0"])
-        while session._channel._transport.is_reading():
+        for _ in range(10_000):
             stream.write(bytes(32 * 100))
-            await stream.read(32 * 100)
+            try:
+                await asyncio.wait_for(stream.read(32 * 100), 0.5)
+            except TimeoutError:
+                if get_cpu_limiter(session).get_delay_s(0):
+                    break
+        else:
+            pytest.fail("the node answered every ping")
+        assert not session.is_closed
+        async with run_peer(3, node) as (other, _):
+            await make_round_trip(other, peer)
 
 
 async def publish_to(receiver: RunningNode, sender: RunningNode, data: bytes) -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport, Tuning
+from gossip_price.adapters.libp2p.transport import Learned
 from gossip_price.network.keys import compute_peer_id
 from gossip_price.ports import Respond
 from support.protocol.networks import make_network
@@ -28,6 +29,26 @@ QUICK = Tuning(
     learned_interval_s=0.1,
     upgrade_timeout_s=5.0,
 )
+
+
+#: The transports of nodes with even and odd numbers. The `transport` fixture replaces them.
+TRANSPORTS: list[type[LibP2pTransport]] = [LibP2pTransport, LibP2pTransport]
+
+
+def select_transports(name: str) -> list[type[LibP2pTransport]]:
+    """Return `TRANSPORTS` for `builtin`, `py-libp2p`, or `mixed` (py-libp2p on odd numbers)."""
+    if name == "builtin":
+        return [LibP2pTransport, LibP2pTransport]
+    from gossip_price.adapters.pylibp2p import PyLibp2pTransport  # noqa: PLC0415  # slow to import
+
+    return [LibP2pTransport if name == "mixed" else PyLibp2pTransport, PyLibp2pTransport]
+
+
+def make_transport(
+    config: LibP2pConfig, admit: Callable[[str, bytes], bool], learned: Learned
+) -> LibP2pTransport:
+    """Create the transport that is selected for the configuration's test node."""
+    return TRANSPORTS[config.identity_secret[-1] % 2](config, admit, learned)
 
 
 def secret(number: int) -> bytes:
@@ -90,7 +111,7 @@ async def start_node(
 ) -> RunningNode:
     """Start a node. The caller must close its transport."""
     snapshots: list[dict[str, tuple[str, ...]]] = []
-    running = RunningNode(LibP2pTransport(config, admit, snapshots.append), snapshots=snapshots)
+    running = RunningNode(make_transport(config, admit, snapshots.append), snapshots=snapshots)
     await running.transport.start(
         lambda author, data: running.received.append((author, data)), respond
     )

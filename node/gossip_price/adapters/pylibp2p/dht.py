@@ -20,12 +20,12 @@ from libp2p.kad_dht.utils import sort_peer_ids_by_distance
 from libp2p.network.stream.exceptions import StreamEOF
 from libp2p.peer.id import ID
 from libp2p.peer.peerstore import PeerStore
-from libp2p.utils.varint import encode_varint_prefixed, read_varint_prefixed_bytes_limited
+from libp2p.utils.varint import decode_varint_with_size, read_varint_prefixed_bytes_limited
 from multiaddr import Multiaddr
 
 from gossip_price.adapters.libp2p.addresses import decode_multiaddrs
 from gossip_price.adapters.libp2p.channel import ProtocolError
-from gossip_price.adapters.libp2p.delimited import decode
+from gossip_price.adapters.libp2p.delimited import decode, encode_delimited
 from gossip_price.adapters.libp2p.dht import (
     ALPHA,
     ENTRIES_MAX,
@@ -94,7 +94,7 @@ class Dht:
             await self._server.handle_stream(exchange)
         if not exchange.response:
             raise ProtocolError("invalid DHT request")
-        return exchange.response
+        return _remove_peer_record(exchange.response)
 
 
 class _Addresses(PeerStore):  # type: ignore[misc]  # The library is untyped.
@@ -167,7 +167,7 @@ class _Request:
     def __init__(self, request: Any) -> None:
         self.muxed_conn = self
         self.response = b""
-        self._request = BytesIO(encode_varint_prefixed(request.SerializeToString()))
+        self._request = BytesIO(encode_delimited(request))
 
     async def read(self, count: int) -> bytes:
         return self._request.read(count)
@@ -187,10 +187,14 @@ class _Query:
         self._stream = stream
         self._hint = hint
         self._response: BytesIO | None = None
-        self.write = stream.write
+        self._request = b""
+
+    async def write(self, data: bytes) -> None:
+        self._request += data
 
     async def read(self, count: int) -> bytes:
         if self._response is None:
+            await self._stream.write(_remove_peer_record(self._request))
             response = await _read_message(self._stream, RESPONSE_BYTES_MAX)
             ids = DhtMessage(type=response.type)
             for each in response.closerPeers[:ENTRIES_MAX]:
@@ -198,7 +202,7 @@ class _Query:
                     if addresses := decode_multiaddrs(each.addrs):
                         self._hint(format_peer_id(each.id), addresses)
                         ids.closerPeers.add(id=each.id)
-            self._response = BytesIO(encode_varint_prefixed(ids.SerializeToString()))
+            self._response = BytesIO(encode_delimited(ids))
         return self._response.read(count)
 
     async def close(self) -> None:
@@ -208,3 +212,10 @@ class _Query:
 
 async def _read_message(stream: TrioStream, bytes_max: int) -> Any:
     return decode(DhtMessage, await read_varint_prefixed_bytes_limited(stream, bytes_max))
+
+
+def _remove_peer_record(delimited: bytes) -> bytes:
+    """Return one of the library's messages without a field that the specification does not have."""
+    message = DhtMessage.FromString(delimited[decode_varint_with_size(delimited)[1] :])
+    message.ClearField("senderRecord")
+    return encode_delimited(message)

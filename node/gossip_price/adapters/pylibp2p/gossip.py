@@ -12,9 +12,9 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from typing import Any
 
+import base58
 import trio
 from libp2p.network.stream.exceptions import StreamEOF
-from libp2p.peer.id import ID
 from libp2p.pubsub.pubsub import Pubsub
 
 from gossip_price.adapters.libp2p import stack
@@ -33,7 +33,7 @@ from gossip_price.adapters.libp2p.message_cache import IDS_MAX
 from gossip_price.adapters.libp2p.schemas import PubsubFrame
 from gossip_price.adapters.pylibp2p.guest import Service
 from gossip_price.adapters.pylibp2p.host import Host
-from gossip_price.adapters.pylibp2p.router import DuplicateId, Router
+from gossip_price.adapters.pylibp2p.router import ProcessId, Router
 from gossip_price.adapters.pylibp2p.session import Session
 from gossip_price.adapters.pylibp2p.stream import Stream, TrioStream
 
@@ -164,8 +164,7 @@ class Gossip:
             del self._processes[id_]
         for peer in connected:
             if peer not in self._ids:
-                id_ = ID.from_base58(name)
-                id_ = DuplicateId(id_.to_bytes()) if id_ in self._processes else id_
+                id_ = ProcessId(base58.b58decode(name))
                 self._ids[peer], self._processes[id_] = id_, peer
             if peer.stream is None and self._ids[peer] in self._pubsub.peers:
                 self._remove_stream(self._ids[peer])

@@ -167,9 +167,13 @@ class Tasks:
                 discard(future.result())
             raise
 
+    def get_delay_s(self) -> float:
+        """Return the time until the group is within its CPU limit again."""
+        return 0 if self.cpu_limiter is None else self.cpu_limiter.get_delay_s(0)
+
     async def throttle(self) -> None:
         """Wait while the group is over its CPU limit."""
-        if self.cpu_limiter is not None and (delay_s := self.cpu_limiter.get_delay_s(0)):
+        if delay_s := self.get_delay_s():
             await trio.sleep(min(delay_s, PAUSE_MAX_S))
 
     def cancel(self) -> None:

@@ -38,11 +38,12 @@ from gossip_price.adapters.libp2p.config import Tuning
 from gossip_price.adapters.libp2p.counters import Counters
 from gossip_price.adapters.libp2p.identify import IDENTIFY, IDENTIFY_PUSH, read_identify
 from gossip_price.adapters.libp2p.identity import Identity, format_peer_id
+from gossip_price.adapters.libp2p.listeners import close_servers, open_server
 from gossip_price.adapters.pylibp2p.guest import GUEST, Service, Tasks
 from gossip_price.adapters.pylibp2p.negotiation import accept, propose
 from gossip_price.adapters.pylibp2p.session import Session
 from gossip_price.adapters.pylibp2p.stream import Stream, TrioStream
-from gossip_price.adapters.pylibp2p.tcp import Socket
+from gossip_price.adapters.pylibp2p.tcp import READ_BYTES, Socket
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.network.multiaddrs import Address
 
@@ -130,19 +131,15 @@ class Host:
         self.library.get_network().notifees.clear()
         await GUEST.enter()
         self._is_running = True
-        loop, listening = asyncio.get_running_loop(), []
-        make_socket = partial(Socket, self._accept_connection)
-        for address in addresses:
-            try:
-                server = await loop.create_server(make_socket, address.host, address.port)
-            except OSError as error:
-                await self.aclose()
-                raise OSError(
-                    error.errno, f"cannot listen on {address}: {error.strerror}"
-                ) from None
-            self._servers.append(server)
-            port = server.sockets[0].getsockname()[1]
-            listening.append(Address(address.kind, address.host, port))
+        listening = []
+        try:
+            for address in addresses:
+                server, bound = await open_server(partial(Socket, self._accept_connection), address)
+                self._servers.append(server)
+                listening.append(bound)
+        except OSError:
+            await self.aclose()
+            raise
         return listening
 
     # --- connections ----------------------------------------------------------------------------
@@ -194,7 +191,7 @@ class Host:
         except Exception as error:  # The handshake raises the exceptions of several libraries.
             raise ProtocolError(f"Noise handshake failed: {error!r}") from error
         self._check_gate(secured)
-        socket.is_authenticated = True
+        socket.read_max = READ_BYTES
         try:
             await _agree(secured, YAMUX)
         except Exception as error:  # So does decryption.
@@ -354,8 +351,7 @@ class Host:
         if not self._is_running:
             return
         self._is_running = False
-        for server in self._servers:
-            server.close()
+        await close_servers(self._servers)
         self.tasks.cancel()
         for session in self.list_sessions():
             await session.close()

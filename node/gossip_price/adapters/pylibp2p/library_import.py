@@ -11,6 +11,8 @@ import logging
 import os
 from importlib import import_module
 
+from gossip_price.adapters.libp2p.identify import AGENT_VERSION, PROTOCOL_VERSION
+
 log = logging.getLogger(__package__)
 
 
@@ -31,6 +33,10 @@ def _import_library() -> None:
     # This module calls `logging.debug`, which installs a root handler if there is none.
     module = import_module("libp2p.network.connection.swarm_connection")
     vars(module)["logging"] = logging.getLogger(module.__name__)
+    # The library has no parameters for these fields of its identify message.
+    identify = vars(import_module("libp2p.identity.identify.identify"))
+    identify["PROTOCOL_VERSION"] = PROTOCOL_VERSION
+    identify["AGENT_VERSION"] = f"{AGENT_VERSION} {identify['AGENT_VERSION']}"
 
 
 _import_library()

@@ -9,6 +9,7 @@ IHAVE and IWANT use the cache of the built-in stack.
 from __future__ import annotations
 
 import time
+from collections import UserDict
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
@@ -31,14 +32,32 @@ from gossip_price.adapters.pylibp2p.guest import Service
 _UNLIMITED: Final = 2**31
 
 
-class DuplicateId(ID):  # type: ignore[misc]  # The library is untyped.
-    """The id of a further process with a connected peer's id. To the library it is another peer."""
+class ProcessId(ID):  # type: ignore[misc]  # The library is untyped.
+    """The peer id of one process. To the library, a duplicate instance is then another peer."""
 
     def __eq__(self, other: object) -> bool:
         return self is other
 
     def __hash__(self) -> int:
         return id(self)
+
+
+class _Backoffs(UserDict[object, int]):
+    """The library's backoffs of one topic, keyed by peer id so that they outlast a connection."""
+
+    def __contains__(self, peer_id: object) -> bool:
+        return super().__contains__(str(peer_id))
+
+    def __getitem__(self, peer_id: object) -> int:
+        return super().__getitem__(str(peer_id))
+
+    def __setitem__(self, peer_id: object, until_s: int) -> None:
+        super().__setitem__(str(peer_id), until_s)
+        if len(self) > PRUNED_MAX:
+            del self[next(iter(self))]
+
+    def __delitem__(self, peer_id: object) -> None:
+        super().__delitem__(str(peer_id))
 
 
 class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untyped.
@@ -126,6 +145,11 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
 
     # --- control messages -----------------------------------------------------------------------
 
+    async def join(self, topic: str) -> None:
+        """Create a topic's mesh."""
+        self.back_off[topic] = _Backoffs()
+        await super().join(topic)
+
     async def on_peer_subscribed(self, peer_id: Any, topic: str) -> None:
         """Graft a subscriber, unless it has left since the library scheduled this call."""
         if peer_id in self.pubsub.peer_topics.get(topic, ()):
@@ -136,7 +160,7 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
         """Process the control messages of GossipSub 1.1. Others and other topics are ignored."""
         control, peer = rpc.control, self._processes[sender_peer_id]
         ihaves = (each for each in control.ihave if each.topicID in self.mesh)
-        if missing := self.cache.request(peer.name, ihaves, self._rules.seen):
+        if peer.stream and (missing := self.cache.request(peer.name, ihaves, self._rules.seen)):
             await self.emit_iwant(missing, sender_peer_id)
         for message in self.cache.serve(peer, control.iwant):
             self.send_rpc(sender_peer_id, PubsubFrame(publish=[message]))
@@ -159,9 +183,6 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
             await trio.sleep(max(0, due_s - now_s))
             if grafts := self.mesh_heartbeat()[0]:
                 self.manager.run_task(self._graft, grafts)
-            for backoffs in self.back_off.values():  # The library keeps those of departed peers.
-                for peer_id in list(backoffs)[:-PRUNED_MAX]:
-                    del backoffs[peer_id]
             if self._advertiser.due_s is not None and self._advertiser.due_s <= time.monotonic():
                 for names, frame in self._advertiser.take():
                     self._send([each for each in self._processes if str(each) in names], frame)

@@ -11,10 +11,13 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 import trio
+from libp2p.connection_types import ConnectionType
 from libp2p.stream_muxer.yamux.yamux import (
     FLAG_ACK,
     FLAG_RST,
     FLAG_SYN,
+    GO_AWAY_NORMAL,
+    GO_AWAY_PROTOCOL_ERROR,
     TYPE_DATA,
     TYPE_GO_AWAY,
     TYPE_PING,
@@ -45,8 +48,8 @@ _HEADER: Final = struct.Struct(YAMUX_HEADER_FORMAT)
 _PING_VALUES: Final = 2**31
 #: Time to process what a peer sent before it disconnected. The library would discard it.
 LINGER_S: Final = 0.5
-#: Unread bytes per connection. Reading is not synchronous here, so both a gossip stream and a sync
-#: response can fill their windows while other streams have a few bytes.
+#: A stream that takes a connection's unread bytes over this is reset. Both the gossip stream and a
+#: sync response can fill their windows while other streams have a few bytes.
 UNREAD_MAX: Final = UNREAD_BYTES_MAX + WINDOW_BYTES // 4
 
 
@@ -91,6 +94,11 @@ class Session:
         """The total number of unsent and unread bytes held for this connection."""
         return self.unsent + self.unread + self.socket.unread
 
+    @property
+    def is_throttled(self) -> bool:
+        """Whether the peer is over its CPU limit."""
+        return self.tasks.get_delay_s() > 0
+
     def set_cpu_limiter(self, cpu_limiter: LeakyBucket) -> None:
         """Replace the default non-member limit on this connection's CPU time."""
         self.tasks.cpu_limiter = cpu_limiter
@@ -127,7 +135,7 @@ class Session:
 
     async def close(self) -> None:
         """Send Go Away and close the connection after flushing the socket's write buffer."""
-        await self.send(TYPE_GO_AWAY, 0, 0, 0)
+        await self.send(TYPE_GO_AWAY, 0, 0, GO_AWAY_NORMAL)
         await self.socket.close()
         self._end("shutting down")
 
@@ -151,9 +159,10 @@ class Session:
     def check_liveness(self) -> int:
         """Ping the peer if due, and return the number of consecutive unanswered pings.
 
-        Call this at a fixed interval. Any received frame counts as a response.
+        Call this at a fixed interval. Any received frame counts as a response, and so does being
+        throttled, because the response is then not read.
         """
-        is_active, self._is_active = self._is_active, False
+        is_active, self._is_active = self._is_active or self.is_throttled, False
         self._missed = 0 if is_active else self._missed + self._is_ping_sent
         self._checked_s = time.monotonic()
         self._checks = (self._checks + 1) % _PING_VALUES
@@ -182,6 +191,8 @@ class _FrameFilter:
         self.is_initiator = secured.is_initiator
         self.write = secured.write
         self.get_remote_address = session.socket.get_remote_address
+        self.get_transport_addresses = list
+        self.get_connection_type = lambda: ConnectionType.DIRECT
 
     async def read(self, _count: int) -> bytes:
         """Return the next frame's header or body, which the library reads in turn."""
@@ -195,7 +206,9 @@ class _FrameFilter:
             while (header := await self._read_frame()) is None:
                 await session.pause()
         except Exception as error:  # Decryption raises the exceptions of several libraries.
-            if not isinstance(error, ProtocolError):
+            if isinstance(error, ProtocolError):
+                await session.send(TYPE_GO_AWAY, 0, 0, GO_AWAY_PROTOCOL_ERROR)
+            else:
                 await self._linger()
             session.abort(str(error) or repr(error))
             await trio.lowlevel.checkpoint()  # The abort has cancelled this task.
@@ -224,6 +237,9 @@ class _FrameFilter:
         if flags & FLAG_SYN and not self._may_open(stream_id):
             await session.send(TYPE_WINDOW_UPDATE, FLAG_RST, stream_id, 0)
             return None
+        if body and session.unread + len(body) > UNREAD_MAX:
+            await session.send(TYPE_WINDOW_UPDATE, FLAG_RST, stream_id, 0)
+            kind, flags, length, body = TYPE_WINDOW_UPDATE, FLAG_RST, 0, b""
         self._stream_id, self._body = stream_id, body
         # The library has no use for ACK, and ignores FIN and RST in a frame that has it.
         return _HEADER.pack(0, kind, flags & ~FLAG_ACK, stream_id, length)
@@ -232,8 +248,6 @@ class _FrameFilter:
         stream = self._session.muxer.streams.get(stream_id)
         if length > (WINDOW_BYTES if stream is None else stream.recv_window):
             raise ProtocolError(f"frame of {length} bytes exceeds the stream's receive window")
-        if self._session.unread + length > UNREAD_MAX:
-            raise ProtocolError(f"more than {UNREAD_MAX} unread bytes")
         return bytes(await self._secured.read(length))
 
     def _may_open(self, stream_id: int) -> bool:

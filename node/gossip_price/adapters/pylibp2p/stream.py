@@ -46,8 +46,8 @@ class Stream:
 
     @property
     def is_idle(self) -> bool:
-        """Whether the stream's user has processed all input and waits for more."""
-        return bool(self._waiters) and not self._unread
+        """Whether the stream is outbound, or its handler is waiting for the peer."""
+        return bool(self.inner.is_initiator or self._waiters)
 
     def handle_frame(self) -> None:
         """React to a frame that the library has applied to this stream."""

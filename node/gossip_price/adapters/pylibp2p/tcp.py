@@ -14,15 +14,23 @@ from typing import Any, Final
 
 import trio
 
-from gossip_price.adapters.libp2p.channel import UNAUTHENTICATED_BYTES_MAX, UNSENT_MAX
+from gossip_price.adapters.libp2p.channel import (
+    UNAUTHENTICATED_BYTES_MAX,
+    UNSENT_MAX,
+    ProtocolError,
+)
 
-#: Reading pauses while this many bytes wait to be decrypted. A Noise message has up to 64 KiB.
-READ_AHEAD_BYTES: Final = 128 * 1024
+#: After the handshake, the size of one socket read and the buffered amount at which reading pauses.
+#: It holds the largest Noise message.
+READ_BYTES: Final = 64 * 1024
 #: Other tasks run after this many reads from the buffer, so that tiny messages cannot delay them.
 READS_PER_STEP: Final = 64
 
+#: The memory into which all sockets are read, one at a time.
+_SCRATCH: Final = memoryview(bytearray(READ_BYTES))
 
-class Socket(asyncio.Protocol):
+
+class Socket(asyncio.BufferedProtocol):
     """One TCP connection. asyncio fills its buffer, and trio tasks read and write."""
 
     def __init__(self, opened: Callable[[Socket], None] | None = None) -> None:
@@ -33,12 +41,13 @@ class Socket(asyncio.Protocol):
         self._received = trio.Event()
         self._reads = 0
         self.is_initiator = opened is None
-        self.is_authenticated = False
+        #: The size of the largest read. The host raises it to READ_BYTES after the handshake.
+        self.read_max = UNAUTHENTICATED_BYTES_MAX
         #: Awaited regularly by the reader, to let other tasks run.
         self.pause: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint
         self.closed = asyncio.Event()
 
-    # --- asyncio.Protocol callbacks -------------------------------------------------------------
+    # --- asyncio.BufferedProtocol callbacks -----------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the socket's transport and call the `opened` callback."""
@@ -47,12 +56,14 @@ class Socket(asyncio.Protocol):
         if self._opened is not None:
             self._opened(self)
 
-    def data_received(self, data: bytes) -> None:
+    def get_buffer(self, _sizehint: int) -> memoryview:
+        """Return the memory for the next socket read."""
+        return _SCRATCH[: self.read_max]
+
+    def buffer_updated(self, nbytes: int) -> None:
         """Buffer received bytes and wake the reader."""
-        self._unread += data
-        if not self.is_authenticated and len(self._unread) > UNAUTHENTICATED_BYTES_MAX:
-            self.abort()
-        elif len(self._unread) > READ_AHEAD_BYTES:
+        self._unread += _SCRATCH[:nbytes]
+        if len(self._unread) >= self.read_max:
             self._transport.pause_reading()
         self._received.set()
 
@@ -65,6 +76,8 @@ class Socket(asyncio.Protocol):
 
     async def read(self, count: int) -> bytes:
         """Read exactly `count` bytes. Raises ConnectionError if the connection closes first."""
+        if count > self.read_max:
+            raise ProtocolError(f"message of {count} bytes exceeds the limit of {self.read_max}")
         self._reads += 1
         if self._reads % READS_PER_STEP == 0:
             await self.pause()

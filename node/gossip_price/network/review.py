@@ -12,6 +12,7 @@ from gossip_price.crypto import keccak256
 from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.document import Document, Member, NetworkFile, Peers
 from gossip_price.network.durations import format_duration
+from gossip_price.network.keys import normalize_peer_id
 
 #: 160 bits, so that the author of two different files cannot make their fingerprints collide.
 FINGERPRINT_DIGITS: Final = 40
@@ -99,7 +100,7 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
     former = {member.peer_id for document in file.epochs for member in document.members}
     former -= {member.peer_id for member in wanted.members}
     for name, entry in list_peers(file.peers):
-        if name != "announced" and entry.rpartition("/")[2] in former:
+        if name != "announced" and normalize_peer_id(entry.rpartition("/")[2]) in former:
             yield f"a removed member can still connect, because peers.{name} lists {entry}"
 
 

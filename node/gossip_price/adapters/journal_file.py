@@ -183,6 +183,8 @@ class JournalFile:
             connection.execute("PRAGMA synchronous = FULL")
             # Damage is found when a page is read, because checking the whole file takes too long.
             connection.execute("PRAGMA cell_size_check = ON")
+            # A round touches few pages, and the operating system caches the others. This is KiB.
+            connection.execute("PRAGMA cache_size = -512")
             # Otherwise some builds write zeros to the log for every page that is freed.
             connection.execute("PRAGMA secure_delete = OFF")
         except BaseException:

@@ -19,7 +19,6 @@ from gossip_price.adapters.postgres.packed_ids import IdBatch
 from gossip_price.adapters.postgres.read import SIGN_DATA_MAX, read_epochs
 from gossip_price.core.events import ProvenRecord
 from gossip_price.core.leaders import order_leaders
-from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.packed import PackedReport, pack_report, unpack_report
 from gossip_price.core.proof import parse_hash, parse_price, read_signatures, verify_signatures
 from gossip_price.core.row_digest import compute_rows_digest
@@ -28,6 +27,7 @@ from gossip_price.core.types import (
     Signature,
     SignedReport,
     compute_price_id,
+    make_price_tree,
     pack_prices,
     unpack_prices,
 )
@@ -152,8 +152,8 @@ def _pack(rows: asyncpg.Record, report: Report, document: Document, ids: IdBatch
     packed = pack_report(record, rows["stored_ms"], _read_writer(rows["writer"]))
     # The rows are about to be deleted, so verify the very bytes that replace them.
     unpack_report(packed, document)
-    for pair, price in by_pair.items():
-        ids.add(report.round, compute_price_id(report_id, compute_leaf(pair, price)))
+    for leaf in make_price_tree(document.pairs, prices).leaves:
+        ids.add(report.round, compute_price_id(report_id, leaf))
     return packed
 
 

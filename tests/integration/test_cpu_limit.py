@@ -9,19 +9,23 @@ import sys
 from pathlib import Path
 
 import psutil
+import pytest
 
 from gossip_price.adapters.libp2p.channel import NON_MEMBER_CPU_BURST_S
 from support.p2p.p2p_network import peer_id, run_node, until
+from support.p2p.p2p_plugin import BOTH
 
 TESTS = Path(__file__).parents[1]
 
 
-async def test_peer_is_charged_for_computation_but_not_for_time_spent_stopped() -> None:
+@pytest.mark.parametrize("stack", BOTH)
+async def test_peer_is_charged_for_computation_but_not_for_time_spent_stopped(stack: str) -> None:
     async with run_node(1) as sender, asyncio.timeout(60):
         process = await asyncio.create_subprocess_exec(
             sys.executable,
             str(TESTS / "support/p2p/p2p_throttled.py"),
             sender.address,
+            stack,
             env={**os.environ, "PYTHONPATH": f"{TESTS}{os.pathsep}{TESTS.parent / 'node'}"},
             stdout=asyncio.subprocess.PIPE,
         )

@@ -1,8 +1,8 @@
 """A test node in a separate process that is stopped, or computes, while it handles a message.
 
-`python p2p_throttled.py BOOTSTRAP` connects to that node and gives it a non-member's CPU limit. On
-the message `stop`, it stops until SIGCONT. On `compute`, it uses 60% of the limit's burst. After
-each message, it prints whether the peer is `within` or `over` the limit.
+`python p2p_throttled.py BOOTSTRAP TRANSPORT` connects to that node and gives it a non-member's CPU
+limit. On the message `stop`, it stops until SIGCONT. On `compute`, it uses 60% of the limit's
+burst. After each message, it prints whether the peer is `within` or `over` the limit.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import time
 
 from gossip_price.adapters.libp2p.channel import NON_MEMBER_CPU_BURST_S, NON_MEMBER_CPU_SHARE
 from gossip_price.adapters.rate_limiter import LeakyBucket
-from support.p2p.p2p_network import run_node
+from support.p2p.p2p_network import TRANSPORTS, run_node, select_transports
 
 
 async def main(bootstrap: str) -> None:
@@ -41,4 +41,5 @@ async def main(bootstrap: str) -> None:
 
 
 if __name__ == "__main__":
+    TRANSPORTS[:] = select_transports(sys.argv[2])
     asyncio.run(main(sys.argv[1]))

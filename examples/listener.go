@@ -86,7 +86,9 @@ func main() {
 func discover(ctx context.Context, self host.Host, table *dht.IpfsDHT, bootstrap peer.AddrInfo) {
 	for {
 		// A lookup returns the 20 closest peers, so random keys eventually find them all.
-		peers, err := table.GetClosestPeers(ctx, rand.Text())
+		key := append([]byte{0x12, 0x20}, make([]byte, 32)...) // the form of a peer id (DHT-1)
+		rand.Read(key[2:])
+		peers, err := table.GetClosestPeers(ctx, string(key))
 		for _, id := range peers {
 			if err := self.Connect(ctx, peer.AddrInfo{ID: id}); err != nil {
 				log.Printf("cannot connect to %s: %v", id, err)

@@ -42,6 +42,17 @@ async def test_a_private_network_refuses_an_unlisted_peer(peers: Peers) -> None:
     assert node.transport.get_peers() == frozenset()
 
 
+async def test_an_rsa_identity_is_refused_without_a_ban(peers: Peers) -> None:
+    node = await peers.start_node(1)
+    peer = await peers.start_go(key="rsa")
+
+    with pytest.raises(GoError):
+        await peer.run("connect", address=node.address)
+
+    assert node.transport.get_peers() == frozenset()
+    assert node.count("bans") == node.count("bugs") == 0
+
+
 async def test_identify_has_the_standard_fields(peers: Peers) -> None:
     node = await peers.start_node(1)
     peer = await peers.start_go(node)
@@ -49,8 +60,8 @@ async def test_identify_has_the_standard_fields(peers: Peers) -> None:
     record = await peer.wait_for(lambda record: get_id(node) in record.identified)
 
     identity = record.identified[get_id(node)]
-    assert identity["agent"].startswith("gossip-price")
-    assert identity["version"]
+    assert identity["agent"].startswith("gossip-price/")
+    assert identity["version"] == "/gossip-price/1.0.0"
     assert identity["observed"] == identity["local"]
     assert identity["addresses"] == [node.address.partition("/p2p/")[0]]
     assert {"/ipfs/id/1.0.0", "/ipfs/ping/1.0.0", "/meshsub/1.1.0"} <= set(identity["protocols"])

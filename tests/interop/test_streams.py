@@ -12,8 +12,8 @@ from interop.peers import MEMBER_KEY, Peers, get_id
 from support.p2p.p2p_network import until
 
 PING = bytes(range(32))
-#: A length prefix, then a DHT message with the type FIND_NODE and the key "x".
-FIND_NODE = bytes.fromhex("05 0804 120178")
+#: A length prefix, then a DHT message with the type FIND_NODE and a peer id as its key.
+FIND_NODE = bytes.fromhex("26 0804 1222 1220") + bytes(32)
 
 
 async def respond_with_zeros(_peer: str, request: bytes) -> bytes:
@@ -70,3 +70,13 @@ async def test_sync_requests_work_in_both_directions(peers: Peers, size: int) ->
             get_id(node), f"{PREFIX}/sync/1.0.0", frame(request), half_close=half_close
         )
         assert response == frame(bytes(size))
+
+
+async def test_an_open_network_serves_no_sync_requests_to_an_unlisted_peer(peers: Peers) -> None:
+    node = await peers.start_node(1, respond=respond_with_zeros)
+    peer = await peers.start_go(node)
+    request = frame((10).to_bytes(4))
+
+    response = await peer.exchange(get_id(node), f"{PREFIX}/sync/1.0.0", request, half_close=False)
+
+    assert response == b""

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from interop.go_peer import DEADLINE_S, TOPIC
+from interop.go_peer import DEADLINE_S
 from interop.peers import Peers, make_labels
 from support.p2p.p2p_network import peer_id
 
@@ -50,7 +50,7 @@ async def test_a_throttled_node_keeps_an_honest_peer(
 ) -> None:
     peer = await peers.start_go()
     await peer.run("connect", address=await read_line(output))
-    await peer.wait_for_ids("subscribers", {peer_id(1)}, topic=TOPIC)
+    await peer.wait_for(lambda record: record.counts["grafts"])  # Go publishes only to its mesh.
 
     for label in make_labels(8):
         await peer.publish([label])

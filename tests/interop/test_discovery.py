@@ -1,11 +1,13 @@
-"""Peer discovery with go-libp2p-kad-dht."""
+"""Peer discovery with go-libp2p-kad-dht, and announcements by a Go peer."""
 
 from __future__ import annotations
 
+import json
 from hashlib import sha256
 
 import base58
 
+from interop.go_peer import ANNOUNCEMENT_TOPIC, poll
 from interop.peers import MEMBER_KEY, Peers, get_id
 from support.p2p.p2p_network import QUICK, peer_id, until
 
@@ -40,3 +42,18 @@ async def test_responses_list_dht_servers_but_not_clients(peers: Peers) -> None:
 
     assert client.id in node.transport.get_peers()
     assert client.id not in found
+
+
+async def test_a_node_dials_a_go_peer_after_its_announcement(peers: Peers) -> None:
+    bootstrap = await peers.start_node(1, is_bootstrap=True)
+    # The Go peer serves no DHT, so only its announcement can give this node its address.
+    node = await peers.start_node(2, bootstrap=(bootstrap.address,), tuning=QUICK)
+    peer = await peers.start_go(bootstrap)
+    await peer.run("subscribe", topic=ANNOUNCEMENT_TOPIC)
+    announcement = {"addresses": [peer.address.partition("/p2p/")[0]], "hears": []}
+
+    async def announce() -> frozenset[str]:
+        await peer.run("publish", topic=ANNOUNCEMENT_TOPIC, labels=[json.dumps(announcement)])
+        return node.transport.get_peers()
+
+    await poll(announce, lambda connected: peer.id in connected)

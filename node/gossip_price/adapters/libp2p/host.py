@@ -26,6 +26,7 @@ from gossip_price.adapters.libp2p.identify import (
     read_identify,
 )
 from gossip_price.adapters.libp2p.identity import Identity
+from gossip_price.adapters.libp2p.listeners import close_servers, open_server
 from gossip_price.adapters.libp2p.negotiation import accept, propose
 from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
 from gossip_price.adapters.libp2p.noise import Noise
@@ -137,17 +138,11 @@ class Host:
 
         Raises OSError, with the address in its message, if one cannot be bound.
         """
-        loop, listening = asyncio.get_running_loop(), []
+        listening = []
         for address in addresses:
-            try:
-                server = await loop.create_server(self._make_channel, address.host, address.port)
-            except OSError as error:
-                raise OSError(
-                    error.errno, f"cannot listen on {address}: {error.strerror}"
-                ) from None
+            server, bound = await open_server(self._make_channel, address)
             self._servers.append(server)
-            port = server.sockets[0].getsockname()[1]
-            listening.append(Address(address.kind, address.host, port))
+            listening.append(bound)
         return listening
 
     async def dial(self, peer: str, address: Address) -> None:
@@ -334,8 +329,7 @@ class Host:
 
     async def aclose(self) -> None:
         """Stop listening and close all connections, aborting those that do not flush in time."""
-        for server in self._servers:
-            server.close()
+        await close_servers(self._servers)
         for session in self.list_sessions():
             session.close("shutting down")
         for task in self._tasks:

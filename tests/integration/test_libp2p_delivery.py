@@ -16,6 +16,8 @@ from support.p2p.p2p_network import (
     until,
 )
 
+pytestmark = pytest.mark.transports("builtin", "py-libp2p", "mixed")
+
 #: Nodes dial only their bootstrap node, which preserves the star topology.
 STAR = replace(QUICK, connections_wanted=0)
 

@@ -58,6 +58,7 @@ async def test_responder_gets_requester_peer_id_and_its_response_is_returned() -
             assert response == peer_id(2).encode() + request
 
 
+@pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_maximum_size_request_and_response_arrive_intact() -> None:
     async def respond(_peer: str, data: bytes) -> bytes:
         return bytes([len(data) % 251]) * SYNC_RESPONSE_BYTES_MAX

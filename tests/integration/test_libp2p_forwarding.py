@@ -6,6 +6,8 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
 
+import pytest
+
 from support.p2p.p2p_network import (
     QUICK,
     RunningNode,
@@ -46,6 +48,7 @@ def _has(node: RunningNode, data: bytes) -> bool:
     return data in node.payloads
 
 
+@pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_message_crosses_a_chain_of_nodes_and_keeps_its_author() -> None:
     async with AsyncExitStack() as stack:
         nodes = [await stack.enter_async_context(run_node(1, tuning=FIXED))]

@@ -112,6 +112,7 @@ async def test_killed_peer_is_removed_and_can_reconnect(transport: str) -> None:
                 await until(lambda: peer_id(2) not in hub.transport.get_peers())
 
 
+@pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_duplicate_instances_receive_all_messages_and_find_each_other() -> None:
     async with run_star(2) as (hub, first), run_node(2, bootstrap=(hub.address,)) as duplicate:
         for sender, others in (
@@ -167,6 +168,7 @@ async def test_reconnects_after_bootstrap_node_restarts() -> None:
         assert leaf.count("redials") >= 1
 
 
+@pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_new_node_discovers_all_peers_through_bootstrap_node() -> None:
     async with AsyncExitStack() as stack:
         boot = await stack.enter_async_context(run_node(1, is_bootstrap=True))
@@ -182,6 +184,7 @@ async def test_new_node_discovers_all_peers_through_bootstrap_node() -> None:
         await publish_until_received(newcomer, others, b"I am new")
 
 
+@pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_dht_discovers_peers_without_announcements() -> None:
     # Announcements are delayed by minutes and node 2 dials no peers, so only node 3's DHT lookup
     # can connect the two.

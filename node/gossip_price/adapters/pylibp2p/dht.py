@@ -11,7 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import lru_cache
 from io import BytesIO
-from typing import Any
+from typing import Any, Final
 
 import trio
 from libp2p.kad_dht.kad_dht import DHTMode, KadDHT
@@ -41,6 +41,7 @@ from gossip_price.adapters.libp2p.schemas import DhtMessage
 from gossip_price.adapters.pylibp2p.host import Host
 from gossip_price.adapters.pylibp2p.stream import TrioStream
 
+_KEY_BYTES_MAX: Final = 50
 _parse_address = lru_cache(maxsize=1024)(Multiaddr)
 
 
@@ -88,13 +89,18 @@ class Dht:
                     await stream.write(await self._respond(stream.stream.session.peer, request))
 
     async def _respond(self, requester: str, request: Any) -> bytes:
-        exchange = _Request(DhtMessage(type=request.type, key=request.key))
+        # The library refuses keys of unusual lengths, so the view has the real one.
+        key = request.key if 2 <= len(request.key) <= _KEY_BYTES_MAX else b"other"
+        exchange = _Request(DhtMessage(type=request.type, key=key))
         async with self._responding:
-            self._view.excluded = requester
+            self._view.request = requester, request.key
             await self._server.handle_stream(exchange)
         if not exchange.response:
-            raise ProtocolError("invalid DHT request")
-        return _remove_peer_record(exchange.response)
+            raise ProtocolError(f"DHT request type {request.type} is not supported")
+        response = _parse_own(exchange.response)
+        if response.key:
+            response.key = request.key
+        return encode_delimited(response)
 
 
 class _Addresses(PeerStore):  # type: ignore[misc]  # The library is untyped.
@@ -123,8 +129,9 @@ class _View:
         self._host = host
         self._protocol = protocol
         self._hint = hint
-        #: The peer whose request is being answered.
-        self.excluded = ""
+        self._peerstore = peerstore
+        #: The peer id and the key of the request that is being answered.
+        self.request: tuple[str, bytes] | None = None
         self.get_id = host.library.get_id
         self.get_addrs = host.library.get_addrs
         self.get_private_key = host.library.get_private_key
@@ -138,9 +145,10 @@ class _View:
         ]
 
     def find_local_closest_peers(self, key: bytes, count: int) -> list[Any]:
-        peers = [each for each in self.get_connected_peers() if str(each) != self.excluded]
-        if self.excluded:  # A response lists only peers that the requester can dial.
-            peers = [each for each in peers if self.get_peerstore().addrs(each)]
+        peers = self.get_connected_peers()
+        if self.request is not None:  # A response lists only other peers, and only dialable ones.
+            requester, key = self.request
+            peers = [each for each in peers if each != requester and self._peerstore.addrs(each)]
         return list(sort_peer_ids_by_distance(key, peers)[:count])
 
     async def new_stream(self, peer_id: Any, _protocols: object) -> _Query:
@@ -194,7 +202,7 @@ class _Query:
 
     async def read(self, count: int) -> bytes:
         if self._response is None:
-            await self._stream.write(_remove_peer_record(self._request))
+            await self._stream.write(encode_delimited(_parse_own(self._request)))
             response = await _read_message(self._stream, RESPONSE_BYTES_MAX)
             ids = DhtMessage(type=response.type)
             for each in response.closerPeers[:ENTRIES_MAX]:
@@ -214,8 +222,8 @@ async def _read_message(stream: TrioStream, bytes_max: int) -> Any:
     return decode(DhtMessage, await read_varint_prefixed_bytes_limited(stream, bytes_max))
 
 
-def _remove_peer_record(delimited: bytes) -> bytes:
-    """Return one of the library's messages without a field that the specification does not have."""
+def _parse_own(delimited: bytes) -> Any:
+    """Parse a message that the library wrote, and drop a field that only it knows."""
     message = DhtMessage.FromString(delimited[decode_varint_with_size(delimited)[1] :])
     message.ClearField("senderRecord")
-    return encode_delimited(message)
+    return message

@@ -178,7 +178,8 @@ class Gossip:
         self._router.remove_peer(id_)
 
     def _start_greeting(self, peer: Peer) -> None:
-        self._host.tasks.spawn(self._greet, peer)
+        if isinstance(peer.stream, Stream):
+            peer.stream.session.tasks.spawn(self._greet, peer)
 
     async def _greet(self, peer: Peer) -> None:
         """Send this node's subscriptions, then graft a subscriber and send it recent messages."""
@@ -221,7 +222,8 @@ class Gossip:
             raise
 
     async def _handle_frame(self, peer: Peer, frame: Any, session: Session) -> None:
-        id_ = self._ids[peer]
+        if (id_ := self._ids.get(peer)) is None:
+            return  # The peer has disconnected.
         known = {each.topicid: each for each in frame.subscriptions if each.topicid in self._topics}
         for topic, subscription in known.items():
             self._pubsub.handle_subscription(id_, subscription)
@@ -233,7 +235,7 @@ class Gossip:
             if number:
                 await session.pause()
             await self._handle_message(peer, id_, message)
-        if frame.HasField("control"):
+        if frame.HasField("control") and id_ in self._processes:
             await self._router.handle_rpc(frame, id_)
 
     async def _handle_message(self, forwarder: Peer, id_: Any, message: Any) -> None:

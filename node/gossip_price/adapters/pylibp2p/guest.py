@@ -88,8 +88,8 @@ class Guest(trio.abc.Instrument):
         before_s, self._charged_s = self._charged_s, time.thread_time()
         group = task.context.get(_GROUP)
         if group is not None and group.cpu_limiter is not None:
-            # The cap keeps a garbage collection during the step from stalling the peer for long.
-            group.cpu_limiter.spend(min(self._charged_s - before_s, group.cpu_limiter.burst / 4))
+            # A guest system can count a pause of its virtual machine as CPU time.
+            group.cpu_limiter.spend(min(self._charged_s - before_s, group.cpu_limiter.burst))
 
 
 GUEST: Final = Guest()

@@ -30,6 +30,9 @@ from gossip_price.adapters.libp2p.schemas import PubsubFrame
 from gossip_price.adapters.pylibp2p.guest import Service
 
 _UNLIMITED: Final = 2**31
+#: CPU time charged per byte sent to a new subscriber. Sending is otherwise free for the recipient,
+#: which could subscribe again and again.
+REPLAY_COST_S: Final = 5e-9
 
 
 class ProcessId(ID):  # type: ignore[misc]  # The library is untyped.
@@ -129,8 +132,12 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
 
     async def send_recent_messages(self, peer_id: Any, topic: str) -> None:
         """Send this node's own recent messages to a new subscriber."""
+        peer = self._processes.get(peer_id)
+        if peer is None or peer.stream is None:
+            return
         for cached in self.cache.list_recent(REPLAY_S):
             if cached.author == self._own and cached.topic == topic:
+                peer.stream.session.charge(cached.size * REPLAY_COST_S)
                 self.send_rpc(peer_id, PubsubFrame(publish=[cached.message]))
 
     def _get_subscribers(self, topic: str) -> frozenset[str]:

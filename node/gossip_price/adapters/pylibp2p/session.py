@@ -8,10 +8,12 @@ from __future__ import annotations
 import struct
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 import trio
 from libp2p.connection_types import ConnectionType
+from libp2p.stream_muxer.exceptions import MuxedStreamError
 from libp2p.stream_muxer.yamux.yamux import (
     FLAG_ACK,
     FLAG_RST,
@@ -31,6 +33,7 @@ from gossip_price.adapters.libp2p.channel import (
     NON_MEMBER_CPU_SHARE,
     ProtocolError,
 )
+from gossip_price.adapters.libp2p.host import NEGOTIATION_S
 from gossip_price.adapters.libp2p.yamux import (
     ACTIVE_PING_CHECKS,
     STREAMS_MAX,
@@ -115,9 +118,12 @@ class Session:
 
     async def open(self, protocols: Sequence[str]) -> Stream:
         """Open a stream from a trio task and negotiate its protocol. Raises ConnectionError."""
-        with trio.CancelScope(shield=True):  # A cancelled call would leave its stream behind.
-            inner = await self.muxer.open_stream() if not self.is_closed else None
-        if self.is_closed:
+        inner = None
+        deadline = trio.current_time() + NEGOTIATION_S
+        # A cancelled call would leave its stream behind.
+        with trio.CancelScope(deadline=deadline, shield=True), suppress(MuxedStreamError):
+            inner = await self.muxer.open_stream()
+        if inner is None or self.is_closed:
             raise ConnectionError("the connection has closed")
         stream = Stream(self, inner)
         try:
@@ -128,7 +134,7 @@ class Session:
         return stream
 
     async def send(self, kind: int, flags: int, stream_id: int, length: int) -> None:
-        """Send a frame without a body."""
+        """Send a frame without a body. It never waits, so asyncio tasks can call it too."""
         await self._secured.write(_HEADER.pack(0, kind, flags, stream_id, length))
 
     # --- closing --------------------------------------------------------------------------------

@@ -27,7 +27,7 @@ class Stream:
     def __init__(self, session: Session, inner: Any) -> None:
         self.session = session
         self.inner = inner
-        self._unread: bytearray = inner.conn.stream_buffers.get(inner.stream_id, bytearray())
+        self._unread = bytearray()
         self._consumed = 0  # bytes consumed since the last window update
         self._send_queue = bytearray()
         self._writer: trio.CancelScope | None = None
@@ -36,8 +36,16 @@ class Stream:
         self.reason: str | None = None
         #: Called once when the stream closes.
         self.on_closed: Callable[[], None] = lambda: None
-        session.streams[inner.stream_id] = self
-        self.handle_frame()
+        if self._is_current():
+            self._unread = inner.conn.stream_buffers[inner.stream_id]
+            session.streams[inner.stream_id] = self
+            self.handle_frame()
+        else:
+            self.reason = "stream reset by the peer"
+
+    def _is_current(self) -> bool:
+        """Return False if the library has released the stream. The peer can then reuse its id."""
+        return self.inner.conn.streams.get(self.inner.stream_id) is self.inner
 
     @property
     def unsent(self) -> int:
@@ -148,7 +156,8 @@ class Stream:
         self._send_queue.clear()
         if self._writer is not None:
             self._writer.cancel()
-        del self.session.streams[self.inner.stream_id]
+        if self.session.streams.get(self.inner.stream_id) is self:
+            del self.session.streams[self.inner.stream_id]
         self.session.writers.spawn(self._release)
         self._wake()
         self.on_closed()
@@ -157,8 +166,9 @@ class Stream:
         await self.inner.reset()
         muxer = self.inner.conn
         async with muxer.streams_lock:  # The library would keep unread data for over a minute.
-            for table in (muxer.streams, muxer.stream_buffers, muxer.stream_events):
-                table.pop(self.inner.stream_id, None)
+            if self._is_current():
+                for table in (muxer.streams, muxer.stream_buffers, muxer.stream_events):
+                    del table[self.inner.stream_id]
 
     # --- waiting for a change -------------------------------------------------------------------
 

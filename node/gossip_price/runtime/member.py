@@ -133,7 +133,6 @@ async def _run(
 
         A malformed message is still delivered to the state machine, which penalises its author.
         """
-        site.on_message()
         if is_well_formed(data):
             return True
         asyncio.get_running_loop().call_soon(engine.deliver, author, data)
@@ -220,7 +219,8 @@ async def _run(
     await transport.start(engine.deliver, engine.respond)
     # A listener runs no maintenance, because it may have only read access to the database.
     jobs = () if address is None else (maintenance.run(random.random),)
-    loops = [asyncio.create_task(run) for run in (engine.run(), watch.run(), *jobs)]
+    runs = (engine.run(), watch.run(site.check_presence), *jobs)
+    loops = [asyncio.create_task(run) for run in runs]
     startup = [
         asyncio.create_task(_check_sources(source, chain, signer.address)),
         asyncio.create_task(

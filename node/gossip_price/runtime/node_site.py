@@ -69,9 +69,10 @@ class NodeSite:
             self._events, get_chain=get_chain, find_settled=find_settled, wall_ms=read_wall_ms
         )
         self.get_deviations = live.get_deviations
-        self._watch = PresenceWatch(
+        #: Call this periodically: a message can change presence without a diagnostic event.
+        self.check_presence = PresenceWatch(
             live.publish_network_change, count_changes=lambda: machine.presence_changes
-        )
+        ).check
         newest = recent.list_latest(get_chain().newest.pairs)
         jumps = Jumps(newest, get_chain)
         self.get_jumps = jumps.get_counts
@@ -113,7 +114,6 @@ class NodeSite:
             jumps.observe,
             summaries.observe,
             agreement.observe,
-            self._watch.schedule_check,
         )
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
@@ -136,13 +136,8 @@ class NodeSite:
             *make_page_routes(),
         )
 
-    def on_message(self) -> None:
-        """Schedule a presence check: a message can change presence without a diagnostic event."""
-        self._watch.schedule_check()
-
     async def aclose(self) -> None:
-        """Stop the presence watch, end the event streams and close the database connections."""
-        self._watch.close()
+        """End the event streams and close the database connections."""
         self._events.close()
         self._proven.close()
         await self._history.aclose()

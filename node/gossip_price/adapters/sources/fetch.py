@@ -10,13 +10,14 @@ import re
 import ssl
 import zlib
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
+from functools import lru_cache
 from http.cookiejar import CookieJar, DefaultCookiePolicy
 from math import ceil
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import httpx
 
@@ -31,6 +32,8 @@ BODY_BYTES_MAX: Final = 4 * 1024 * 1024
 _RETRY_AFTER_S_MAX: Final = 86_400
 #: Header values in seconds are truncated to this many digits, which is still effectively forever.
 _DIGITS_MAX: Final = 12
+#: Every round requests the same URLs.
+_parse_url: Final = lru_cache(maxsize=64)(httpx.URL)
 
 
 class Fetched(NamedTuple):
@@ -71,23 +74,40 @@ def make_client(proxy: str | None = None, tls: ssl.SSLContext | None = None) -> 
             proxy_config = httpx.Proxy(proxy, ssl_context=context if is_tls else None)
         except httpx.InvalidURL as error:
             raise ValueError(f"invalid proxy URL: {error}") from None
-    return httpx.AsyncClient(
-        headers={
-            "accept": "application/json",
-            "accept-encoding": "gzip",
-            "user-agent": USER_AGENT,
-        },
-        # Reject cookies, because a server could set a new one each round and grow the jar without
-        # limit.
-        cookies=CookieJar(policy=DefaultCookiePolicy(allowed_domains=[])),
-        verify=context,
-        proxy=proxy_config,
-        trust_env=False,
-        follow_redirects=False,
-        timeout=None,  # noqa: S113 - httpx's timeout is per read; `fetch` limits the whole request
-        # The default keep-alive of 5 s is too short to reuse a connection between short rounds.
-        limits=httpx.Limits(max_connections=64, max_keepalive_connections=16, keepalive_expiry=60),
+    # The default keep-alive of 5 s is too short to reuse a connection between short rounds.
+    limits = httpx.Limits(max_connections=64, max_keepalive_connections=16, keepalive_expiry=60)
+    return _Client(
+        httpx.AsyncHTTPTransport(verify=context, proxy=proxy_config, trust_env=False, limits=limits)
     )
+
+
+class _Client(httpx.AsyncClient):
+    """A client that skips the cookie, redirect and authentication steps where it can."""
+
+    def __init__(self, transport: httpx.AsyncBaseTransport) -> None:
+        super().__init__(
+            headers={
+                "accept": "application/json",
+                "accept-encoding": "gzip",
+                "user-agent": USER_AGENT,
+            },
+            # Reject cookies, because a server could set a new one each round and grow the jar
+            # without limit.
+            cookies=CookieJar(policy=DefaultCookiePolicy(allowed_domains=[])),
+            transport=transport,
+            trust_env=False,
+            follow_redirects=False,
+            timeout=None,  # httpx's timeout is per read; `fetch` limits the whole request
+        )
+        self.__transport = transport
+
+    async def send(
+        self, request: httpx.Request, *, stream: bool = False, **options: Any
+    ) -> httpx.Response:
+        """Send a request. A URL's user and password become basic authentication, as usual."""
+        if not stream or options or request.url.userinfo or self.is_closed:
+            return await super().send(request, stream=stream, **options)
+        return await self.__transport.handle_async_request(request)
 
 
 async def fetch(
@@ -106,9 +126,10 @@ async def fetch(
     """
     try:
         async with asyncio.timeout(timeout_s):
-            address = httpx.URL(url).copy_merge_params(query) if query else url
+            address = _parse_url(url).copy_merge_params(query) if query else _parse_url(url)
             method = "GET" if payload is None else "POST"
-            async with client.stream(method, address, headers=headers, json=payload) as response:
+            request = client.build_request(method, address, headers=headers, json=payload)
+            async with aclosing(await client.send(request, stream=True)) as response:
                 if response.status_code != 200:
                     body = b""
                     with suppress(SourceError):

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import os
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -16,6 +14,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+import psutil
 import pytest
 
 from gossip_price.adapters.libp2p import LibP2pTransport, TransportFailedError
@@ -132,16 +131,7 @@ def is_connected_to(node: RunningNode, peers: set[str]) -> bool:
 
 def count_open_sockets_to(port: int) -> int:
     """Count this process's client sockets to a port, including those closed by the remote side."""
-    count = 0
-    for each in gc.get_objects():
-        # Not isinstance: it raises ReferenceError for a dead weak proxy left by another test.
-        if issubclass(type(each), socket.socket) and each.family == socket.AF_INET:
-            try:
-                peer = each.getpeername()
-            except OSError:
-                continue  # The socket is closed or listening.
-            count += isinstance(peer, tuple) and peer[1] == port
-    return count
+    return sum(each.raddr[1:] == (port,) for each in psutil.Process().net_connections("tcp4"))
 
 
 async def test_remote_close_leaves_no_socket_open() -> None:

@@ -30,7 +30,8 @@ from support.p2p.p2p_network import NETWORK, QUICK, RunningNode, peer_id, run_no
 from support.p2p.p2p_peer import MESHSUB, dial, listen, make_host, make_round_trip, run_peer
 
 TOPIC = make_message_topic(NETWORK)
-PASSIVE = replace(QUICK, connections_wanted=0)
+#: No background loop runs during a test, because each keeps its latest objects alive.
+QUIET = replace(QUICK, connections_wanted=0, announce_soon_s=600.0, ping_interval_s=600.0)
 HEADER = struct.Struct("!BBHII")
 DATA, WINDOW, SESSION_PING = range(3)
 SYN, ACK, FIN, RST = 1, 2, 4, 8
@@ -220,8 +221,7 @@ async def assert_no_growth(node: RunningNode, before: Counter[str], rounds: int)
 
 
 async def test_nothing_is_kept_of_peers_that_have_left() -> None:
-    quiet = replace(PASSIVE, announce_soon_s=600.0)
-    async with run_node(1, open_access=True, tuning=quiet) as node:
+    async with run_node(1, open_access=True, tuning=QUIET) as node:
         await use_every_protocol(node, 100)
         await asyncio.sleep(0.3)
         before = count_items(node.transport)
@@ -234,10 +234,9 @@ async def test_nothing_is_kept_of_the_streams_of_a_lasting_connection() -> None:
     async def echo(_peer: str, data: bytes) -> bytes:
         return data
 
-    quiet = replace(PASSIVE, announce_soon_s=600.0)
     async with (
-        run_node(1, respond=echo, tuning=quiet) as node,
-        run_node(2, respond=echo, bootstrap=(node.address,), tuning=quiet) as other,
+        run_node(1, respond=echo, tuning=QUIET) as node,
+        run_node(2, respond=echo, bootstrap=(node.address,), tuning=QUIET) as other,
     ):
         await until(lambda: bool(node.transport.get_peers() and other.transport.get_peers()))
         for number in range(41):

@@ -28,7 +28,7 @@ CONCURRENCY: Final = 3
 #: Files in descending order of duration. Unlisted files start last.
 _LONGEST: Final = (
     "test_kills", "test_postgres", "test_network", "test_stop", "test_kills_full_node",
-    "test_volume", "test_clock", "test_disk",
+    "test_volume", "test_clock", "test_transports", "test_disk",
 )  # fmt: skip
 _NO_TESTS_SELECTED: Final = 5
 

@@ -31,7 +31,11 @@ class _Networks:
             directory = self._stack.enter_context(tempfile.TemporaryDirectory(prefix="gp-h-"))
             current = self._stack.enter_context(HostileNetwork(Path(directory), choice))
             self._current = current
-        current.wait_until_healthy()
+        try:
+            current.wait_until_healthy()
+        except AssertionError as error:
+            error.add_note("last output of the network:\n" + "\n".join(current.text[-40:]))
+            raise
         return current
 
 

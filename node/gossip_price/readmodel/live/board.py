@@ -97,8 +97,10 @@ class LiveBoard:
                 self.publish_network_change()
             case _ if diagnostic.kind in _NETWORK_KINDS:
                 self.publish_network_change()
-        # Heartbeats cause a diagnostic event regularly, so no timer is needed.
-        self._disagreements.evaluate_due()
+        # Heartbeats cause a diagnostic event regularly, so no timer is needed. Events about
+        # single pairs come in thousands when a source fails.
+        if not diagnostic.pair:
+            self._disagreements.evaluate_due()
 
     def publish_network_change(self) -> None:
         """Publish a `network` event, which signals a change in member state or connectivity."""

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from importlib import import_module
+from importlib.util import LazyLoader, find_spec, module_from_spec
 from types import SimpleNamespace
 from typing import Any
 
@@ -30,6 +31,19 @@ def import_http_server() -> None:
         with _replacing({"uvicorn.main": SimpleNamespace(Server=None, main=None, run=None)}):
             uvicorn: Any = import_module("uvicorn")
         uvicorn.Server = import_module("uvicorn.server").Server
+
+
+def defer_python_protobuf() -> None:
+    """Load protobuf's pure Python messages only if they are used, which they are not with upb."""
+    package, name = "google.protobuf.internal", "python_message"
+    if f"{package}.{name}" in sys.modules:
+        return
+    spec = find_spec(f"{package}.{name}")
+    if spec is not None and spec.loader is not None:
+        spec.loader = LazyLoader(spec.loader)
+        module = sys.modules[spec.name] = module_from_spec(spec)
+        spec.loader.exec_module(module)
+        setattr(sys.modules[package], name, module)
 
 
 def freeze_imports() -> None:

@@ -48,6 +48,7 @@ def run(options: argparse.Namespace) -> int:
     from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
 
     footprint.import_http_server()
+    footprint.defer_python_protobuf()
     if settings.bootstrap:
         from gossip_price.runtime.app import run_bootstrap as run_process  # noqa: PLC0415  # see above
     else:

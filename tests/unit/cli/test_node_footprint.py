@@ -25,7 +25,7 @@ HEAVY = {
     *("pydantic", "pydantic_core", "yaml", "gossip_price.settings", "gossip_price.network.spec"),
     *("libp2p", "trio", "multiaddr", "netaddr", "websockets", "click", "rich", "pygments"),
     *("sqlalchemy", "alembic", "web3", "botocore", "eth_keyfile", "psutil", "cryptography.x509"),
-    "gossip_price.api.openapi",
+    *("gossip_price.api.openapi", "google.protobuf.text_format"),
 }
 RUN_NODE = """
 import sys

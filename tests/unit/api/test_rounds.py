@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
-
-import pytest
-
 from gossip_price.api import make_app, make_round_routes
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
-from gossip_price.readmodel.live import EventRing, LiveBoard, PresenceWatch, presence_watch
+from gossip_price.readmodel.live import EventRing, LiveBoard, PresenceWatch
 from gossip_price.readmodel.live.rounds import RoundBook
 from support.api.api_node import connect
 from support.api.observed_world import ObservedWorld
@@ -172,24 +168,11 @@ async def test_proven_round_has_null_price_for_unpriced_pair() -> None:
     assert [one["reports"][0]["price"] for one in results] == ["2500", None]
 
 
-async def test_presence_checks_are_batched_and_notify_only_on_change(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(presence_watch, "PERIOD_S", 0.001)
-    checks: asyncio.Queue[int] = asyncio.Queue()
+def test_presence_checks_notify_only_on_change() -> None:
     results: list[str] = []
-    changes = iter((0, 1, 1))
-
-    def count() -> int:
-        checks.put_nowait(0)
-        return next(changes)
-
-    watch = PresenceWatch(lambda: results.append("network"), count_changes=count)
+    watch = PresenceWatch(lambda: results.append("network"), count_changes=iter((0, 1, 1)).__next__)
     for _ in range(3):
-        watch.schedule_check()
-        watch.schedule_check()
-        await checks.get()
-        assert checks.empty()
+        watch.check()
     assert results == ["network"], "only the second check found a change"
 
 

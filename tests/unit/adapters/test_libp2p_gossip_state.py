@@ -101,12 +101,15 @@ def test_id_is_requested_from_three_peers_a_second(clock: Any) -> None:
 
 
 def list_ihaves(
-    clock: Any, authors: list[str], lacking: tuple[str, ...] = ()
+    clock: Any, authors: list[str], lacking: tuple[str, ...] = (), **options: Any
 ) -> list[tuple[float, set[str]]]:
     """Cache a message of each author, and return the time and recipients of each IHAVE."""
     cache = MessageCache()
     advertiser = Advertiser(
-        cache, plan=lambda _author, _topic: Plan((), lacking), get_subscribers=lambda _topic: PEERS
+        cache,
+        plan=lambda _author, _topic: Plan((), lacking),
+        get_subscribers=lambda _topic: PEERS,
+        **options,
     )
     ids = [b"%d" % number for number in range(len(authors))]
     for id_, author in zip(ids, authors, strict=True):
@@ -133,3 +136,9 @@ def test_peer_without_a_link_to_the_author_gets_three_ihaves(clock: Any) -> None
     sent = list_ihaves(clock, ["a"], lacking=("far",))
     assert [time_s for time_s, recipients in sent if "far" in recipients] == [1, 2, 3]
     assert [len(recipients) for _, recipients in sent] == [IHAVE_PEERS + 1, 1, 1]
+
+
+def test_unsampled_topic_is_advertised_only_to_peers_without_a_link(clock: Any) -> None:
+    assert list_ihaves(clock, ["a", "b"], unsampled={"topic"}) == []
+    sent = list_ihaves(clock, ["a"], lacking=("far",), unsampled={"topic"})
+    assert [recipients for _, recipients in sent] == [{"far"}] * 3

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import random
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from typing import Any, Final
 
 from gossip_price.adapters.libp2p.forwarding import Plan
@@ -40,8 +40,14 @@ class Advertiser:
         *,
         plan: Callable[[str, str], Plan],
         get_subscribers: Callable[[str], Iterable[str]],
+        unsampled: Container[str] = (),
     ) -> None:
-        """Create an advertiser that calls `plan(author, topic)` and `get_subscribers(topic)`."""
+        """Create an advertiser that calls `plan(author, topic)` and `get_subscribers(topic)`.
+
+        The topics in `unsampled` are advertised only to peers that are known to lack a link. This
+        suits messages that their authors repeat anyway.
+        """
+        self._unsampled = unsampled
         self._cache = cache
         self._plan = plan
         self._get_subscribers = get_subscribers
@@ -50,8 +56,11 @@ class Advertiser:
 
     def add(self, author: str, topic: str) -> bool:
         """Schedule the IHAVE for a newly cached message, and return whether `due_s` changed."""
+        is_needed = bool(self._plan(author, topic).advertise)
+        if topic in self._unsampled and not is_needed:
+            return False
         self._first_author = self._first_author or author
-        can_linger = author == self._first_author and not self._plan(author, topic).advertise
+        can_linger = author == self._first_author and not is_needed
         due_s = time.monotonic() + (IHAVE_LINGER_S if can_linger else IHAVE_INTERVAL_S)
         if self.due_s is not None and self.due_s <= due_s:
             return False
@@ -74,7 +83,7 @@ class Advertiser:
             recipients = {name for each in authors for name in self._plan(each, topic).advertise}
             if recipients:
                 self.due_s = now_s + IHAVE_INTERVAL_S
-            if not messages[-1].is_advertised:
+            if topic not in self._unsampled and not messages[-1].is_advertised:
                 subscribers = list(self._get_subscribers(topic))
                 recipients.update(random.sample(subscribers, min(IHAVE_PEERS, len(subscribers))))
             for cached in messages:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from functools import lru_cache
 from typing import Final, NamedTuple
 
 from gossip_price.adapters.libp2p.peerstore import ADDRESSES_MAX
@@ -46,6 +47,7 @@ def encode_announcement(addresses: Iterable[Address], hears: Iterable[str]) -> b
     return json.dumps(content, separators=(",", ":")).encode()
 
 
+@lru_cache(maxsize=1)  # The validator and then the receiver parse each announcement.
 def parse_announcement(data: bytes) -> Announcement | None:
     """Parse an announcement, or return None if it is invalid.
 

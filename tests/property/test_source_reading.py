@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import statistics
+from contextlib import suppress
 from decimal import Decimal, localcontext
 from fractions import Fraction
 
@@ -11,7 +12,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.sources.pricing import OUTLIER_SHARE, aggregate
+from gossip_price.adapters.sources.pricing import OUTLIER_SHARE, aggregate, price_directly
 from gossip_price.adapters.sources.response import (
     ParsedResponse,
     Quote,
@@ -19,7 +20,9 @@ from gossip_price.adapters.sources.response import (
     check_range,
     to_units,
 )
+from gossip_price.adapters.sources.table import find_table
 from gossip_price.core.types import PRICE_MAX
+from gossip_price.network.presets import PRESETS
 from gossip_price.network.sources import Reading
 from support.project.property_settings import examples
 
@@ -125,3 +128,41 @@ def test_price_is_the_median_without_outliers(prices: list[Decimal], min_sources
         median = statistics.median(kept.values())
         spread_bp = round((max(kept.values()) - min(kept.values())) * 10_000 / median)
     assert (seen.price, seen.spread_bp, seen.sources) == (median * 10**18, spread_bp, tuple(kept))
+
+
+RATES = st.builds("{}.{}".format, DIGITS, DIGITS) | st.sampled_from(["2", "1e3", "-1", "", None, 7])
+
+
+@EXAMPLES
+@given(st.dictionaries(st.sampled_from(["ETH", "BTC", "EUR"]), RATES), st.booleans())
+@example({"ETH": "0.0005", "BTC": "0.00002", "EUR": "0.9"}, True)
+def test_table_gives_the_quotes_and_prices_of_single_readings(
+    rates: dict[str, object], is_for_usd: bool
+) -> None:
+    ((_, readings),) = PRESETS["coinbase"].plan(["ETH-USD", "BTC-USD", "USD-EUR"])
+    table = find_table(readings)
+    assert table is not None
+    assert list(table.key_by_pair) == ["ETH-USD", "BTC-USD"], "USD-EUR is not inverted"
+    body = {"data": {"currency": "USD" if is_for_usd else "EUR", "rates": rates}}
+    parsed = ParsedResponse(json.dumps(body).encode())
+    expected = {}
+    for reading in readings:
+        with suppress(SourceError):
+            quote = parsed.read_quote(reading, "s")
+            check_range(quote.price)
+            if reading.is_inverted and rates[reading.path[-1]] != "1e3":
+                expected[reading.pair] = quote
+    quotes = parsed.read_table(table)
+    assert quotes.items() <= expected.items()
+    # Only numbers of unusual length are left to `read_quote`.
+    assert all(len(str(rates[pair[:3]])) > 40 for pair in expected.keys() - quotes.keys())
+    assert price_directly("a", quotes) == {
+        pair: aggregate(pair, {"a": quote}, 1).seen for pair, quote in quotes.items()
+    }
+
+
+def test_prices_with_a_book_or_timestamp_are_not_read_as_a_table() -> None:
+    bare = Reading("ETH-USD", ("ETH",))
+    assert find_table([bare]) is not None
+    for field in ("time_path", "volume_path", "bid_path", "change_path", "path"):
+        assert find_table([bare._replace(**{field: ("a|b",)})]) is None

@@ -26,9 +26,10 @@ from gossip_price.adapters.sources.response import (
     show,
 )
 from gossip_price.adapters.sources.stream_request import StreamRequest
+from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.core.types import Now
-from gossip_price.network.sources import Reading, Request, Source
+from gossip_price.network.sources import Request, Source
 from gossip_price.ports import Clock
 
 if TYPE_CHECKING:
@@ -105,6 +106,8 @@ class SourceClient:
         self._frozen = FrozenTickers()
         #: Each pair's result from the last response, and that response's origin time (monotonic).
         self._recent: dict[str, tuple[QuoteResult, int]] = {}
+        #: The table of each request for the current pairs, by URL.
+        self._tables: dict[str, tuple[Request, Table | None]] = {}
         #: The pairs of the last query.
         self._pairs: tuple[str, ...] = ()
 
@@ -128,6 +131,7 @@ class SourceClient:
             self._pairs = tuple(pairs)
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
             self._frozen.keep(pairs)
+            self._tables.clear()
         if unlisted := self._unlisted:
             results.update({pair: unlisted[pair][0] for pair in pairs if pair in unlisted})
         try:
@@ -300,7 +304,7 @@ class SourceClient:
             self.requests[outcome] += 1
         self._throttle.record_success()
         self.latency_ms = self._clock.now().mono_ms - start_ms
-        by_pair = self._read(parsed, request.readings, age_s * 1_000, context)
+        by_pair = self._read(parsed, request, age_s * 1_000, context)
         if not (parsed.lists_many or any(isinstance(one, Quote) for one in by_pair.values())):
             # An error object with several fields looks like a market list that lacks these pairs,
             # so do not conclude that they are unlisted.
@@ -333,20 +337,34 @@ class SourceClient:
     def _read(
         self,
         parsed: ParsedResponse,
-        readings: Sequence[Reading],
+        request: Request,
         cached_ms: int,
         context: _QueryContext,
     ) -> dict[str, QuoteResult]:
         now, time_unit = self._clock.now(), self.source.time_unit
+        readings, table = request.readings, self._find_table(request)
         results: dict[str, QuoteResult] = {}
+        if table is not None and cached_ms <= self._max_age_ms:
+            results.update(parsed.read_table(table))
+        if len(results) == len(readings):
+            return results
         for reading in readings:
-            pair = reading.pair
+            if (pair := reading.pair) in results:
+                continue
             try:
                 results[pair] = quote = parsed.read_quote(reading, time_unit)
                 self._check(pair, quote, cached_ms, now)
             except SourceError as error:
                 results[pair] = context.hide_secrets(error)
         return results
+
+    def _find_table(self, request: Request) -> Table | None:
+        if self.source.is_narrowed(self._pairs):
+            return None  # the URLs change with the unlisted pairs, so they cannot all be kept
+        known = self._tables.get(request.url)
+        if known is None or known[0] is not request:
+            known = self._tables[request.url] = request, find_table(request.readings)
+        return known[1]
 
     def _recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
         """Return a result that was received earlier, or the reason why it is not valid now."""

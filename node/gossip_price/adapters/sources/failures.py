@@ -8,7 +8,7 @@ from __future__ import annotations
 import logging
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
@@ -64,11 +64,16 @@ class Failures:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return {name: one.failing_since_ms / 1_000 for name, one in self._states.items()}
 
-    def record(self, results_by_pair: Mapping[str, QuoteResults]) -> None:
-        """Record an observation's results, and log new failures and recoveries."""
+    def record(
+        self, results_by_pair: Mapping[str, QuoteResults], flawless: Collection[str] = ()
+    ) -> None:
+        """Record an observation's results, and log new failures and recoveries.
+
+        `flawless` lists further pairs, for which every source had a valid quote.
+        """
         now = self._clock.now()
         errors: dict[str, dict[str, SourceError]] = {name: {} for name in self._states}
-        quotes = dict.fromkeys(self._states, 0)
+        quotes = dict.fromkeys(self._states, len(flawless))
         for pair, results in results_by_pair.items():
             for name, result in results.items():
                 if isinstance(result, SourceError):
@@ -81,14 +86,16 @@ class Failures:
                 self.outcomes[name, GOOD] += quotes[name]
             self.outcomes.update([(name, error.reason) for error in failing.values()])
             state.since_ms = {pair: state.since_ms.get(pair, now.wall_ms) for pair in failing}
-            for pair in [pair for pair in state.logged if pair not in results_by_pair]:
-                del state.logged[pair]  # the pair is no longer observed
+            good = []
+            for pair in [pair for pair in state.logged if pair not in failing]:
+                if pair in flawless or name in results_by_pair.get(pair, ()):
+                    good.append(pair)
+                elif pair not in results_by_pair:
+                    del state.logged[pair]  # the pair is no longer observed
             if quotes[name] or not failing:
                 state.failing_since_ms = 0
             elif not state.failing_since_ms:
                 state.failing_since_ms = now.wall_ms
-            good = [one for one in state.logged if one not in failing]
-            good = [one for one in good if name in results_by_pair[one]]
             _log_recovered(name, state, good, now.mono_ms)
             _log_failing(name, state, failing, now.mono_ms)
 

@@ -28,6 +28,7 @@ from gossip_price.adapters.sources.pricing import (
     compute_median,
     convert,
     derive,
+    price_directly,
 )
 from gossip_price.adapters.sources.response import Quote, SourceError, to_units
 from gossip_price.core.types import SourcePrice
@@ -186,8 +187,10 @@ class HttpPriceSource:
             )
         self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
-        #: The most recent observation's aggregated results, by pair.
+        #: The most recent observation's pairs, each with its aggregate or its direct quote.
+        self._newest_pairs: Sequence[str] = ()
         self._newest: Mapping[str, Aggregate] = {}
+        self._direct: Mapping[str, Quote] = {}
 
     @property
     def simulated(self) -> bool:
@@ -260,9 +263,12 @@ class HttpPriceSource:
                 )
             )
         self.observed_ms = self._clock.now().wall_ms
+        self._newest_pairs, self._direct = plan.all_pairs, self._find_direct(plan, by_source)
         self._newest = newest = self._aggregate_all(plan, by_source)
-        self._failures.record({pair: one.results for pair, one in newest.items()})
-        self.seen = tuple([newest[pair].seen for pair in pairs])
+        self._failures.record({pair: one.results for pair, one in newest.items()}, self._direct)
+        seen = price_directly(self._sources[0].name, self._direct)
+        seen.update({pair: one.seen for pair, one in newest.items()})
+        self.seen = tuple(map(seen.__getitem__, pairs))
         return self.seen
 
     def _count_needed(self, on_chain: Collection[str], good: Collection[str]) -> int:
@@ -288,6 +294,15 @@ class HttpPriceSource:
             and (not bounds.find_violation(result.price) or source.find_rate(pair))
         ]
 
+    def _find_direct(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Quote]:
+        """Return the quotes that need no aggregation, because the only source's quote is final."""
+        given = by_source[self._sources[0].name]
+        return {
+            pair: quote
+            for pair in plan.direct
+            if isinstance(quote := given[pair], Quote) and pair not in self._bounds
+        }
+
     def _compute_rates(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Decimal]:
         """Return the prices of the conversion rates, from the quotes that need no conversion."""
         prices: dict[str, Decimal] = {}
@@ -309,12 +324,18 @@ class HttpPriceSource:
         return prices
 
     def _aggregate_all(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Aggregate]:
-        """Aggregate the conversion rates first, then the requested pairs, then derived pairs."""
+        """Aggregate the conversion rates first, then the requested pairs, then derived pairs.
+
+        The pairs with a direct quote are omitted.
+        """
         prices = self._compute_rates(plan, by_source)
-        by_pair: dict[str, dict[str, QuoteResult]] = {pair: {} for pair in plan.all_pairs}
+        by_pair: dict[str, dict[str, QuoteResult]] = {
+            pair: {} for pair in filterfalse(self._direct.__contains__, plan.all_pairs)
+        }
         for name, given in by_source.items():
-            for pair, result in given.items():
-                by_pair[pair][name] = result
+            for pair, results in by_pair.items():
+                if pair in given:
+                    results[name] = given[pair]
             for pair, rate in plan.by_source[name].rates.items():
                 by_pair[pair][name] = convert(given[pair], rate, prices)
         aggregated: dict[str, Aggregate] = {}
@@ -338,15 +359,18 @@ class HttpPriceSource:
         If `pair` is given, only that pair, its components and its conversion rates are included.
         """
         all_pairs = (
-            self._newest
+            self._newest_pairs
             if pair is None
             else list_requested_pairs((pair,), self._sources, self._parts)
         )
         described: list[SourceAnswer] = []
         for one in all_pairs:
-            if one not in self._newest:
+            found = self._newest.get(one)
+            if one in self._direct:
+                found = aggregate(one, {self._sources[0].name: self._direct[one]}, 1)
+            if found is None:
                 continue
-            median, results = self._newest[one].price, self._newest[one].results
+            median, results = found.price, found.results
             quotes = {name: _get_quote(result) for name, result in results.items()}
             received = sorted(quote.price for quote in quotes.values() if quote is not None)
             if median is None and received:

@@ -36,6 +36,12 @@ class Plan:
         rates = {rate for one in self.by_source.values() for rate in one.rates.values()}
         #: The pairs from which the conversion rates are computed.
         self.rate_parts = list_requested_pairs(rates, (), derived)
+        #: The pairs whose price is the only source's quote, unless bounds apply.
+        self.direct: tuple[str, ...] = ()
+        if len(sources) == 1:
+            (only,) = self.by_source.values()
+            others = {*only.rates, *(part for parts in derived.values() for part in parts)}
+            self.direct = tuple(pair for pair in only.requested if pair not in others)
         #: The on-chain sources of each required pair that is only a component of derived pairs.
         self.on_chain = {
             pair: names

@@ -77,11 +77,6 @@ def aggregate(
     # Bounds come first, so that an out-of-bounds price cannot make a valid one an outlier.
     if bounds is not UNBOUNDED:
         results = {name: _apply_bounds(one, bounds) for name, one in results.items()}
-    if len(results) == 1 == min_sources:
-        (only,) = results.values()
-        if isinstance(only, Quote):
-            seen = SourcePrice(pair, to_units(only.price), 0, tuple(results))
-            return Aggregate(only.price, seen, results)
     good = {name: one for name, one in results.items() if isinstance(one, Quote)}
     prices = sorted([one.price for one in good.values()])
     if len(prices) > 1 and (outliers := _find_outliers(good, prices)):
@@ -94,6 +89,12 @@ def aggregate(
     spread_bp = round(ARITHMETIC.divide((prices[-1] - prices[0]) * 10_000, median))
     seen = SourcePrice(pair, to_units(median), spread_bp, tuple(sorted(good)))
     return Aggregate(median, seen, results)
+
+
+def price_directly(name: str, quotes: Mapping[str, Quote]) -> dict[str, SourcePrice]:
+    """Return what `aggregate` sees for pairs that have no bounds and only the source `name`."""
+    names = (name,)
+    return {pair: SourcePrice(pair, to_units(one.price), 0, names) for pair, one in quotes.items()}
 
 
 def derive(

@@ -15,6 +15,7 @@ from typing import Final
 
 from msgspec import Struct
 
+from gossip_price.adapters.sources.table import Table
 from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX
 from gossip_price.network.conversions import ARITHMETIC
 from gossip_price.network.sources import ONLY, Reading
@@ -113,8 +114,6 @@ class ParsedResponse:
         #: Whether a failed lookup searched a container large enough to be a market list.
         self.lists_many = False
         self._body_excerpt = f" in {show(body)}" if len(body) <= _SHOWN_MAX else ""
-        #: The echoes that were last found, which are usually the same for all pairs.
-        self._confirmed: object = ()
         #: Cached results of `_search` by (container id, path element).
         self._found: dict[tuple[int, str], tuple[object, int]] = {}
         #: Cached indexes by (list id, key), because many pairs are looked up in the same list.
@@ -126,7 +125,7 @@ class ParsedResponse:
         The returned price is finite, positive, of bounded magnitude and within the book. Raises
         `SourceError` otherwise, or if the response is for another pair or shows a dead market.
         """
-        if reading.echoes != self._confirmed:
+        if reading.echoes:
             self._check_echoes(reading)
         price = _read_price(self._follow(reading.path, reading.pair_elements))
         book = self._read_book(reading) if reading.bid_path else None
@@ -155,13 +154,34 @@ class ParsedResponse:
             raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
         return quote
 
+    def read_table(self, table: Table) -> dict[str, Quote]:
+        """Return the table's plainly written prices that `read_quote` and `check_range` accept.
+
+        The other pairs are omitted, and `read_quote` gives their result.
+        """
+        try:
+            self._check_echoes(table.sample)
+            entries = self._follow(table.sample.path[:-1])
+        except SourceError:
+            return {}
+        if not isinstance(entries, dict):
+            return {}
+        quotes = {}
+        is_inverted, is_plain = table.sample.is_inverted, _PLAIN.fullmatch
+        for pair, key in table.key_by_pair.items():
+            text = entries.get(key)
+            if isinstance(text, str) and is_plain(text) and (number := Decimal(text)):
+                price = invert_rate(number) if is_inverted else number
+                if _LOWEST <= price <= _HIGHEST:
+                    quotes[pair] = Quote(price)
+        return quotes
+
     def _check_echoes(self, reading: Reading) -> None:
         for path, expected in reading.echoes:
             found = self._follow(path)
             if found != expected:
                 detail = f"{_name(path)} is {show(found)}, not {expected}"
                 raise SourceError("wrong_pair", detail)
-        self._confirmed = reading.echoes
 
     def _read_book(self, reading: Reading) -> tuple[Decimal, Decimal] | None:
         """Return the best orders in ascending order, or None if the response has neither field.

@@ -43,21 +43,23 @@ def run(options: argparse.Namespace) -> int:
     except OSError as error:
         sys.stderr.write(f"{error}\n")
         return 1
-    # These imports are deferred so that invalid settings are reported quickly and a bootstrap node
-    # does not load the modules of a member.
-    from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
-
+    footprint.import_http_client()
     footprint.import_http_server()
     footprint.defer_python_protobuf()
+    # These imports are deferred so that they follow the steps above, invalid settings are reported
+    # quickly, and a bootstrap node does not load the modules of a member.
+    from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
+    from gossip_price.runtime.app import load_transport  # noqa: PLC0415  # see above
+
     if settings.bootstrap:
         from gossip_price.runtime.app import run_bootstrap as run_process  # noqa: PLC0415  # see above
     else:
-        footprint.import_http_client()
         from gossip_price.runtime.member import run_member as run_process  # noqa: PLC0415  # see above
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
-    footprint.freeze_imports()
     try:
+        load_transport(settings.transport)  # fails before the journal is opened
+        footprint.freeze_imports()
         asyncio.run(run_process(settings))
     except (
         SettingsError,

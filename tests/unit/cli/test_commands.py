@@ -7,10 +7,12 @@ import signal
 import subprocess
 import sys
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from gossip_price.cli import COMMANDS, node, run
+from gossip_price.network.spec_transport import TransportName
 from gossip_price.ports import ForeignJournalError, JournalError
 
 
@@ -79,11 +81,14 @@ def test_node_exit_code_shows_whether_a_restart_could_help(
         raise error
 
     word = SimpleNamespace(value="any")
-    settings = SimpleNamespace(log_format=word, log_level=word, bootstrap=False)
+    settings = SimpleNamespace(
+        log_format=word, log_level=word, bootstrap=False, transport=TransportName.BUILTIN
+    )
     monkeypatch.setattr(node, "load_config", lambda _environment, _config: settings)
     monkeypatch.setitem(
         sys.modules, "gossip_price.runtime.member", SimpleNamespace(run_member=run_member)
     )
     monkeypatch.setattr("gossip_price.log_format.configure_logs", lambda *_given: None)
+    monkeypatch.setattr(node, "footprint", Mock())  # it would alter this process
     assert node.run(argparse.Namespace(config=None)) == code
     assert capsys.readouterr().err == f"{error}\n"

@@ -185,8 +185,18 @@ def get_address(secret: bytes) -> bytes:
 
 def sign(secret: bytes, digest: bytes) -> bytes:
     """Sign a 32-byte digest: r ‖ s ‖ v, 65 bytes, v 27 or 28, low s, RFC 6979."""
-    raw = PrivateKey(secret).sign_recoverable(digest, hasher=None)
-    return raw[:64] + bytes([raw[64] + _ELECTRUM_OFFSET])
+    return make_signer(secret)(digest)
+
+
+def make_signer(secret: bytes) -> Callable[[bytes], bytes]:
+    """Return `sign` for one key. Loading a key costs twice as much as a signature."""
+    key = PrivateKey(secret)
+
+    def sign_digest(digest: bytes) -> bytes:
+        raw = key.sign_recoverable(digest, hasher=None)
+        return raw[:64] + bytes([raw[64] + _ELECTRUM_OFFSET])
+
+    return sign_digest
 
 
 def recover(digest: bytes, signature: bytes) -> bytes:

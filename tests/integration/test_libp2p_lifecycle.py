@@ -38,17 +38,14 @@ TESTS = Path(__file__).resolve().parents[1]
 
 
 @asynccontextmanager
-async def run_process(
-    number: int, bootstrap: str, transport: str
-) -> AsyncIterator[asyncio.subprocess.Process]:
-    """Run a test node in a subprocess, and yield the process once the node is listening."""
+async def run_process(number: int, bootstrap: str) -> AsyncIterator[asyncio.subprocess.Process]:
+    """Run a built-in test node in a subprocess, and yield the process once it is listening."""
     paths = [str(TESTS), str(TESTS.parent / "node")]
     process = await asyncio.create_subprocess_exec(
         sys.executable,
         str(TESTS / "support/p2p/p2p_process.py"),
         str(number),
         bootstrap,
-        transport,
         env={**os.environ, "PYTHONPATH": os.pathsep.join(paths)},
         stdout=subprocess.PIPE,
     )
@@ -63,9 +60,9 @@ async def run_process(
         await process.wait()
 
 
-async def test_disconnects_peer_that_stops_answering_pings(transport: str) -> None:
+async def test_disconnects_peer_that_stops_answering_pings() -> None:
     tuning = replace(QUICK, ping_interval_s=0.3)
-    async with run_node(1, tuning=tuning) as hub, run_process(2, hub.address, transport) as process:
+    async with run_node(1, tuning=tuning) as hub, run_process(2, hub.address) as process:
         await until(lambda: peer_id(2) in hub.transport.get_peers())
         process.send_signal(signal.SIGSTOP)
         await until(lambda: peer_id(2) not in hub.transport.get_peers())
@@ -102,10 +99,10 @@ async def test_responsive_peer_stays_connected() -> None:
         assert hub.count("dead_connections") == leaf.count("dead_connections") == 0
 
 
-async def test_killed_peer_is_removed_and_can_reconnect(transport: str) -> None:
+async def test_killed_peer_is_removed_and_can_reconnect() -> None:
     async with run_node(1) as hub:
         for _ in range(2):
-            async with run_process(2, hub.address, transport) as process:
+            async with run_process(2, hub.address) as process:
                 await until(lambda: peer_id(2) in hub.transport.get_peers())
                 process.kill()
                 await until(lambda: peer_id(2) not in hub.transport.get_peers())

@@ -1,6 +1,6 @@
 """A test node in a separate process, which tests can suspend or kill.
 
-`python p2p_process.py NUMBER BOOTSTRAP TRANSPORT` prints the node's address and runs until killed.
+`python p2p_process.py NUMBER BOOTSTRAP` prints the node's address and runs until it is killed.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import sys
 
-from support.p2p.p2p_network import TRANSPORTS, run_node, select_transports
+from support.p2p.p2p_network import run_node
 
 
 async def main(number: int, bootstrap: str) -> None:
@@ -18,5 +18,4 @@ async def main(number: int, bootstrap: str) -> None:
 
 
 if __name__ == "__main__":
-    TRANSPORTS[:] = select_transports(sys.argv[3])
     asyncio.run(main(int(sys.argv[1]), sys.argv[2]))

@@ -82,6 +82,7 @@ class Gossip:
             self._processes,
             self._rules,
             counters,
+            unsampled=list(topics)[:-1],
             on_mesh_changed=self._check_direct_peers,
         )
         self._pubsub = _Pubsub(host.library, self._router, self._rules, set(topics))

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from collections import UserDict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Any, Final
 
 import trio
@@ -73,9 +73,13 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
         rules: MessageRules,
         counters: Counters,
         *,
+        unsampled: Container[str],
         on_mesh_changed: Callable[[], None],
     ) -> None:
-        """Create a router for the connected `processes`, which are keyed by the library's ids."""
+        """Create a router for the connected `processes`, which are keyed by the library's ids.
+
+        `unsampled` is passed to the `Advertiser`.
+        """
         super().__init__(
             PROTOCOLS,
             degree=_UNLIMITED,
@@ -95,7 +99,7 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
         self._counters = counters
         self._on_mesh_changed = on_mesh_changed
         self._advertiser = Advertiser(
-            self.cache, plan=self._plan, get_subscribers=self._get_subscribers
+            self.cache, plan=self._plan, get_subscribers=self._get_subscribers, unsampled=unsampled
         )
 
     # --- sending --------------------------------------------------------------------------------

@@ -76,13 +76,13 @@ async def test_message_reaches_peer_that_its_author_skips() -> None:
 async def test_gossip_resumes_after_partition_heals() -> None:
     async with AsyncExitStack() as stack:
         quick = replace(QUICK, ping_interval_s=0.2)
-        left = await stack.enter_async_context(run_node(1, tuning=quick))
+        # The relay is the only path, because both nodes announce a dead address.
+        dead = ("/ip4/127.0.0.1/tcp/1",)
+        left = await stack.enter_async_context(run_node(1, tuning=quick, announce=dead))
         relay = await stack.enter_async_context(run_relay(left.port))
         bridge = f"/ip4/127.0.0.1/tcp/{relay.port}/p2p/{peer_id(1)}"
-        # The relay is the only path: node 2 learns no other address and announces a dead one.
-        alone = replace(quick, announce_soon_s=600.0)
         right = await stack.enter_async_context(
-            run_node(2, bootstrap=(bridge,), tuning=alone, announce=("/ip4/127.0.0.1/tcp/1",))
+            run_node(2, bootstrap=(bridge,), tuning=quick, announce=dead)
         )
         await publish_until_received(left, [right], b"whole")
         relay.is_open = False

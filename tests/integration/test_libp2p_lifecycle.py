@@ -225,7 +225,8 @@ def has_first(node: RunningNode, number: int, address: str) -> bool:
 
 
 async def test_moved_bootstrap_node_is_found_through_its_announcement() -> None:
-    async with run_node(1, is_bootstrap=True) as boot, AsyncExitStack() as stack:
+    pod = ("/ip4/127.0.0.1/tcp/1",)  # Node 3 would otherwise reconnect to the real address at once.
+    async with run_node(1, is_bootstrap=True, announce=pod) as boot, AsyncExitStack() as stack:
         near = await stack.enter_async_context(run_node(2, bootstrap=(boot.address,)))
         async with run_relay(boot.port) as balancer:
             before = f"/ip4/127.0.0.1/tcp/{balancer.port}/p2p/{peer_id(1)}"
@@ -296,6 +297,22 @@ async def test_close_flushes_messages_disconnects_and_ends_wait_failed() -> None
         await leaver.transport.aclose()
         with pytest.raises(ConnectionError):
             await leaver.transport.publish(b"too late")
+
+
+async def test_last_messages_of_a_peer_are_delivered_even_if_the_node_stalls() -> None:
+    def admit(_author: str, data: bytes) -> bool:
+        if data == b"last 100":
+            time.sleep(2.1)  # like a long garbage collection or CPU throttling
+        return True
+
+    async with run_node(1, admit) as hub, run_node(2, bootstrap=(hub.address,)) as leaver:
+        await publish_until_received(leaver, [hub], b"path")
+        last = [b"last %d" % number for number in range(200)]
+        for data in last:
+            await leaver.transport.publish(data)
+        await leaver.transport.aclose()
+        await until(lambda: not hub.transport.get_peers())
+        assert hub.payloads >= set(last)
 
 
 async def test_closing_unstarted_transport_returns_immediately() -> None:

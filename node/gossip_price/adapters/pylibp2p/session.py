@@ -49,8 +49,10 @@ from gossip_price.adapters.rate_limiter import LeakyBucket
 _HEADER: Final = struct.Struct(YAMUX_HEADER_FORMAT)
 #: The values of this module's pings start here, above those of the library's own.
 _PING_VALUES: Final = 2**31
-#: Time to process what a peer sent before it disconnected. The library would discard it.
-LINGER_S: Final = 0.5
+#: Time to process what a peer sent before it disconnected, which the library would discard. It is
+#: counted in steps, so that a stall of this process uses up only one.
+LINGER_STEPS: Final = 200
+LINGER_STEP_S: Final = 0.01
 #: A stream that takes a connection's unread bytes over this is reset. Both the gossip stream and a
 #: sync response can fill their windows while other streams have a few bytes.
 UNREAD_MAX: Final = UNREAD_BYTES_MAX + WINDOW_BYTES // 4
@@ -264,7 +266,7 @@ class _FrameFilter:
 
     async def _linger(self) -> None:
         session = self._session
-        with trio.move_on_after(LINGER_S):
-            # There is no event to wait for.
-            while session.unread or not all(each.is_idle for each in session.streams.values()):  # noqa: ASYNC110
-                await trio.sleep(0.01)
+        for _ in range(LINGER_STEPS):
+            if not session.unread and all(each.is_idle for each in session.streams.values()):
+                return
+            await trio.sleep(LINGER_STEP_S)

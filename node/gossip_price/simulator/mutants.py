@@ -138,6 +138,8 @@ MUTANTS: Final = (
            _only("kill")),
     Mutant("penalise messages from a slow clock", "blame", proofs.reject_stale,
            _only("clock", "stop", "slow")),
+    Mutant("delay a heartbeat until a distant round", "announcing", rounds.announce_in_any_round,
+           _honest()),
     # --- settle
     Mutant("store before settlement", "settling", storing.store_unsettled),
     Mutant("settle on first proven", "settling", storing.settle_on_first_proven),

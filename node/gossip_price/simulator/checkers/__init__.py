@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from gossip_price.simulator.checkers.ability import AbilityChecker
 from gossip_price.simulator.checkers.agreement import AgreementChecker
+from gossip_price.simulator.checkers.announcing import AnnouncingChecker
 from gossip_price.simulator.checkers.bounds import BoundsChecker
 from gossip_price.simulator.checkers.checker import Checker, Setting, Violation
 from gossip_price.simulator.checkers.cost import CostChecker
@@ -40,6 +41,7 @@ def make_checkers(setting: Setting) -> list[Checker]:
         WriteOrderChecker,
         ScanOrderChecker,
         AgreementChecker,
+        AnnouncingChecker,
         PenaltyChecker,
         RevocationChecker,
     )

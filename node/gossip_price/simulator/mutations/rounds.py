@@ -9,6 +9,7 @@ from typing import Any
 from gossip_price.core import consensus, observations, validation
 from gossip_price.core import events as ev
 from gossip_price.core.consensus import Consensus
+from gossip_price.core.heartbeats import HeartbeatTimer
 from gossip_price.core.observations import compute_report
 from gossip_price.core.rounds import Round
 from gossip_price.core.types import ACCEPT, Now
@@ -130,3 +131,12 @@ count_observer_twice = _check_less(distinct=False)
 take_old_observations = _check_less(of_round=False)
 take_unsigned_observations = _check_less(signed=False)
 sign_anything = _check_less(following=False)
+
+
+def announce_in_any_round() -> AbstractContextManager[None]:
+    """Let a heartbeat wait for the next observation, however late its round starts."""
+
+    def wait(self: Any, document: Any, next_round_ms: int, mono_ms: int) -> None:
+        self._share_ms = self._busy_ms = next_round_ms
+
+    return changed(HeartbeatTimer, "wait_for_observation", wait)

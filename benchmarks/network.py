@@ -4,7 +4,7 @@
     make bench ARGS='--nodes 20'
     make bench ARGS='--pairs 200 --seconds 600'        200 pairs for ten minutes
     make bench ARGS='--interval 600'                   idle nodes, measured between two rounds
-    make bench ARGS='--transport py-libp2p'
+    make bench ARGS='--transport builtin py-libp2p'    one network for each, side by side
     make bench ARGS='--nodes 10 --against ../before'   compare with another checkout
 
 Counts are comparable between runs, but times and CPU use are noisy. The ratios from `--against` are
@@ -87,7 +87,9 @@ class Reading:
         return sum(metrics.get(name, 0.0) for metrics in self.nodes)
 
 
-def start(code: Path, port: int, options: argparse.Namespace, stack: ExitStack) -> Trial:
+def start(
+    code: Path, transport: str | None, port: int, options: argparse.Namespace, stack: ExitStack
+) -> Trial:
     """Start a database and a network. Closing `stack` stops them."""
     directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gp-bench-")))
     settings = {"log_statement": "all", "log_parameter_max_length": "0"}
@@ -99,8 +101,8 @@ def start(code: Path, port: int, options: argparse.Namespace, stack: ExitStack) 
         "--database", server.start(), "--data", str(directory / "data"), "--port", str(port),
         "--pairs", str(options.pairs),
     )  # fmt: skip
-    if options.transport and code == ROOT:
-        arguments += ("--transport", options.transport)
+    if transport:
+        arguments += ("--transport", transport)
     network = stack.enter_context(LiveNetwork(*arguments, port=port, code=code))
     return Trial(network, server, range(1, options.nodes + 1))
 
@@ -300,14 +302,17 @@ def show(columns: Mapping[str, Mapping[str, float]]) -> None:
 
 def run(options: argparse.Namespace) -> None:
     """Run the networks side by side and print their figures."""
-    checkouts = [ROOT, *([options.against.resolve()] if options.against else [])]
+    names = options.transport or ["here"]
+    variants = [(ROOT, transport) for transport in options.transport or [None]]
+    if options.against:
+        variants.append((options.against.resolve(), None))
     interval, size = options.interval, options.nodes + 1
     seconds = options.seconds - options.seconds % interval or options.seconds
     with ExitStack() as stack, ThreadPoolExecutor() as pool:
-        port = find_free_ports(size * len(checkouts))
+        port = find_free_ports(size * len(variants))
         trials = [
-            start(code, port + number * size, options, stack)
-            for number, code in enumerate(checkouts)
+            start(code, transport, port + number * size, options, stack)
+            for number, (code, transport) in enumerate(variants)
         ]
         list(pool.map(wait_until_connected, trials))
         begin = choose_start_time(time.time() + options.warmup, interval, seconds)
@@ -318,16 +323,18 @@ def run(options: argparse.Namespace) -> None:
         after = list(pool.map(read, trials))
         compute = partial(compute_figures, rounds=rounds, pairs=options.pairs)
         columns = list(pool.map(compute, trials, before, after))
-    shown: dict[str, Mapping[str, float]] = {"here": columns[0]}
+    shown = list(zip(names, columns, strict=False))
     if options.against:
-        ours, theirs = columns
-        shown[options.against.name] = theirs
-        shown["ratio"] = {name: ours[name] / theirs[name] for name in ours if theirs.get(name)}
+        theirs = columns.pop()
+        shown.append((options.against.name, theirs))
+        shown += [
+            (f"{name} ×", {key: ours[key] / theirs[key] for key in ours if theirs.get(key)})
+            for name, ours in zip(names, columns, strict=True)
+        ]
     period = f"{len(rounds)} rounds" if rounds else "between two rounds"
     setup = f"{options.nodes} nodes, {options.pairs} pair{'s' * (options.pairs > 1)}"
-    setup += f", transport {options.transport}" if options.transport else ""
     print(f"{setup}, every {interval} s; {period}, {seconds} s")
-    show(shown)
+    show(dict(shown))
 
 
 def main() -> None:
@@ -349,7 +356,10 @@ def main() -> None:
         f" nothing is stored in the first {SETTLE_S}",
     )
     parser.add_argument(
-        "--transport", help="as for `gossip-price up`; it does not apply to --against"
+        "--transport",
+        nargs="+",
+        choices=("builtin", "py-libp2p", "mixed"),
+        help="run this checkout once with each of these transports",
     )
     parser.add_argument(
         "--against",

@@ -261,6 +261,21 @@ async def test_dht_lists_servers_and_peers_that_name_no_protocols_but_not_client
             assert (first, sorted(others)) == (encode_id(number), sorted(servers))
 
 
+async def test_dns_name_that_violates_idna_breaks_neither_the_dht_nor_identify() -> None:
+    address = b"\x36\x10eu--west.example\x06\x00\x07"
+    handler = identify_as(Identify(listen_addrs=[address], protocols=[DHT]))
+    async with (
+        run_node(1, tuning=PASSIVE) as node,
+        run_peer(2, node, {IDENTIFY: handler}),
+        run_peer(3, node) as (host, peer),
+    ):
+        node.transport.announce([f"/dns4/eu--east.example/tcp/7/p2p/{peer_id(1)}"])
+        await until_listed(host, peer, b"key", 2, address)
+        stream = await send_and_half_close(host, peer, IDENTIFY, b"")
+        (message,) = await read_to_fin(stream, Identify)
+        assert make_address(node.port) in message.listen_addrs
+
+
 async def test_dht_client_that_the_node_dialed_is_not_listed() -> None:
     message = Identify(listen_addrs=[make_address(2)], protocols=[PING])
     client = make_host(2, {IDENTIFY: identify_as(message)})

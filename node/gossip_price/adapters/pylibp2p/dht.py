@@ -23,7 +23,7 @@ from libp2p.peer.peerstore import PeerStore
 from libp2p.utils.varint import decode_varint_with_size, read_varint_prefixed_bytes_limited
 from multiaddr import Multiaddr
 
-from gossip_price.adapters.libp2p.addresses import decode_multiaddrs
+from gossip_price.adapters.libp2p.addresses import decode_multiaddrs, encode_multiaddr
 from gossip_price.adapters.libp2p.channel import ProtocolError
 from gossip_price.adapters.libp2p.delimited import decode, encode_delimited
 from gossip_price.adapters.libp2p.dht import (
@@ -40,9 +40,9 @@ from gossip_price.adapters.libp2p.identity import format_peer_id
 from gossip_price.adapters.libp2p.schemas import DhtMessage
 from gossip_price.adapters.pylibp2p.host import Host
 from gossip_price.adapters.pylibp2p.stream import TrioStream
+from gossip_price.network.multiaddrs import parse_multiaddr
 
 _KEY_BYTES_MAX: Final = 50
-_parse_address = lru_cache(maxsize=1024)(Multiaddr)
 
 
 class Dht:
@@ -216,6 +216,12 @@ class _Query:
     async def close(self) -> None:
         # The lookup does not wait for the peer to close its side.
         self._stream.stream.leave()
+
+
+@lru_cache(maxsize=1024)
+def _parse_address(text: str) -> Any:
+    # The library's parser of the text form refuses some valid DNS names, such as eu--west.example.
+    return Multiaddr(encode_multiaddr(parse_multiaddr(text)))
 
 
 async def _read_message(stream: TrioStream, bytes_max: int) -> Any:

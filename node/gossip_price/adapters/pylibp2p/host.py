@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 from weakref import WeakSet
@@ -116,7 +117,7 @@ class Host:
         swarm = _Swarm(own, peerstore, upgrader=None, connection_config=config)
         host = BasicHost(
             swarm,
-            addrs_factory=lambda _: [Multiaddr(str(each)) for each in self._announced],
+            addrs_factory=lambda _: _convert_addresses(self._announced),
             disable_identify_address_discovery=True,
         )
         swarm.set_stream_handler(self._accept_stream)
@@ -367,6 +368,15 @@ class Host:
         for waiter in closing:
             waiter.cancel()
         await GUEST.leave()
+
+
+def _convert_addresses(addresses: Iterable[Address]) -> list[Multiaddr]:
+    """Return the addresses that the library accepts. It refuses DNS names that violate IDNA."""
+    converted = []
+    for address in addresses:
+        with suppress(ValueError):
+            converted.append(Multiaddr(str(address)))
+    return converted
 
 
 async def _agree(connection: Any, protocol: str) -> None:

@@ -10,7 +10,12 @@ from typing import Final
 
 from gossip_price.formats.json_values import decode_json, get_field, normalize_address, read_list
 from gossip_price.network.document import DocumentError, Member
-from gossip_price.network.keys import KeyFormatError, format_address, parse_address, parse_peer_id
+from gossip_price.network.keys import (
+    KeyFormatError,
+    format_address,
+    parse_address,
+    parse_member_peer_id,
+)
 from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 MEMBER_METAVAR: Final = "ADDRESS,PEERID|FILE"
@@ -83,7 +88,7 @@ def _read_value(option: str, text: str) -> list[Member]:
 def _make_member(name: str, address: str, peer_id: str, hint: str = "") -> Member:
     _refuse_secret(name, peer_id)
     try:
-        return Member(_read_address(name, address), parse_peer_id(peer_id.strip()))
+        return Member(_read_address(name, address), parse_member_peer_id(peer_id.strip()))
     except KeyFormatError as error:
         raise DocumentError(f"{name}: {error}{hint}") from error
 

@@ -14,7 +14,12 @@ from typing import Any, Final, Self, TypeVar
 import msgspec
 
 from gossip_price.crypto import compute_domain_separator, keccak256
-from gossip_price.network.keys import KeyFormatError, format_address, parse_address, parse_peer_id
+from gossip_price.network.keys import (
+    KeyFormatError,
+    format_address,
+    parse_address,
+    parse_member_peer_id,
+)
 from gossip_price.network.multiaddrs import check_full
 from gossip_price.network.protocols import PROTOCOL_MAX, PROTOCOL_SHORT_SYMBOLS, has_short_symbol
 
@@ -251,7 +256,7 @@ def _check_members(document: Document, require: Any) -> None:
         try:
             addresses.append(parse_address(member.address))
             spelled = format_address(addresses[-1]) == member.address
-            peer_id = parse_peer_id(member.peer_id)
+            peer_id = parse_member_peer_id(member.peer_id)
         except KeyFormatError as error:
             require(False, f"members[{position}]", member.address, str(error))
         else:

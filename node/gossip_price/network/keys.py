@@ -106,6 +106,20 @@ def parse_peer_id(text: str) -> str:
     return text.rstrip() if text.startswith("1") else str(base58.b58encode(raw), "ascii")
 
 
+def parse_member_peer_id(text: str) -> str:
+    """Return the base58 form of a member's peer id. Raises KeyFormatError.
+
+    The key must be secp256k1, because released nodes and verifiers reject an epoch with any other.
+    """
+    peer_id = parse_peer_id(text)
+    if not peer_id.startswith("16Uiu2"):
+        raise KeyFormatError(
+            f"a member's peer id must be that of a secp256k1 key (16Uiu2…), not {text!r};"
+            " create one with `gossip-price keys new`"
+        )
+    return peer_id
+
+
 def normalize_peer_id(text: str) -> str:
     """Return the base58 form of a peer id, or `text` itself if it is not a supported one."""
     if text.startswith("1"):

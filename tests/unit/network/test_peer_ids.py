@@ -38,6 +38,7 @@ FORMS = [
     ),
 ]
 ED25519, ED25519_CID = FORMS[0][:2]
+SECP256K1, SECP256K1_CID = FORMS[1][:2]
 
 
 @pytest.mark.parametrize(("text", "base58"), [(text, row[0]) for row in FORMS for text in row])
@@ -77,10 +78,12 @@ def replace_peer_id(text: str) -> dict[str, Any]:
     return mapping
 
 
-def test_epoch_accepts_an_ed25519_member_only_in_base58() -> None:
-    assert Document.parse(replace_peer_id(ED25519)).index_by_peer[ED25519] == 0
-    with pytest.raises(DocumentError, match=f"expected the peer id in base58, {ED25519}"):
-        Document.parse(replace_peer_id(ED25519_CID))
+def test_epoch_accepts_only_secp256k1_members_in_base58() -> None:
+    assert Document.parse(replace_peer_id(SECP256K1)).index_by_peer[SECP256K1] == 0
+    with pytest.raises(DocumentError, match=f"expected the peer id in base58, {SECP256K1}"):
+        Document.parse(replace_peer_id(SECP256K1_CID))
+    with pytest.raises(DocumentError, match="a member's peer id must be that of a secp256k1 key"):
+        Document.parse(replace_peer_id(ED25519))
 
 
 def test_network_file_admits_a_listener_given_as_a_cid() -> None:
@@ -88,9 +91,14 @@ def test_network_file_admits_a_listener_given_as_a_cid() -> None:
     assert ED25519 in get_admitted(chain, Peers(listeners=(ED25519_CID,)), 0)
 
 
-def test_spec_and_member_option_accept_ed25519_ids() -> None:
+def test_spec_accepts_ed25519_ids() -> None:
     address = f"/dns/node.example/tcp/1/p2p/{ED25519_CID}"
     peers = PeersPart(bootstrap=(address,), admitted=(ED25519,), listeners=(ED25519_CID,))
     assert peers.admitted == peers.listeners == (ED25519,)
-    (member,) = read_members("--member", [f"0x{'11' * 20},{ED25519_CID}"])
-    assert member.peer_id == ED25519
+
+
+def test_member_option_accepts_a_cid_but_no_ed25519_id() -> None:
+    (member,) = read_members("--member", [f"0x{'11' * 20},{SECP256K1_CID}"])
+    assert member.peer_id == SECP256K1
+    with pytest.raises(DocumentError, match="a member's peer id must be that of a secp256k1 key"):
+        read_members("--member", [f"0x{'11' * 20},{ED25519}"])

@@ -75,6 +75,31 @@ async def test_users_own_object_is_kept_and_postpones_the_revision(empty_url: st
     assert (await migrate(empty_url)).after == NEWEST
 
 
+async def test_migration_behind_a_dump_lets_other_statements_pass(
+    empty_url: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    module = "gossip_price.adapters.postgres.migrate"
+    monkeypatch.setattr(f"{module}._ATTEMPT_MS", 50)
+    monkeypatch.setattr(f"{module}._PAUSE_S", 0.01)
+    await migrate(empty_url)
+    dump, node = [await asyncpg.connect(empty_url) for _ in range(2)]
+    await node.execute("UPDATE alembic_version SET version_num = 'r0002'")
+    await dump.execute("BEGIN; LOCK TABLE prices IN ACCESS SHARE MODE")
+    monkeypatch.setattr(f"{module}._ATTEMPTS", 1)
+    assert await asyncio.to_thread(run, ["migrate", "--database", empty_url]) == 1
+    assert "nothing was changed: cannot lock the table prices" in capsys.readouterr().err
+    monkeypatch.setattr(f"{module}._ATTEMPTS", 1_000)
+    migrating = asyncio.create_task(migrate(empty_url))
+    waiting = "SELECT count(*) FROM pg_locks WHERE relation = 'prices'::regclass AND NOT granted"
+    async with asyncio.timeout(30):
+        while not await node.fetchval(waiting):  # noqa: ASYNC110  # polls the server
+            await asyncio.sleep(0.01)
+        assert await node.execute("DELETE FROM prices") == "DELETE 0"
+    assert not migrating.done()
+    await asyncio.gather(dump.close(), node.close())
+    assert (await migrating).after == NEWEST
+
+
 async def test_every_table_and_column_has_a_comment(sql: asyncpg.Connection) -> None:
     uncommented = await sql.fetch(
         """

@@ -18,11 +18,12 @@ from alembic import command
 from alembic.config import Config
 from alembic.script import ScriptDirectory
 from sqlalchemy import Connection, text
+from sqlalchemy.exc import DBAPIError, SQLAlchemyError
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.pool import NullPool
 
 from gossip_price.adapters.postgres.connection import open_connection
-from gossip_price.adapters.postgres.migrations.versions import r0002_history
+from gossip_price.adapters.postgres.migrations.versions import r0002_history, r0003_faster_inserts
 from gossip_price.adapters.postgres.schema import find_foreign
 from gossip_price.legacy import migration as format1
 from gossip_price.legacy.rows import REVISION as FORMAT1_REVISION
@@ -32,6 +33,12 @@ _LOCK_KEY: Final = -2_192_040_318_571_686_482
 #: How long to wait for a concurrent migration, which may be indexing a large table.
 _LOCK_WAIT_S: Final = 300
 _STATEMENT_TIMEOUT_S: Final = 3_600.0
+#: Attempts to lock `prices`, five minutes in all. Each outlasts the default `deadlock_timeout`,
+#: after which autovacuum gives way.
+_ATTEMPTS: Final = 30
+_ATTEMPT_MS: Final = 2_000
+_PAUSE_S: Final = 8.0
+_LOCK_NOT_AVAILABLE: Final = "55P03"
 
 _MIGRATIONS: Final = Path(__file__).parent / "migrations"
 
@@ -133,6 +140,8 @@ def _upgrade(connection: Connection) -> Migration:
         # A name conflict must not block the upgrade of nodes, which also work on r0001.
         is_due = is_format1 or (before or "") < r0002_history.revision
         conflicts = r0002_history.find_conflicts(connection) if is_due else []
+        if before and before < r0003_faster_inserts.revision and not (is_format1 or conflicts):
+            _lock_prices(connection)
         command.upgrade(config, "r0001" if conflicts else "head")
         notices += tuple(
             f"revision r0002 (candles and compaction) was not applied, because it needs the name"
@@ -142,6 +151,26 @@ def _upgrade(connection: Connection) -> Migration:
     after = cast("str", _read_revision(connection))
     store_id: bytes = connection.execute(text("SELECT store_id FROM meta")).scalar_one()
     return Migration(before, after, store_id, tuple(_grant(connection, after)), notices)
+
+
+def _lock_prices(connection: Connection) -> None:
+    """Lock `prices` exclusively, in short attempts, because a waiting request blocks all others."""
+    for _ in range(_ATTEMPTS):
+        try:
+            with connection.begin_nested():
+                connection.exec_driver_sql(f"SET LOCAL lock_timeout = {_ATTEMPT_MS}")
+                connection.exec_driver_sql("LOCK TABLE prices")
+                connection.exec_driver_sql(f"SET LOCAL lock_timeout = '{_LOCK_WAIT_S}s'")
+        except DBAPIError as error:
+            if getattr(error.orig, "sqlstate", None) != _LOCK_NOT_AVAILABLE:
+                raise
+            connection.exec_driver_sql(f"SELECT pg_sleep({_PAUSE_S})")
+        else:
+            return
+    raise SQLAlchemyError(
+        "cannot lock the table prices, because a dump, an export or a long transaction is using it;"
+        " migrate again when that has ended"
+    )
 
 
 def _grant(connection: Connection, revision: str) -> Iterator[str]:

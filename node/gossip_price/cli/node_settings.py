@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import pickle
+import signal
 import sys
 import threading
 import traceback
@@ -26,6 +27,9 @@ def load_config(environ: Mapping[str, str], config_file: Path | None) -> NodeCon
     # A child saves nothing once pydantic is loaded, and forking is unsafe with threads.
     if "pydantic" in sys.modules or threading.active_count() > 1:
         return _validate(environ, config_file)
+    # If the supervisor left this signal ignored, the kernel would discard the child's exit status.
+    if signal.getsignal(signal.SIGCHLD) is signal.SIG_IGN:
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     reader, writer = os.pipe()
     if (child := os.fork()) == 0:
         os.close(reader)

@@ -131,3 +131,9 @@ def test_a_killed_child_is_reported(variables: dict[str, str]) -> None:
     error = load_in_new_process(variables, "", before=kill)
     assert isinstance(error, OSError)
     assert "ended with signal 9" in str(error)
+
+
+def test_settings_load_when_sigchld_is_ignored(variables: dict[str, str]) -> None:
+    ignore = "import signal; signal.signal(signal.SIGCHLD, signal.SIG_IGN)"
+    loaded = load_in_new_process(variables, "{}", before=ignore)
+    assert loaded == load_settings(variables).make_config()

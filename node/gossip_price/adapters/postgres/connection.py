@@ -23,7 +23,7 @@ from gossip_price.network.database_url import (
 #: Connection timeout per host, so that an unresponsive host does not block trying the next one.
 CONNECT_TIMEOUT_S: Final = 5.0
 COMMAND_TIMEOUT_S: Final = 10.0
-#: The name in pg_stat_activity, with the newest schema revision that this release can read.
+#: The name in pg_stat_activity, with the schema revision that added the packed tier.
 #: Compaction recognises releases without the packed tier by their plain name, `gossip-price`.
 APPLICATION_NAME: Final = "gossip-price r0002"
 

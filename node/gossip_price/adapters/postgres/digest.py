@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-#: The hash of the row `p`. Values are truncated, so that an oversized one changes the hash instead
-#: of failing the statement. A price with more than 18 decimals keeps its trailing zeros, because
-#: verification rejects it. Joining the proof is much faster than casting it to text, and the bounds
-#: reveal any other array that joins to the same text.
+#: The hash of the row `p`. The id, pair and price are truncated, so that an oversized one changes
+#: the hash instead of failing the statement. A price with more than 18 decimals keeps its trailing
+#: zeros, because verification rejects it. Joining the proof is much faster than casting it to text,
+#: and the bounds reveal any other array that joins to the same text.
 ROW_HASH: Final = """
 sha256(convert_to(concat(
     left(p.id, 80), ' ', left(p.pair, 80), ' ',

@@ -34,6 +34,10 @@ class AnnouncingChecker(Checker):
     def disturbed(self, start_ms: int, end_ms: int, kind: str, nodes: tuple[int, ...]) -> None:
         self._is_quiet = False
 
+    def sign_requested(self, at: Moment, node: int, digest: bytes, purpose: str) -> None:
+        # A remote signer adds its latency to a heartbeat, and may fail to sign it (SIGN-3).
+        self._is_quiet = False
+
     def published(self, at: Moment, node: int, data: bytes) -> None:
         if not self._is_quiet:
             return

@@ -5,7 +5,7 @@ Kubernetes' strategic merge patch, without directives:
 
 - Mappings are merged recursively.
 - Lists are merged by `name` if every element has one, or else by `mountPath`. Mounts of a volume
-  that one list mounts several times are told apart by `mountPath`.
+  that one list mounts several times are distinguished by `mountPath`.
 - Other lists, such as tolerations, are appended to the generated list.
 - Any other value replaces the generated one. `make_pod_template` then removes null fields.
 """

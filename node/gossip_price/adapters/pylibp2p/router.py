@@ -104,6 +104,7 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
 
     # --- sending --------------------------------------------------------------------------------
 
+    # The library passes `priority`, but frames leave in the order in which they are queued.
     def send_rpc(self, peer_id: Any, rpc: Any, priority: bool = False) -> None:  # noqa: ARG002
         """Queue a frame on the peer's stream. The library's own queue loses bursts."""
         self._send([peer_id], rpc)

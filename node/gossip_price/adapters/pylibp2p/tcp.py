@@ -52,6 +52,7 @@ class Socket(asyncio.BufferedProtocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the socket's transport and call the `opened` callback."""
         self._transport = transport
+        # A socket that was already reset has no peer name. Nothing binds to this stand-in.
         self._address = (transport.get_extra_info("peername") or ("0.0.0.0", 0))[:2]  # noqa: S104
         if self._opened is not None:
             self._opened(self)

@@ -4,20 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING
 
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.sources import HttpPriceSource
-from gossip_price.network.config_errors import Problem
 from gossip_price.network.price_policy import PriceBounds, Weights
-from gossip_price.node_config import NodeConfig, SettingsError
-
-if TYPE_CHECKING:
-    from gossip_price.settings import SourceSettings
+from gossip_price.network.problems import Problem
+from gossip_price.settings import SettingsError, SourceSettings
 
 
 def make_price_source(
-    settings: SourceSettings | NodeConfig,
+    settings: SourceSettings,
     pairs: Sequence[str],
     default_bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
 ) -> HttpPriceSource:

@@ -14,8 +14,9 @@ import json
 import os
 import re
 from collections.abc import Iterable, Mapping
+from enum import Enum
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from pydantic import (
@@ -35,7 +36,8 @@ from gossip_price import user_files
 from gossip_price.network.admission import Access
 from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.network.document import DAY_S, MEMBERS_MAX
-from gossip_price.network.durations import parse_duration
+from gossip_price.network.durations import format_duration, parse_duration
+from gossip_price.network.epochs import EpochChain
 from gossip_price.network.go_settings import find_go_file, find_go_settings
 from gossip_price.network.history_limits import (
     check_order,
@@ -54,6 +56,7 @@ from gossip_price.network.problems import (
     collect_problems,
     get_field_names,
     make_hidden_error,
+    show,
     suggest,
 )
 from gossip_price.network.quantities import MIB, parse_quantity
@@ -63,41 +66,13 @@ from gossip_price.network.sources import Source
 from gossip_price.network.spec_transport import TransportName
 from gossip_price.network.spec_values import DerivedPairs, check_proxy
 from gossip_price.network.strict_yaml import load_mapping
-from gossip_price.node_config import (
-    HostPort,
-    LogFormat,
-    LogLevel,
-    NodeConfig,
-    SettingsError,
-    check_against,
-    explain_unreadable,
-    find_unused_proxies,
-    read_database_url_file,
-    read_text,
-)
 from gossip_price.setting_paths import (
     check_authorities,
     check_journal,
     check_reachable,
     check_readable,
+    explain_tilde,
 )
-
-__all__ = [
-    "CONFIG_FILE",
-    "PREFIX",
-    "HostPort",
-    "LogFormat",
-    "LogLevel",
-    "Settings",
-    "SettingsError",
-    "SourceSettings",
-    "check_against",
-    "find_unused_proxies",
-    "load_settings",
-    "load_source_settings",
-    "read_raw_settings",
-    "read_text",
-]
 
 PREFIX: Final = "GP_"
 CONFIG_FILE: Final = "GP_CONFIG_FILE"
@@ -106,6 +81,37 @@ CONFIG_FILE: Final = "GP_CONFIG_FILE"
 _SERVICE_LINK: Final = re.compile(
     r"GP_(?:\w+_)?(?:SERVICE_(?:HOST|PORT(?:_\w+)?)|PORT(?:_\d+_(?:TCP|UDP|SCTP)(?:_\w+)?)?)"
 )
+
+
+class SettingsError(ProblemsError):
+    """The settings are invalid. `problems` lists every error; the CLI exits with code 2."""
+
+
+class LogFormat(Enum):
+    """The output format of log lines."""
+
+    TEXT = "text"
+    JSON = "json"
+
+
+class LogLevel(Enum):
+    """The minimum severity of log lines to write."""
+
+    DEBUG = "debug"
+    INFO = "info"
+    WARNING = "warning"
+    ERROR = "error"
+
+
+class HostPort(NamedTuple):
+    """A listen address. An IPv6 host is stored without brackets."""
+
+    host: str
+    port: int
+
+    def __str__(self) -> str:
+        """Return `host:port`, with an IPv6 host in brackets."""
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
 def _parse_bool(value: object) -> bool:
@@ -226,6 +232,7 @@ class SourceSettings(BaseModel):
     sources: Annotated[tuple[Source, ...], BeforeValidator(_parse_sources)] = Field(
         default=(PRESETS["coinbase"],),
         alias="GP_SOURCES",
+        repr=False,  # a source's URL may contain an API key
         description=f"Price sources: comma-separated presets ({', '.join(PRESETS)}), or a JSON"
         " list in the format of a PriceNetwork's `price.sources`. Credentials must come from"
         " `file` or `env`.",
@@ -297,6 +304,18 @@ class SourceSettings(BaseModel):
             allowed = f"a file that contains {error}"
             problem = Problem("GP_SOURCE_PROXY_FILE", str(self.source_proxy_file), allowed)
         raise SettingsError([problem])
+
+
+def find_unused_proxies(environ: Mapping[str, str]) -> str | None:
+    """Return a warning if standard proxy variables such as HTTPS_PROXY are set, otherwise None.
+
+    They are ignored so that prices never pass through a proxy that was set up for another purpose.
+    """
+    names = ("ALL_PROXY", "HTTPS_PROXY", "HTTP_PROXY")
+    given = sorted(name for name, value in environ.items() if value and name.upper() in names)
+    if not given:
+        return None
+    return f"{', '.join(given)} ignored; set GP_SOURCE_PROXY to use a proxy for price sources"
 
 
 class Settings(SourceSettings):
@@ -450,16 +469,17 @@ class Settings(SourceSettings):
         """
         if self.database_url is not None:
             return self.database_url.get_secret_value()
-        return read_database_url_file(self.database_url_file)
-
-    def make_config(self) -> NodeConfig:
-        """Return the settings as plain values. Raises SettingsError."""
-        values = dict(self)
-        del values["source_proxy_file"], values["signing_key_file"]
-        values["source_proxy"] = self.read_source_proxy()
-        values["signer"] = self.get_signer()
-        values["database_url"] = self.database_url and self.database_url.get_secret_value()
-        return NodeConfig(**values)
+        if self.database_url_file is None:
+            return None
+        text = read_text("GP_DATABASEURL_FILE", self.database_url_file)
+        try:
+            DatabaseUrl.parse(text)
+        except DatabaseUrlError as error:
+            problem = f"{self.database_url_file}: {error}"
+            raise SettingsError(
+                [Problem("GP_DATABASEURL_FILE", None, problem, is_sentence=True)]
+            ) from None
+        return text
 
 
 def load_settings(environ: Mapping[str, str], config_file: Path | None = None) -> Settings:
@@ -602,11 +622,25 @@ def _find_file_problems(settings: Settings) -> Iterable[Problem]:
             yield from error.problems
 
 
+def read_text(name: str, path: Path) -> str:
+    """Read the secret at `path`. Raises SettingsError, attributed to the setting `name`."""
+    try:
+        return user_files.read_secret(path)
+    except user_files.UserFileError as error:
+        raise _explain_unreadable(name, path, error.reason) from None
+
+
+def _explain_unreadable(name: str, path: Path, reason: str) -> SettingsError:
+    shown = path if str(path).isprintable() else show(str(path))
+    message = f"{shown} ({reason}{explain_tilde(path)})"
+    return SettingsError([Problem(name, None, message, is_sentence=True)])
+
+
 def _read_config(path: Path, environ_names: Iterable[str]) -> dict[str, Any]:
     try:
         text = user_files.read_text(path, limit=user_files.YAML_BYTES_MAX, windows_1252="comments")
     except user_files.UserFileError as error:
-        raise explain_unreadable(CONFIG_FILE, path, error.reason) from None
+        raise _explain_unreadable(CONFIG_FILE, path, error.reason) from None
     problems = find_go_file(text, environ_names)
     try:
         loaded = {str(name): value for name, value in load_mapping(text).items()}
@@ -616,3 +650,24 @@ def _read_config(path: Path, environ_names: Iterable[str]) -> dict[str, Any]:
         if not problems or any(name.startswith(PREFIX) for name in loaded):
             return loaded
     raise SettingsError(problem.within(str(path)) for problem in problems)
+
+
+def check_against(settings: Settings, chain: EpochChain, now_s: int) -> None:
+    """Raise SettingsError if the configured threshold or interval differs from the active epoch's.
+
+    Before the first epoch starts, the newest epoch is used. Unset values are not checked.
+    """
+    document = chain.get_active(now_s) or chain.newest
+    where = (
+        f"as defined by epoch {document.epoch} of the network file; correct or unset the variable"
+    )
+    problems = []
+    minimum, interval = settings.minimum_signer_count, settings.fetch_price_interval_s
+    if minimum not in (None, document.minimum_signers):
+        allowed = f"{document.minimum_signers}, {where}"
+        problems.append(Problem("GP_MINIMUMSIGNERCOUNT", str(minimum), allowed))
+    if interval is not None and interval != document.interval:
+        allowed = f"{format_duration(document.interval)}, {where}"
+        problems.append(Problem("GP_FETCHPRICEINTERVAL", format_duration(interval), allowed))
+    if problems:
+        raise SettingsError(problems)

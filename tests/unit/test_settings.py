@@ -261,6 +261,11 @@ def test_repr_contains_no_secrets(environ: Environ) -> None:
         assert SECRET not in text
 
 
+def test_repr_omits_source_urls(environ: Environ) -> None:
+    source = {"name": "mine", "url": f"http://127.0.0.1:1/{SECRET}/{{pair}}", "path": ["price"]}
+    assert SECRET not in repr(load_settings(environ | {"GP_SOURCES": json.dumps([source])}))
+
+
 def test_custom_source_is_parsed_from_json(environ: Environ) -> None:
     source = {"name": "mine", "url": "http://127.0.0.1:1/{pair}", "path": ["price"]}
     given = json.dumps([{"name": "kraken"}, source | {"timePath": ["at"], "simulated": True}])

@@ -18,6 +18,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from gossip_price.api.openapi import make_openapi
+
 _CODE = re.compile(r"`([^`]+)`")
 _BOLD = re.compile(r"\*\*([^*]+)\*\*")
 
@@ -30,8 +32,6 @@ def make_docs_routes() -> list[BaseRoute]:
 
     async def build() -> list[bytes]:
         """Return the OpenAPI document and the page."""
-        from gossip_price.api.openapi import make_openapi  # noqa: PLC0415  # see above
-
         await asyncio.sleep(0)  # lets a round that is being agreed go first
         if not built:
             openapi = make_openapi()

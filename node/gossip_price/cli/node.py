@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import gc
 import os
 import sys
 from importlib.util import find_spec
@@ -11,11 +12,9 @@ from pathlib import Path
 
 from gossip_price.adapters.keyfiles import KeyFileError
 from gossip_price.adapters.signer.remote import SignerSetupError
-from gossip_price.cli import footprint
-from gossip_price.cli.node_settings import load_config
 from gossip_price.network.document import DocumentError
-from gossip_price.node_config import SettingsError
 from gossip_price.ports import ForeignJournalError, JournalError, SignerError
+from gossip_price.settings import SettingsError, load_settings
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -36,18 +35,12 @@ def run(options: argparse.Namespace) -> int:
     if find_spec("libp2p") is None:  # report a missing extra before any settings errors
         raise ModuleNotFoundError("No module named 'libp2p'", name="libp2p")
     try:
-        settings = load_config(os.environ, options.config)
+        settings = load_settings(os.environ, options.config)
     except SettingsError as error:
         sys.stderr.write(f"{error}\n")
         return 2
-    except OSError as error:
-        sys.stderr.write(f"{error}\n")
-        return 1
-    footprint.import_http_client()
-    footprint.import_http_server()
-    footprint.defer_python_protobuf()
-    # These imports are deferred so that they follow the steps above, invalid settings are reported
-    # quickly, and a bootstrap node does not load the modules of a member.
+    # These imports are deferred so that invalid settings are reported quickly, and a bootstrap node
+    # starts without the modules of a member.
     from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
     from gossip_price.runtime.app import load_transport  # noqa: PLC0415  # see above
 
@@ -59,7 +52,9 @@ def run(options: argparse.Namespace) -> int:
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
     try:
         load_transport(settings.transport)  # fails before the journal is opened
-        footprint.freeze_imports()
+        # Exempt the imported modules from garbage collection, which shortens its pauses.
+        gc.collect()
+        gc.freeze()
         asyncio.run(run_process(settings))
     except (
         SettingsError,

@@ -1,36 +1,67 @@
-"""Convert the validation errors of any pydantic model to `Problem` values."""
+"""Configuration errors that name the field, the rejected value and the expected value.
+
+This module also converts pydantic validation errors to that form, for any model.
+"""
 
 from __future__ import annotations
 
 import difflib
 import re
 from collections.abc import Iterable
+from dataclasses import dataclass, replace
 from typing import Any, Final, get_args, get_type_hints
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails, PydanticCustomError
 from typing_extensions import is_typeddict
 
-from gossip_price.network.config_errors import GIVEN_LENGTH_MAX, Problem, ProblemsError, show
-
-__all__ = [
-    "GIVEN_LENGTH_MAX",
-    "Problem",
-    "ProblemsError",
-    "collect_problems",
-    "get_field_names",
-    "make_hidden_error",
-    "show",
-    "suggest",
-]
-
+GIVEN_LENGTH_MAX: Final = 80
 _WHOLE: Final = "whole"
+
+
+@dataclass(frozen=True)
+class Problem:
+    """One validation error, printed as `path: got <given>, expected <allowed>`.
+
+    `given` is the shortened repr of the value, or None if the value is missing or may be secret.
+    `allowed` is a noun phrase that describes the valid values. If `is_sentence` is set, `allowed`
+    is instead the complete message and is printed unchanged after the path.
+    """
+
+    path: str
+    given: str | None
+    allowed: str
+    is_sentence: bool = False
+
+    def __str__(self) -> str:
+        """Return the error as one line."""
+        given = "" if self.given is None else f"got {self.given}, "
+        message = self.allowed if self.is_sentence else f"{given}expected {self.allowed}"
+        return f"{self.path}: {message}" if self.path else message
+
+    def within(self, place: str) -> Problem:
+        """Return a copy whose path is prefixed with a location, such as a file name."""
+        return replace(self, path=f"{place}: {self.path}" if self.path else place)
+
+
+class ProblemsError(ValueError):
+    """A configuration is invalid. `problems` lists every error that was found."""
+
+    def __init__(self, problems: Iterable[Problem]) -> None:
+        self.problems = tuple(problems)
+        super().__init__("\n".join(str(problem) for problem in self.problems))
 
 
 def make_hidden_error(allowed: str, *, is_sentence: bool = False) -> PydanticCustomError:
     """Return a validation error that omits the rejected value, which may be secret."""
     context = {"allowed": allowed, "is_sentence": is_sentence}
     return PydanticCustomError(_WHOLE, "{allowed}", context)
+
+
+def show(value: object) -> str:
+    """Return the repr of `value`, truncated to `GIVEN_LENGTH_MAX` characters."""
+    text = repr(value)
+    return text if len(text) <= GIVEN_LENGTH_MAX else text[: GIVEN_LENGTH_MAX - 1] + "…"
 
 
 def suggest(name: str, known: Iterable[str]) -> str:

@@ -9,13 +9,11 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Self
+from typing import Final, Self
 
 from gossip_price.network.document import DAY_S, Document
 from gossip_price.network.quantities import GIB, MIB
-
-if TYPE_CHECKING:  # a running node does not load pydantic
-    from gossip_price.network.spec_history import HistoryPart
+from gossip_price.network.spec_history import HistoryPart
 
 #: PostgreSQL's default `max_wal_size`.
 WAL_BYTES: Final = GIB

@@ -22,15 +22,15 @@ from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport
 from gossip_price.adapters.network_file import NetworkWatch, read_network
 from gossip_price.api import Health, HttpServer
 from gossip_price.network.admission import Access, get_admitted
-from gossip_price.network.config_errors import Problem
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id
+from gossip_price.network.problems import Problem
 from gossip_price.network.spec_transport import TransportName
-from gossip_price.node_config import NodeConfig, SettingsError, check_against
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.health import BootstrapHealth
 from gossip_price.runtime.site import NodeContext, make_bootstrap_routes
+from gossip_price.settings import Settings, SettingsError, check_against
 from gossip_price.telemetry.metrics import (
     TransportCollector,
     make_registry,
@@ -42,7 +42,7 @@ log = logging.getLogger(__name__)
 CLOSE_TIMEOUT_S: Final = 1.8
 
 
-async def run_bootstrap(settings: NodeConfig) -> None:
+async def run_bootstrap(settings: Settings) -> None:
     """Run a bootstrap node until SIGTERM or SIGINT. It only helps peers discover each other.
 
     Raises SettingsError, DocumentError, KeyFileError or OSError if it cannot start. If a component
@@ -87,7 +87,7 @@ async def run_bootstrap(settings: NodeConfig) -> None:
         await close_all(transport.aclose(), http.aclose())
 
 
-def read_epochs(settings: NodeConfig) -> tuple[NetworkFile, EpochChain]:
+def read_epochs(settings: Settings) -> tuple[NetworkFile, EpochChain]:
     """Read the network file, validate the settings against it, and return it with its epochs."""
     network = read_network(settings.network_file)
     chain = EpochChain(network.epochs)
@@ -96,7 +96,7 @@ def read_epochs(settings: NodeConfig) -> tuple[NetworkFile, EpochChain]:
 
 
 def make_http(
-    settings: NodeConfig,
+    settings: Settings,
     health: Health,
     registry: CollectorRegistry,
     routes: Sequence[BaseRoute],
@@ -137,7 +137,7 @@ def load_transport(name: TransportName) -> type[LibP2pTransport]:
 
 
 def configure_transport(
-    settings: NodeConfig,
+    settings: Settings,
     network: NetworkFile,
     chain: EpochChain,
     identity: bytes,

@@ -34,13 +34,12 @@ from gossip_price.engine import Engine, Stepper, watch_store
 from gossip_price.legacy.documents import find_price_bounds, list_format1
 from gossip_price.legacy.journal import resume
 from gossip_price.network.admission import find_roles
-from gossip_price.network.config_errors import Problem
 from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
+from gossip_price.network.problems import Problem
 from gossip_price.network.protocols import advertise_protocol
 from gossip_price.network.sizing import compute_journal_limit
-from gossip_price.node_config import NodeConfig, SettingsError, find_unused_proxies
 from gossip_price.ports import JournalError, Observer, RemoteSigner, StoreUnavailableError
 from gossip_price.price_source import make_price_source
 from gossip_price.readmodel.status import Self
@@ -59,6 +58,7 @@ from gossip_price.runtime.health import NodeHealth
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.runtime.site import NodeContext, read_wall_ms
+from gossip_price.settings import Settings, SettingsError, find_unused_proxies
 from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from gossip_price.telemetry.metrics import (
     BacklogCollector,
@@ -82,7 +82,7 @@ DRAIN_S: Final = 1.0
 SOURCE_CHECK_TIMEOUT_S: Final = 5
 
 
-async def run_member(settings: NodeConfig) -> None:
+async def run_member(settings: Settings) -> None:
     """Run a member or listener node until SIGTERM or SIGINT.
 
     The node is a member in each epoch whose roster lists its keys, and a listener otherwise. Raises
@@ -99,7 +99,7 @@ async def run_member(settings: NodeConfig) -> None:
 
 
 async def _run(
-    settings: NodeConfig,
+    settings: Settings,
     network: NetworkFile,
     chain: EpochChain,
     *,
@@ -283,7 +283,7 @@ async def _log_duplicates(transport: LibP2pTransport) -> None:
 
 
 def _open_journal(
-    settings: NodeConfig, chain: EpochChain, address: bytes, now_ms: int
+    settings: Settings, chain: EpochChain, address: bytes, now_ms: int
 ) -> SqliteJournal:
     return SqliteJournal(
         _require(settings.journal_file, "GP_JOURNAL_FILE"),
@@ -294,13 +294,13 @@ def _open_journal(
     )
 
 
-def _make_store(settings: NodeConfig, chain: EpochChain) -> PostgresStore:
+def _make_store(settings: Settings, chain: EpochChain) -> PostgresStore:
     store = PostgresStore(_make_database_url(settings), jitter=random.random)
     store.set_epochs(chain.documents)
     return store
 
 
-def _make_source(settings: NodeConfig, network: NetworkFile) -> HttpPriceSource:
+def _make_source(settings: Settings, network: NetworkFile) -> HttpPriceSource:
     source = make_price_source(
         settings, network.epochs[-1].pairs, default_bounds=find_price_bounds(network)
     )
@@ -351,7 +351,7 @@ def _make_metrics(
     return registry, metrics
 
 
-def _make_database_url(settings: NodeConfig) -> Callable[[], str]:
+def _make_database_url(settings: Settings) -> Callable[[], str]:
     """Return a function that reads the database URL, so each connection attempt sees changes."""
 
     def read() -> str:

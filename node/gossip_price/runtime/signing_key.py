@@ -9,13 +9,13 @@ from contextlib import asynccontextmanager
 from gossip_price.adapters.signer.opening import open_key
 from gossip_price.adapters.signer.remote import CheckedSigner
 from gossip_price.network.signer_uri import SignerUri
-from gossip_price.node_config import NodeConfig
 from gossip_price.runtime.app import close_all, wait_for_shutdown
+from gossip_price.settings import Settings
 
 
 @asynccontextmanager
 async def open_signing_key(
-    settings: NodeConfig, stop: asyncio.Event
+    settings: Settings, stop: asyncio.Event
 ) -> AsyncIterator[bytes | CheckedSigner | None]:
     """Give the private key or the connected signer, or None if `stop` is set first.
 

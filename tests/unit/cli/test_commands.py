@@ -14,6 +14,7 @@ import pytest
 from gossip_price.cli import COMMANDS, node, run
 from gossip_price.network.spec_transport import TransportName
 from gossip_price.ports import ForeignJournalError, JournalError
+from support.localnet.live_network import make_environment
 
 
 @pytest.mark.parametrize("name", COMMANDS)
@@ -84,11 +85,26 @@ def test_node_exit_code_shows_whether_a_restart_could_help(
     settings = SimpleNamespace(
         log_format=word, log_level=word, bootstrap=False, transport=TransportName.BUILTIN
     )
-    monkeypatch.setattr(node, "load_config", lambda _environment, _config: settings)
+    monkeypatch.setattr(node, "load_settings", lambda _environment, _config: settings)
     monkeypatch.setitem(
         sys.modules, "gossip_price.runtime.member", SimpleNamespace(run_member=run_member)
     )
     monkeypatch.setattr("gossip_price.log_format.configure_logs", lambda *_given: None)
-    monkeypatch.setattr(node, "footprint", Mock())  # it would alter this process
+    monkeypatch.setattr(node, "gc", Mock())  # freezing would alter this process
     assert node.run(argparse.Namespace(config=None)) == code
     assert capsys.readouterr().err == f"{error}\n"
+
+
+def test_node_reports_every_invalid_setting_without_secrets() -> None:
+    done = subprocess.run(
+        [sys.executable, "-m", "gossip_price", "node", "--config", "/dev/stdin"],
+        input="GP_LOGLEVEL: loud\nGP_HTTPADDR_: x\nGP_DATABASEURL: mysql://me:hunter2@db/prices",
+        env=make_environment(),
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert (done.returncode, done.stdout) == (2, "")
+    named = {line.partition(":")[0] for line in done.stderr.splitlines()}
+    assert named >= {"GP_LOGLEVEL", "GP_HTTPADDR_", "GP_DATABASEURL", "GP_NETWORK_FILE"}
+    assert "hunter2" not in done.stderr

@@ -9,6 +9,8 @@
 
 Counts are comparable between runs, but times and CPU use are noisy. The ratios from `--against` are
 the least noisy, because both checkouts run at the same time under the same background load.
+
+The run fails if a member of the default network exceeds `RSS_LIMIT_MB` on the built-in transport.
 """
 
 from __future__ import annotations
@@ -45,6 +47,12 @@ IDLE_AFTER_S: Final = 60
 CONNECT_S: Final = 300
 #: A node dials peers until it has at least this many connections, including bootstrap nodes.
 CONNECTIONS_WANTED: Final = 16
+DEFAULT_NODES: Final = 4
+DEFAULT_PAIRS: Final = 1
+DEFAULT_INTERVAL_S: Final = 5
+#: Regression limit for the peak RSS of each member of the default network, in 10⁶ bytes.
+RSS_LIMIT_MB: Final = 100
+PEAK_RSS_FIGURE: Final = "peak RSS of any node, MB"
 
 _CPU: Final = "process_cpu_seconds_total"
 _RSS: Final = "process_resident_memory_bytes"
@@ -233,7 +241,7 @@ def finish(trial: Trial, before: Reading, after: Reading, rounds: range) -> dict
     figures = {"RSS of the bootstrap node, MB": scrape(trial, 0)[_RSS] / 1e6}
     peak = max(read_peak_rss(trial, number) for number in trial.members)
     trial.network.stop()
-    return {"peak RSS of any node, MB": peak / 1e6} | figures
+    return {PEAK_RSS_FIGURE: peak / 1e6} | figures
 
 
 def compute_figures(
@@ -300,8 +308,24 @@ def show(columns: Mapping[str, Mapping[str, float]]) -> None:
         )
 
 
+def check_memory(options: argparse.Namespace, columns: Sequence[Mapping[str, float]]) -> None:
+    """Exit with an error if the default network exceeded its limit on the built-in transport.
+
+    `columns` has this checkout's figures, in the order of `options.transport`.
+    """
+    shape = (options.nodes, options.pairs, options.interval)
+    if shape != (DEFAULT_NODES, DEFAULT_PAIRS, DEFAULT_INTERVAL_S):
+        return
+    for transport, figures in zip(options.transport or ["builtin"], columns, strict=True):
+        if transport == "builtin" and (peak := figures[PEAK_RSS_FIGURE]) > RSS_LIMIT_MB:
+            raise SystemExit(
+                f"memory regression: a member's peak RSS was {peak:.1f} MB, above the limit of"
+                f" {RSS_LIMIT_MB} MB"
+            )
+
+
 def run(options: argparse.Namespace) -> None:
-    """Run the networks side by side and print their figures."""
+    """Run the networks side by side, print their figures and check the memory limit."""
     names = options.transport or ["here"]
     variants = [(ROOT, transport) for transport in options.transport or [None]]
     if options.against:
@@ -335,16 +359,18 @@ def run(options: argparse.Namespace) -> None:
     setup = f"{options.nodes} nodes, {options.pairs} pair{'s' * (options.pairs > 1)}"
     print(f"{setup}, every {interval} s; {period}, {seconds} s")
     show(dict(shown))
+    check_memory(options, columns)
 
 
 def main() -> None:
     """Parse the arguments and run the benchmark."""
     parser = argparse.ArgumentParser(description="Measure the resource use of a local network.")
-    parser.add_argument("--nodes", type=int, default=4, help="number of members (default: 4)")
-    parser.add_argument("--pairs", type=int, default=1, help="number of pairs (default: 1)")
-    parser.add_argument(
-        "--interval", type=int, default=5, help="round interval in seconds (default: 5)"
-    )
+    for flag, default, effect in (
+        ("--nodes", DEFAULT_NODES, "number of members"),
+        ("--pairs", DEFAULT_PAIRS, "number of pairs"),
+        ("--interval", DEFAULT_INTERVAL_S, "round interval in seconds"),
+    ):
+        parser.add_argument(flag, type=int, default=default, help=f"{effect} (default: {default})")
     parser.add_argument(
         "--seconds", type=int, default=120, help="measurement duration (default: 120)"
     )

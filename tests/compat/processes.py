@@ -21,6 +21,13 @@ from compat.source_tree import SourceTree
 PAIRS: Final = ("BTC-USD", "ETH-USD")
 _TIMEOUT_S: Final = 120
 _T = TypeVar("_T")
+_READ_LATEST: Final = """
+import sys
+from gossip_price.client import Client
+
+with Client(sys.argv[1], sys.argv[2], state=sys.argv[3], timeout=30) as client:
+    print(client.latest("ETH-USD").epoch, next(client.stream("ETH-USD")).epoch)
+"""
 
 
 class Network(ExitStack):
@@ -72,16 +79,21 @@ class Network(ExitStack):
         """Return a node's JSON response to `/api/v1/PATH`."""
         return self.nodes[node].get(f"/api/v1/{path}").raise_for_status().json()
 
+    def run_client(self, version: SourceTree, node: int, state: Path) -> list[str]:
+        """Run a Python client that trusts the first epoch. Return the epochs of its two prices."""
+        url, trust = str(self.nodes[node].base_url), self.get("epochs")["epochs"][0]["hash"]
+        return version.python("-c", _READ_LATEST, url, trust, state).split()
+
+    def wait_for_price(self, epoch: int) -> None:
+        """Wait until the table `prices` has a row of this epoch."""
+        rows = f"SELECT 1 FROM prices p JOIN epochs e ON e.hash = p.epoch WHERE e.epoch = {epoch}"  # noqa: S608  # an integer
+        self.wait_for(f"a price of epoch {epoch}", lambda: query(self.database, rows))
+
     def hand_over(self, version: SourceTree) -> None:
         """Store prices in the first epoch, append a second, and store prices in that too."""
-
-        def has_rows(epoch: int) -> list[Any]:
-            joined = "SELECT 1 FROM prices p JOIN epochs e ON e.hash = p.epoch WHERE e.epoch = "
-            return query(self.database, joined + str(epoch))
-
-        self.wait_for("a price of epoch 1", lambda: has_rows(1))
+        self.wait_for_price(1)
         version.run("network", "next", self.file, "--interval", "3s", "--lead", "5s", "--proven")
-        self.wait_for("a price of epoch 2", lambda: has_rows(2))
+        self.wait_for_price(2)
         handovers = "SELECT 1 FROM epochs WHERE handover IS NOT NULL"
         self.wait_for("the handover", lambda: query(self.database, handovers))
 

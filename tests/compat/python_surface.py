@@ -16,7 +16,8 @@ from importlib.machinery import PathFinder
 from typing import Any, Final
 from unittest.mock import patch
 
-DOCUMENTED_MODULES: Final = ("gossip_price.verifier",)
+DOCUMENTED_MODULES: Final = ("gossip_price.verifier", "gossip_price.client")
+_PROTOCOL_METHODS: Final = ("__enter__", "__exit__", "__aenter__", "__aexit__")
 
 
 def capture_parser(*arguments: str) -> argparse.ArgumentParser:
@@ -68,9 +69,16 @@ def describe_export(name: str, value: Any) -> Iterator[str]:
         if issubclass(value, tuple):
             yield f"{name} unpacks to {', '.join(getattr(value, '_fields', ()))}"
             return
+        yield from (f"{name}.{field}" for field in getattr(value, "__dataclass_fields__", ()))
+        for attribute, member in inspect.getmembers(value):
+            is_public = not attribute.startswith("_") or attribute in _PROTOCOL_METHODS
+            if is_public and (inspect.isfunction(member) or isinstance(member, property)):
+                yield from describe_export(f"{name}.{attribute}", member)
         value = value.__init__
     if not inspect.isfunction(value):
         return
+    if inspect.iscoroutinefunction(value) or inspect.isasyncgenfunction(value):
+        yield from (f"{name} is async", f"{name} ! must be awaited")
     for position, one in enumerate(inspect.signature(value).parameters.values()):
         if one.name == "self" or one.kind in (one.VAR_POSITIONAL, one.VAR_KEYWORD):
             continue

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import argparse
+import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
+from dataclasses import replace
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
@@ -16,28 +19,48 @@ from compat.database import create_database
 from compat.processes import Network, create_network
 from compat.source_tree import RELEASES, SourceTree, extract_release
 from compat.surface import describe_version
+from faults.privileges import find_libfaketime
 from gossip_price.localnet.postgres import EmbeddedPostgres
 
 
-def record_data(release: SourceTree, directory: Path, database: str, target: Path) -> None:
-    """Run a network of the release through a handover and keep what it wrote."""
+def record_data(
+    release: SourceTree, directory: Path, server: EmbeddedPostgres, target: Path
+) -> None:
+    """Run a network of the release through compaction and a handover, and keep what it wrote."""
+    # `backup` dumps the database of this name.
+    database = create_database(server, "prices")
+    # Only old prices can be compacted, so the network runs on two days in the past.
+    earlier, later = _set_clock(release, "-3d"), _set_clock(release, "-2d")
     # Settling takes longer than a round, so the journal ends with reports that are not stored.
-    create_network(release, directory, settle="6s")
-    release.run("migrate", "--database", database)
+    create_network(earlier, directory, settle="6s")
+    earlier.run("migrate", "--database", database)
     with Network(directory, database) as network:
-        network.start([release] * 4)
-        network.hand_over(release)
+        network.start([earlier] * 4)
+        network.wait_for_price(1)
+    later.run("compact", "--database", database, "--compact-after", "1h")
+    with Network(directory, database) as network:
+        network.start([later] * 4)
+        network.hand_over(later)
+        network.run_client(later, 0, directory / "client-state.json")
         responses = {
             "price.json": "prices/" + network.get("prices")["prices"][0]["id"],
             "prices.json": "prices",
             "epochs.json": "epochs",
+            "candles.json": "candles?pair=ETH-USD&resolution=1d",
         }
         for name, path in responses.items():
             response = network.nodes[0].get(f"/api/v1/{path}").raise_for_status()
             (target / name).write_bytes(response.content)
 
-    for path in (network.file, *directory.glob("*/*.key"), directory / "node-1/journal.sqlite"):
+    (password := directory / "password").write_text("public test data\n")
+    password.chmod(0o600)
+    release.run("keys", "encrypt", "--folder", directory / "node-1", "--password-file", password)
+    kept = "network.json client-state.json password */*.key node-1/*.json node-1/journal.sqlite"
+    for path in (path for pattern in kept.split() for path in directory.glob(pattern)):
         _copy(path, target / "data" / path.relative_to(directory))
+    for name in ("export.csv", "export.jsonl", "export.parquet"):
+        release.run("export", target / name, "--database", database)
+    record_backup(release, directory, database, target / "backup.zip")
     for path in release.path.glob("examples/*.yaml"):
         _copy(path, target / "manifests" / path.name)
         release.run("network", "new", "--folder", directory / path.stem, "--file", path)
@@ -51,6 +74,26 @@ def record_data(release: SourceTree, directory: Path, database: str, target: Pat
     )
     # Without psql's meta-commands, any client can restore the dump.
     (target / "database.sql").write_text(re.sub(r"(?m)^\\(un)?restrict .*\n", "", dump))
+
+
+def record_backup(release: SourceTree, directory: Path, database: str, target: Path) -> None:
+    """Run the release's `backup` on the network in `directory`, with a stand-in for kubectl."""
+    script = str(Path(__file__).with_name("fake_kubectl.py")), str(directory)
+    (kubectl := directory / "bin/kubectl").parent.mkdir()
+    kubectl.write_text(f'#!/bin/sh\nexec {shlex.join([sys.executable, *script])} "$@"\n')
+    kubectl.chmod(0o700)
+    variables = {
+        "PATH": f"{kubectl.parent}{os.pathsep}{os.environ['PATH']}",
+        "PYTHONPATH": f"{release.environment()['PYTHONPATH']}{os.pathsep}{release.path / 'tests'}",
+        "PGHOST": database.partition("?host=")[2],
+    }
+    release.python(*script, "seed", **variables)
+    release.run("backup", "eth", "--namespace", "prices", "--output", target, **variables)
+
+
+def _set_clock(release: SourceTree, offset: str) -> SourceTree:
+    variables = {"FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    return replace(release, variables={"LD_PRELOAD": str(find_libfaketime()), **variables})
 
 
 def _copy(source: Path, target: Path) -> None:
@@ -76,7 +119,7 @@ def main() -> None:
             facts = describe_version(release, Path(scratch, "surface"), database)
             (target / "surface.txt").write_text("\n".join(sorted(facts)) + "\n")
             if not options.surface_only:
-                record_data(release, Path(scratch, "data"), create_database(server, "data"), target)
+                record_data(release, Path(scratch, "data"), server, target)
         finally:
             server.stop()
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
@@ -16,21 +17,24 @@ ROOT: Final = Path(__file__).resolve().parents[2]
 #: One directory of recorded files per release, named after its commit.
 RELEASES: Final = Path(__file__).resolve().parent / "releases"
 #: Releases that use the current protocol and data formats.
-SAME_PROTOCOL: Final = ("a0bdc29",)
+SAME_PROTOCOL: Final = ("a0bdc29", "219786a")
+#: Releases that also have compaction, exports, backups, keystores and clients.
+SINCE_219786A: Final = SAME_PROTOCOL[1:]
 _CLI: Final = ("-m", "gossip_price")
 
 
 @dataclass(frozen=True)
 class SourceTree:
-    """A directory that holds one version of the project."""
+    """A directory that holds one version of the project, and variables for its processes."""
 
     path: Path
+    variables: Mapping[str, str] = field(default_factory=dict)
 
     def environment(self, **variables: str) -> dict[str, str]:
         """Return an environment in which Python and its child processes import this version."""
         inherited = {k: v for k, v in os.environ.items() if not k.startswith(("GP_", "GPO_"))}
         packages = os.pathsep.join(str(self.path / name) for name in ("node", "operator"))
-        return {**inherited, "PYTHONPATH": packages, **variables}
+        return {**inherited, "PYTHONPATH": packages, **self.variables, **variables}
 
     def python(self, *arguments: str | Path, **variables: str) -> str:
         """Run Python and return its standard output. Fails unless it exits with 0."""

@@ -93,6 +93,12 @@ def describe_files(root: Path) -> Iterator[str]:
     yield from _describe_metrics(_read(root, "docs/**/metrics.md"))
     yield from _describe_javascript("js", _read(root, "node/**/verify.js"))
     yield from _describe_javascript("js declaration", _read(root, "verifier/verify.d.ts"))
+    for module in ("client", "file-storage"):
+        yield from _describe_javascript(f"js {module}", _read(root, f"verifier/{module}.js"))
+        declarations = _read(root, f"verifier/{module}.d.ts")
+        yield from _describe_javascript(f"js {module} declaration", declarations)
+    for path in json.loads(_read(root, "verifier/package.json") or "{}").get("exports", ()):
+        yield f"js package export {path}"
     for name, contract in json.loads(_read(root, "node/**/contracts.json") or "{}").items():
         for item in contract["abi"]:
             signature = f"{item.get('name', '')}({_format_abi(item.get('inputs', []))})"
@@ -151,6 +157,11 @@ def _describe_javascript(prefix: str, source: str) -> Iterator[str]:
         for position, parameter in enumerate(filter(str.strip, parameters), 1):
             if "=" not in parameter and "?" not in parameter:
                 yield f"{prefix} {name} ! requires argument {position}"
+    if prefix.endswith("declaration"):
+        types = r"^export (?:class|interface) (\w+)[^\n]*\{\n(.*?)^\}"
+        for name, body in re.findall(types, source, re.MULTILINE | re.DOTALL):
+            for member in re.findall(r"^  (?:readonly )?(\w+)", body, re.MULTILINE):
+                yield f"{prefix} {name}.{member}"
 
 
 def _format_abi(parameters: list[Any]) -> str:

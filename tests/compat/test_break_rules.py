@@ -15,6 +15,10 @@ TEXT = {"type": "string"}
 NULLABLE = {"anyOf": [TEXT, {"type": "null"}]}
 
 
+async def get_later(self: object, a: object) -> None:
+    pass
+
+
 def record(*required: str, **properties: Any) -> Any:
     return {"type": "object", "required": required, "properties": properties}
 
@@ -52,6 +56,20 @@ def test_schema_changes(old: Any, new: Any, breaks_input: bool, breaks_output: b
 def test_signature_changes(new: Any, is_break: bool) -> None:
     old = set(describe_export("f", lambda a, b=0: None))
     assert bool(find_breaks(old, set(describe_export("f", new)))) == is_break
+
+
+@pytest.mark.parametrize(
+    ("members", "is_break"),
+    [
+        ({"get": lambda self, a: None, "put": lambda self, b: None}, False),
+        ({"get": lambda self, a, b: None}, True),
+        ({"get": get_later}, True),
+        ({}, True),
+    ],
+)
+def test_method_changes(members: dict[str, Any], is_break: bool) -> None:
+    old = set(describe_export("C", type("C", (), {"get": lambda self, a: None})))
+    assert bool(find_breaks(old, set(describe_export("C", type("C", (), members))))) == is_break
 
 
 def test_new_flag_is_a_break_only_if_a_released_command_requires_it() -> None:

@@ -7,6 +7,7 @@ import shutil
 import sqlite3
 import subprocess
 import uuid
+import zipfile
 from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
@@ -18,27 +19,35 @@ import pytest
 
 from compat.database import create_database, execute, query
 from compat.processes import Network
-from compat.source_tree import CURRENT, RELEASES, SAME_PROTOCOL
+from compat.source_tree import CURRENT, RELEASES, SAME_PROTOCOL, SINCE_219786A
 from gossip_price.adapters.journal import SqliteJournal
 from gossip_price.cli import run
+from gossip_price.client import Client
 from gossip_price.core.events import VoteRecord
 from gossip_price.evm.calldata import encode_follow, encode_terms, encode_update, join
 from gossip_price.formats.price_json import read_epochs, read_price
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.ports import JournalError
+from gossip_price.recovery.backup_files import read_backup_files
 from gossip_price.verifier import verify
+from gossip_price_operator.kube import DEPLOYMENT, get_kind
+from gossip_price_operator.names import ADDRESS
 from support.evm.evm_chain import Chain
+from support.kube.key_cases import KeyCluster
 
 Capture = pytest.CaptureFixture[str]
+
+only_a0bdc29 = pytest.mark.parametrize("recorded", ["a0bdc29"], indirect=True)
+since_219786a = pytest.mark.parametrize("recorded", SINCE_219786A, indirect=True)
 
 
 @pytest.fixture(params=SAME_PROTOCOL)
 def recorded(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
-    """A copy of a release's files. Git does not keep the permissions of keys."""
-    copy = tmp_path / "recorded"
+    """A copy of a release's files, named after it. Git does not keep the permissions of keys."""
+    copy: Path = tmp_path / request.param
     shutil.copytree(RELEASES / request.param, copy)
-    for key in copy.rglob("*.key"):
-        key.chmod(0o600)
+    for secret in (*copy.glob("data/*/*"), *copy.glob("data/password")):
+        secret.chmod(0o600)
     return copy
 
 
@@ -67,21 +76,70 @@ def without(mapping: dict[str, Any], *names: str) -> dict[str, Any]:
     return {name: value for name, value in mapping.items() if name not in names}
 
 
-def test_migrated_database_keeps_every_value_and_verifies(
-    recorded: Path, restored: str, capsys: Capture
-) -> None:
-    before = {
-        table: query(restored, f"TABLE {table} ORDER BY 1")
-        for table in ("prices", "epochs", "meta")
-    }
-    assert run(["migrate", "--database", restored]) == 0
-    for table, rows in before.items():
-        after = query(restored, f"TABLE {table} ORDER BY 1")
-        assert [{column: row[column] for column in rows[0]} for row in after] == rows
-    result = run_json(capsys, "verify", "--database", restored, "--trust", first_epoch(recorded))
+def check_migration(recorded: Path, url: str, capsys: Capture) -> None:
+    """Migrate a release's database, and check that it keeps every value and still verifies."""
+    tables = query(url, "SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
+    names = {one["tablename"] for one in tables} - {"alembic_version"}
+    before = {name: rows for name in names if (rows := query(url, f"TABLE {name}"))}
+    needed = {"prices", "epochs", "meta"}
+    if recorded.name in SINCE_219786A:
+        needed |= {"packed_reports", "candles"}
+    assert needed <= before.keys(), "the recording is incomplete"
+
+    assert run(["migrate", "--database", url]) == 0
+    for name, rows in before.items():
+        after = [{column: row[column] for column in rows[0]} for row in query(url, f"TABLE {name}")]
+        assert sorted(after, key=repr) == sorted(rows, key=repr)
+    result = run_json(capsys, "verify", "--database", url, "--trust", first_epoch(recorded))
     assert without(load(recorded / "verify.json"), "seconds").items() <= result.items()
 
 
+def test_migrated_database_keeps_every_value_and_verifies(
+    recorded: Path, restored: str, capsys: Capture
+) -> None:
+    check_migration(recorded, restored, capsys)
+
+
+@since_219786a
+def test_backup_has_the_whole_database(
+    recorded: Path, empty_url: str, postgres_server: EmbeddedPostgres, capsys: Capture
+) -> None:
+    dump = read_backup_files([recorded / "backup.zip"]).dump
+    assert dump is not None
+    restore = [postgres_server.psql.with_name("pg_restore"), "--exit-on-error", "-d", empty_url]
+    subprocess.run(restore, input=b"".join(dump.read()), check=True)
+    check_migration(recorded, empty_url, capsys)
+
+
+@since_219786a
+async def test_operator_continues_the_network_in_a_backup(recorded: Path, capsys: Capture) -> None:
+    path = recorded / "backup.zip"
+    assert run(["restore", str(path), "--check"]) == 0
+    assert "warning" not in capsys.readouterr().err
+    with zipfile.ZipFile(path) as archive:
+        saved = json.loads(archive.read("objects.json"))["items"]
+    contents = read_backup_files([path]).select(None)
+    assert contents is not None
+    assert [contents.network, *contents.objects.values()] == saved
+
+    moved, cluster = contents.move("prices"), KeyCluster()
+    for one in (moved.network, *moved.objects.values()):
+        cluster.server.put(one, manager="kubectl")
+    newest = load(recorded / "data/network.json")["epochs"][-1]
+    cluster.now_s = newest["start"] + 60
+    await cluster.reconcile(4)
+
+    objects = cluster.server.objects
+    for one in saved[1:]:
+        assert (
+            one["data"].items() <= objects[get_kind(one), one["metadata"]["name"]]["data"].items()
+        )
+    for number, member in enumerate(newest["members"]):
+        annotations = objects[DEPLOYMENT, f"eth-node-{number}"]["metadata"]["annotations"]
+        assert annotations[ADDRESS] == member["address"]
+
+
+@only_a0bdc29
 def test_dump_restores_over_a_current_database_and_can_be_migrated_again(
     restored: str, postgres_server: EmbeddedPostgres
 ) -> None:
@@ -100,6 +158,7 @@ def test_dump_restores_over_a_current_database_and_can_be_migrated_again(
     assert query(current, "TABLE stale_candles")
 
 
+@only_a0bdc29
 def test_grants_made_by_hand_extend_to_the_new_tables(restored: str) -> None:
     execute(
         restored,
@@ -135,6 +194,11 @@ def test_node_starts_on_the_data_and_serves_the_same_prices(
             signed = without(price, "local", "observed", "state", "storedAt")
             served = network.get(f"prices/{price['id']}")
             assert {name: served[name] for name in signed} == signed
+        if recorded.name in SINCE_219786A:
+            # The last day gains the reports that were waiting in the journal.
+            packed, _ = load(recorded / "candles.json")["candles"]
+            served = network.get("candles?pair=ETH-USD&resolution=1d")["candles"]
+            assert packed.items() <= served[0].items()
 
 
 def test_journal_keeps_every_record(recorded: Path) -> None:
@@ -179,6 +243,24 @@ def test_keys_identify_the_same_members(recorded: Path, capsys: Capture) -> None
         assert member.items() <= run_json(capsys, "keys", "show", "--folder", directory).items()
 
 
+@since_219786a
+def test_keystore_identifies_the_same_member(recorded: Path, capsys: Capture) -> None:
+    data = recorded / "data"
+    signer = f"keystore:{data}/node-1/signing.json?password-file={data}/password"
+    shown = run_json(capsys, "keys", "show", "--signer", signer)
+    assert (
+        shown["address"] == run_json(capsys, "keys", "show", "--folder", data / "node-1")["address"]
+    )
+
+
+@since_219786a
+def test_client_resumes_at_its_saved_epoch(recorded: Path) -> None:
+    # The client sends no request until it is asked for a price.
+    state = recorded / "data/client-state.json"
+    with Client("http://node.invalid", first_epoch(recorded), state=state) as client:
+        assert client.trusted_epoch == load(recorded / "verify.json")["newestEpoch"]
+
+
 def test_network_file_can_be_extended(recorded: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = recorded / "data/network.json"
     before = load(path)
@@ -201,7 +283,26 @@ def test_exported_prices_verify(recorded: Path, name: str, capsys: Capture) -> N
         assert set(proven.signers) == {one["signer"] for one in price["signatures"]}
 
 
-@pytest.mark.parametrize("name", ["network", "everything"])
+@since_219786a
+@pytest.mark.parametrize("name", ["export.csv", "export.jsonl", "export.parquet"])
+def test_export_verifies_with_every_row(recorded: Path, name: str, capsys: Capture) -> None:
+    result = run_json(capsys, "verify", recorded / name, "--trust", first_epoch(recorded))
+    assert without(load(recorded / "verify.json"), "seconds").items() <= result.items()
+
+
+@since_219786a
+def test_database_yields_the_same_export(recorded: Path, restored: str) -> None:
+    paths = recorded / "export.jsonl", recorded / "again.jsonl"
+    assert run(["export", str(paths[1]), "--database", restored]) == 0
+    for old, new in zip(*(path.read_text().splitlines() for path in paths), strict=True):
+        assert json.loads(old).items() <= json.loads(new).items()
+
+
+@pytest.mark.parametrize(
+    ("recorded", "name"),
+    [(path.parts[-3], path.stem) for path in sorted(RELEASES.glob("*/manifests/*.yaml"))],
+    indirect=["recorded"],
+)
 def test_manifest_yields_the_same_parameters(recorded: Path, name: str) -> None:
     manifest = recorded / f"manifests/{name}.yaml"
     assert run(["network", "new", "--folder", str(recorded / name), "--file", str(manifest)]) == 0

@@ -7,7 +7,7 @@ import time
 import pytest
 import yaml
 
-from compat.source_tree import extract_release
+from compat.source_tree import SAME_PROTOCOL, extract_release
 from e2e import images, port_forward
 from e2e.cluster import open_cluster
 from e2e.database import Database
@@ -58,7 +58,7 @@ def deploy(cluster, chart, tag):
     )
 
 
-@pytest.mark.parametrize("commit", ["c496f34", "a0bdc29"])
+@pytest.mark.parametrize("commit", ["c496f34", *SAME_PROTOCOL])
 def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_path):
     source = extract_release(commit, tmp_path / commit).path
     cluster.load(list(build_images(source, commit)))

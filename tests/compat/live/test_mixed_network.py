@@ -14,7 +14,7 @@ import pytest
 
 from compat.database import create_database, query
 from compat.processes import PAIRS, Network, create_network
-from compat.source_tree import CURRENT, SAME_PROTOCOL, SourceTree, extract_release
+from compat.source_tree import CURRENT, SAME_PROTOCOL, SINCE_219786A, SourceTree, extract_release
 from gossip_price.cli import run
 from gossip_price.localnet.postgres import EmbeddedPostgres
 
@@ -41,7 +41,7 @@ for (const price of prices) console.log(verifyPrice(price, [trust], epochs).id);
 
 @pytest.fixture(scope="module", params=SAME_PROTOCOL)
 def release(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> SourceTree:
-    return extract_release(request.param, tmp_path_factory.mktemp(request.param))
+    return extract_release(request.param, tmp_path_factory.mktemp("release") / request.param)
 
 
 @pytest.fixture(scope="module")
@@ -108,7 +108,7 @@ def test_released_javascript_verifier_reads_current_responses(
     assert shutil.which("node"), "this test needs Node.js 20 or later: apt-get install nodejs"
     package = release.path / "verifier"
     subprocess.run(["sh", "copy.sh"], cwd=package, check=True)
-    script = package / "client.js"
+    script = package / "program.js"
     script.write_text(VERIFY_IN_JAVASCRIPT)
     output = subprocess.check_output(["node", script, trust, epochs, prices], text=True)
     assert output.split() == [one["id"] for one in json.loads(prices.read_bytes())]
@@ -120,6 +120,15 @@ def test_released_command_verifies_current_responses(
     for response in responses:
         output = release.run("verify", response, "--trust", trust, "--epochs", epochs, "--json")
         assert json.loads(output)["rows"] == len(list_prices(response)) > 0
+
+
+def test_clients_read_from_nodes_of_the_other_version(
+    release: SourceTree, network: Network, tmp_path: Path
+) -> None:
+    newest, state = network.get("epochs")["epochs"][-1]["hash"], tmp_path / "state.json"
+    assert network.run_client(CURRENT, 0, state) == [newest] * 2
+    if release.path.name in SINCE_219786A:
+        assert network.run_client(release, CURRENT_NODE, state) == [newest] * 2
 
 
 def test_both_versions_sign_and_write(network: Network) -> None:
@@ -174,8 +183,10 @@ def test_running_node_fills_deprecated_fields_and_metrics(network: Network) -> N
     assert 'gossip_price_observed_sources{pair="ETH-USD"}' in scrape
 
 
-def test_compaction_waits_for_the_released_nodes(
-    network: Network, capsys: pytest.CaptureFixture[str]
+def test_compaction_waits_only_for_nodes_that_cannot_read_its_result(
+    release: SourceTree, network: Network, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run(["compact", "--database", network.database, "--compact-after", "1h"]) == 1
-    assert "a node of an older release" in capsys.readouterr().err
+    must_wait = release.path.name not in SINCE_219786A
+    code = run(["compact", "--database", network.database, "--compact-after", "1h"])
+    assert code == (1 if must_wait else 0)
+    assert ("a node of an older release" in capsys.readouterr().err) == must_wait

@@ -104,7 +104,7 @@ def _copy(source: Path, target: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commit", help="abbreviated hash of the release commit")
-    parser.add_argument("--surface-only", action="store_true", help="write only surface.txt")
+    parser.add_argument("--surface-only", action="store_true", help="do not record stored data")
     options = parser.parse_args()
     target = RELEASES / options.commit
     if (target / "database.sql").exists() and not options.surface_only:
@@ -118,6 +118,7 @@ def main() -> None:
             database = create_database(server, "surface")
             facts = describe_version(release, Path(scratch, "surface"), database)
             (target / "surface.txt").write_text("\n".join(sorted(facts)) + "\n")
+            (target / "version.txt").write_text(release.run("--version"))
             if not options.surface_only:
                 record_data(release, Path(scratch, "data"), server, target)
         finally:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import re
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -10,13 +12,29 @@ import pytest
 from compat.known_breaks import KNOWN_BREAKS
 from compat.source_tree import CURRENT, RELEASES, ROOT, SAME_PROTOCOL
 from compat.surface import describe_files, describe_version, find_breaks, read_snapshot
+from gossip_price import __version__
+
+COMMITS = sorted(path.name for path in RELEASES.glob("*/"))
+
+
+@pytest.mark.parametrize("commit", COMMITS)
+def test_version_is_not_that_of_a_release(commit: str) -> None:
+    # The version is the default image tag, and the operator migrates once per image name.
+    released = (RELEASES / commit / "version.txt").read_text().split()[-1]
+    assert __version__ != released, "set a new version; see tests/compat/README.md"
+
+
+def test_packages_have_the_version_that_the_program_prints() -> None:
+    python = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    npm = json.loads((ROOT / "verifier/package.json").read_text())
+    assert python["version"] == npm["version"] == __version__
 
 
 def test_released_surface_is_intact(tmp_path: Path, empty_url: str) -> None:
     # Not parametrized: each xdist worker would repeat the extraction.
     current = describe_version(CURRENT, tmp_path / "data", empty_url)
     problems: list[str] = []
-    for commit in sorted(path.name for path in RELEASES.glob("*/")):
+    for commit in COMMITS:
         breaks = find_breaks(read_snapshot(commit), current)
         for known in KNOWN_BREAKS.get(commit, ()):
             remaining = [fact for fact in breaks if not re.match(known.pattern, fact)]

@@ -33,7 +33,7 @@ def compute_protocol(pairs: Iterable[str]) -> int:
 
 
 def advertise_protocol(version: str) -> str:
-    """Return the heartbeat `version` of this release, such as `0.1.0+p2`.
+    """Return the heartbeat `version` of this release, such as `0.2.0+p2`.
 
     The highest supported protocol is a suffix because released nodes reject extra heartbeat fields.
     """

@@ -37,6 +37,7 @@ def test_snapshot_matches_the_release(commit: str, tmp_path: Path, empty_url: st
     assert describe_version(release, tmp_path / "data", empty_url) == read_snapshot(commit), (
         f"run tests/compat/record.py {commit} --surface-only"
     )
+    assert release.run("--version") == (RELEASES / commit / "version.txt").read_text()
 
 
 def test_guard_reports_every_kind_of_break(tmp_path: Path, empty_url: str) -> None:

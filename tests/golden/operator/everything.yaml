@@ -1627,7 +1627,7 @@ metadata:
     controller: true
     blockOwnerDeletion: false
   annotations:
-    gossip-price.io/template-hash: 1e5757b82f54ff5c
+    gossip-price.io/template-hash: e7f5f8307b1e58c4
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -1659,7 +1659,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: bootstrap
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -1932,7 +1932,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: d8307d403cf71d85
+    gossip-price.io/template-hash: db693943da3d2ed1
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1974,7 +1974,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2203,7 +2203,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: 125c7864a6e92f66
+    gossip-price.io/template-hash: 6209cbcc852fe3ef
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2245,7 +2245,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2471,7 +2471,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 5c9ebe0518952b1b
+    gossip-price.io/template-hash: e19a29fd0a676100
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2513,7 +2513,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2742,7 +2742,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: a983cb1613ac4088
+    gossip-price.io/template-hash: 524cd71db8f79ddb
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2784,7 +2784,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3010,7 +3010,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: bc8bb9029a9825c8
+    gossip-price.io/template-hash: 94e5c590e8231e4b
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3052,7 +3052,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3281,7 +3281,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 5ed25a0bd5d98729
+    gossip-price.io/template-hash: ed1007c793763a3d
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3323,7 +3323,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3549,7 +3549,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: 2439582528581ec7
+    gossip-price.io/template-hash: 307924cd6c53ebbe
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3591,7 +3591,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -4575,7 +4575,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: treasury-migrate-76d0e121f9
+  name: treasury-migrate-589c818a3e
   namespace: prices
   labels:
     app.kubernetes.io/component: migration
@@ -4613,7 +4613,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: migrate
-        image: ghcr.io/gossip-price/node:0.1.0
+        image: ghcr.io/gossip-price/node:0.2.0
         imagePullPolicy: IfNotPresent
         args:
         - migrate

@@ -7,6 +7,8 @@ from typing import Final
 from gossip_price.network.spec_keys import KEY_FORMATS
 from gossip_price.network.spec_pushers import (
     FORMATS,
+    LARGE_FEE_MESSAGE,
+    LARGE_MOVE_MESSAGE,
     ONE_WALLET_MESSAGE,
     RESERVED_MESSAGE,
     RESERVED_PATTERN,
@@ -34,7 +36,16 @@ PUSHER_RULES: Final[dict[str, list[Schema]]] = {
         },
     ],
     "pushers[]": [
-        {"rule": "has(self.wallet) != has(self.walletSecret)", "message": ONE_WALLET_MESSAGE}
+        {"rule": "has(self.wallet) != has(self.walletSecret)", "message": ONE_WALLET_MESSAGE},
+        {
+            "rule": "!has(self.largeMove) || has(self.largeMoveMaxFee)",
+            "message": LARGE_MOVE_MESSAGE,
+        },
+        {
+            "rule": "!has(self.largeMoveMaxFee) ||"
+            " double(self.largeMoveMaxFee.find('[0-9.]+')) > double(self.maxFee.find('[0-9.]+'))",
+            "message": LARGE_FEE_MESSAGE,
+        },
     ],
     "pushers[].name": [
         {"rule": f"!self.matches('{RESERVED_PATTERN}')", "message": RESERVED_MESSAGE}

@@ -24,6 +24,7 @@ _FIELDS: Final = {
     "--contract": "the field contract",
     "--every": "pollInterval",
     "--fee-max": "maxFee",
+    "--large-move-fee-max": "largeMoveMaxFee",
     "--node": "the network policies",
     "--pair": "the field pairs",
 }

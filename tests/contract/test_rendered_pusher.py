@@ -32,7 +32,8 @@ def parse(entry: dict[str, Any]) -> argparse.Namespace:
 def test_every_field_reaches_the_pusher_in_its_unit() -> None:
     fields = {"chainId": 10, "pairs": ["ETH-USD", "BTC-USD"], "deviation": "1.25%"}
     fields |= {"heartbeat": "2h", "standby": "1m", "pollInterval": 7, "maxFee": "0.05 gwei"}
-    options = parse(make_pusher(**fields))
+    options = parse(make_pusher(**fields, largeMove="7.5%", largeMoveMaxFee="2 gwei"))
+    assert (options.large_move, options.large_move_fee_max) == (750, 2 * 10**9)
     assert (options.contract, options.chain_id) == (CONTRACT, 10)
     assert options.pairs == ["BTC-USD", "ETH-USD"]
     assert (options.deviation, options.fee_max) == (125, 50_000_000)

@@ -2,7 +2,8 @@
 
 At all times no fee exceeds the limit, no retired epoch's price is sent, and no pusher claims to be
 healthy while a price is overdue. Paid reverts are bounded, and once the faults end, every due price
-lands. Set PUSHER_SEEDS to run more seeds.
+lands. With a higher limit for large moves, only they exceed the normal one, and they land at a fee
+between the two. Set PUSHER_SEEDS to run more seeds.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from gossip_price.evm.state import list_state_calls
 from support.evm.evm_chain import Chain, RevertedError
 from support.evm.evm_rpc import GWEI, RpcError
 from support.evm.model_contract import ModelContract, parse_call
-from support.evm.push_world import FEE_MAX, PushWorld, name_pairs
+from support.evm.push_world import E18, FEE_MAX, LARGE_FEE_MAX, PushWorld, name_pairs
 
 SEEDS = range(int(os.environ.get("PUSHER_SEEDS", "4")))
 TICK_S = 30
@@ -41,7 +42,8 @@ EXCUSES = {"reorganise", "lag", "stale_calls", "restart", "competitor", "handove
 
 
 class Run:
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, large_fee_max: int | None) -> None:
+        self.large_fee_max = large_fee_max
         self.random = random.Random(seed)  # noqa: S311  seeded, for repeatable runs
         self.world = PushWorld(name_pairs(3), 1 + seed % 2, interval=TICK_S)
         self.chain = chain = self.world.chain
@@ -55,7 +57,8 @@ class Run:
         self.heal()
 
     def start(self, index: int) -> pusher.Pusher:
-        return self.world.start(index + 1, standby_s=90 * index)
+        policy = {"standby_s": 90 * index, "large_move_fee_max": self.large_fee_max}
+        return self.world.start(index + 1, **policy)
 
     def heal(self) -> None:
         chain = self.chain
@@ -123,8 +126,10 @@ class Run:
         if self.is_mining:
             self.chain.mine()
         before = {pair: world.read(pair) for pair in world.active.document.pairs}
+        known = len(self.chain.received)
         for one in self.pushers:
             one.poll()
+        self.check_raised_fees(known)
         behind = [pair for pair in before if world.dollars(pair) != self.dollars]
         is_quiet = not self.pushers[0].status.problems and not self.chain.lag + self.chain.call_lag
         self.overdue = Counter(
@@ -152,6 +157,11 @@ class Run:
             self.inject("drop")
             self.heal()
         assert any(self.is_settled() for _ in range(RECOVERY_TICKS)), "prices never land"
+        # A later epoch may rename the pairs, and a first price is not a large move.
+        if self.large_fee_max and self.world.active is self.world.networks[-1]:
+            setattr(self.chain, "tip" if self.is_legacy else "base_fee", 200 * GWEI)
+            self.dollars = self.dollars * 76 // 100
+            assert any(self.is_settled() for _ in range(OVERDUE_TICKS)), "a large move never lands"
         self.check_transactions()
 
     def is_settled(self) -> bool:
@@ -159,11 +169,23 @@ class Run:
         problems = [one.status.problems for one in self.pushers]
         return not behind and self.chain.contract.newest == newest and not any(problems)
 
+    def check_raised_fees(self, known: int) -> None:
+        """Check the transactions after the first `known` against the state that was served."""
+        if self.chain.lag + self.chain.call_lag:
+            return
+        repeated = {one.hash for one in self.chain.received[:known]}
+        for sent in self.chain.received[known:]:
+            name, arguments = parse_call(sent.data)
+            if name == "update" and sent.fee > FEE_MAX and sent.hash not in repeated:
+                for pair, price, _ in arguments[2]:
+                    old = self.world.dollars(pair.rstrip(b"\0").decode())
+                    assert 0 < old <= 20 * abs(price // E18 - old), "small move at a high fee"
+
     def check_transactions(self) -> None:
         documents = [one.document for one in self.world.networks]
         ends = {bytes.fromhex(one.previous[2:]): one.start for one in documents}
         for sent in self.chain.received:
-            assert sent.tip <= sent.fee <= FEE_MAX, "fee above the limit"
+            assert sent.tip <= sent.fee <= (self.large_fee_max or FEE_MAX), "fee above the limit"
             name, arguments = parse_call(sent.data)
             if name == "update" and not self.faults["nodes_down"]:
                 assert sent.time < ends.get(arguments[0][0], 2**64), "retired epoch's price"
@@ -174,8 +196,8 @@ class Run:
         assert len(reverted) <= 2 * excuses, "too many paid reverts"
 
 
-def play(seed: int) -> None:
-    run = Run(seed)
+def play(seed: int, large_fee_max: int | None = None) -> None:
+    run = Run(seed, large_fee_max)
     with closing(run.world):
         run.play()
 
@@ -185,9 +207,14 @@ def test_every_due_price_lands_once_the_faults_end(seed: int) -> None:
     play(seed)
 
 
+@pytest.mark.parametrize("seed", SEEDS)
+def test_only_large_moves_exceed_the_normal_limit(seed: int) -> None:
+    play(seed, LARGE_FEE_MAX)
+
+
 def never_resend(patch: pytest.MonkeyPatch) -> None:
     def outbid_or_give_up(before: fees.Offer, market: fees.Offer, limit: int) -> fees.Offer:
-        fees.make_offer(None, before.fee * 9 // 8, limit)  # raises above the limit
+        fees.make_offer(None, before.fee * 9 // 8, fees.Limit(limit))  # raises above the limit
         return fees.outbid(before, market, limit)
 
     patch.setattr(wallet.Wallet, "rebroadcast", lambda _: None)

@@ -19,7 +19,7 @@ from gossip_price.adapters.signer.remote import SignerSetupError, check_address
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_signer_address
 from gossip_price.cli.status import DEFAULT_URL
-from gossip_price.evm.due import UpdatePolicy
+from gossip_price.evm.due import LARGE_MOVE_BP, UpdatePolicy
 from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
 from gossip_price.evm.provider import BoundedProvider, check_url
 from gossip_price.evm.push_loop import PushLoop
@@ -194,6 +194,20 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="update a price when it is this much newer than the contract's (default: 1h)",
     )
     parser.add_argument(
+        "--large-move-fee-max",
+        type=parse_gwei,
+        metavar="GWEI",
+        help="higher maximum fee per gas, in gwei, for a large move that --fee-max would delay"
+        " (default: no higher fee)",
+    )
+    parser.add_argument(
+        "--large-move",
+        type=parse_percent,
+        metavar="PERCENT",
+        help="difference from the contract's price at which --large-move-fee-max applies (default:"
+        f" {LARGE_MOVE_BP / 100:g})",
+    )
+    parser.add_argument(
         "--standby",
         type=parse_duration_option,
         default=0,
@@ -236,12 +250,12 @@ def run(options: argparse.Namespace) -> int:
     with ExitStack() as stack:
         try:
             _check_options(options.contract, nodes)
+            policy = _make_policy(options)
             chain, wallet = open_wallet(options)
         except (OSError, KeyFormatError, ValueError, SignerError) as error:
             print(f"gossip-price push: {error}", file=sys.stderr)
             return choose_exit_code(error)
         stack.callback(close_wallet, chain, wallet)
-        policy = UpdatePolicy(options.deviation, options.heartbeat, options.standby)
         pusher = Pusher(chain, options.contract, wallet, policy, nodes=nodes, pairs=options.pairs)
         stack.callback(pusher.close)
         if options.dry_run:
@@ -279,6 +293,22 @@ def _check_options(contract: str, nodes: list[str]) -> None:
             check_url(node)
         except ValueError as error:
             raise ValueError(f"--node: {error}") from None
+
+
+def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
+    """Raise ValueError if the options for large moves contradict the others."""
+    large_bp, fee_max = options.large_move, options.large_move_fee_max
+    if large_bp is not None and fee_max is None:
+        raise ValueError("--large-move: has no effect without --large-move-fee-max; set both")
+    if large_bp == 0:
+        raise ValueError("--large-move: expected a percentage above 0, such as 5")
+    if fee_max is not None and fee_max <= options.fee_max:
+        raise ValueError(
+            f"--large-move-fee-max: expected more than --fee-max ({options.fee_max / GWEI:g} gwei)"
+        )
+    return UpdatePolicy(
+        options.deviation, options.heartbeat, options.standby, large_bp or LARGE_MOVE_BP, fee_max
+    )
 
 
 def _dry_run(pusher: Pusher) -> int:

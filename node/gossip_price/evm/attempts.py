@@ -22,12 +22,16 @@ Rank = tuple[int, int]
 
 
 class Step(NamedTuple):
-    """A change of one subject. `epoch` is the hash of the epoch that signed it."""
+    """A change of one subject. `epoch` is the hash of the epoch that signed it.
+
+    `is_large` marks a large move, and a handover without which one cannot be submitted.
+    """
 
     old: Rank
     new: Rank
     epoch: bytes
     answer: Answer | None = None
+    is_large: bool = False
 
 
 @dataclass

@@ -47,7 +47,8 @@ class PlannedCall:
 
 def make_step(update: Update) -> Step:
     """Return the change that an update makes."""
-    return Step(rank(update.old), rank(update.new), update.document.hash, update.new)
+    old, new = rank(update.old), rank(update.new)
+    return Step(old, new, update.document.hash, update.new, update.is_large)
 
 
 def make_handover_step(lineage: Lineage) -> Step | None:

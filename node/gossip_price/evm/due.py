@@ -16,6 +16,8 @@ from gossip_price.evm.state import TERMS_MAX, Answer, ContractState
 from gossip_price.network.document import Document
 from gossip_price.network.durations import format_duration
 
+#: The default threshold of a large move, in basis points.
+LARGE_MOVE_BP: Final = 500
 #: An epoch's prices are not sent this close to its end, because they might be mined after it.
 _END_MARGIN_S: Final = 15
 #: Time that the nodes get, beyond two intervals and settling, before their prices count as stale.
@@ -28,11 +30,20 @@ class UpdatePolicy:
 
     An update is due when the price has moved by `deviation_bp` basis points or is `heartbeat_s`
     seconds newer than the contract's. It is sent after it has been due for `standby_s` seconds.
+    A move that also reaches `large_move_bp` may pay up to `large_move_fee_max` wei per gas if the
+    wallet's own limit is too low.
     """
 
     deviation_bp: int
     heartbeat_s: int
     standby_s: int = 0
+    large_move_bp: int = LARGE_MOVE_BP
+    large_move_fee_max: int | None = None
+
+    def is_large(self, old: Answer, price: int) -> bool:
+        """Return whether `price` is a large move from the contract's. A first price is not."""
+        threshold_bp = max(self.large_move_bp, self.deviation_bp)
+        return old.round != 0 and abs(price - old.price) * 10_000 >= threshold_bp * old.price
 
 
 class Update(NamedTuple):
@@ -43,6 +54,7 @@ class Update(NamedTuple):
     old: Answer
     new: Answer
     why: str
+    is_large: bool
 
 
 @dataclass(frozen=True)
@@ -115,9 +127,22 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
             start = document.start if situation.version > 1 else 0
             old, new = state.answers[pair], Answer(price.price, price.report.round, start)
             if why := explain_due(old, new, policy):
-                due.append(Update(price, document, old, new, f"{pair} {why}"))
+                is_large = policy.is_large(old, new.price)
+                due.append(Update(price, document, old, new, f"{pair} {why}", is_large))
             break
     return sorted(due, key=lambda update: (update.old.round, update.price.pair))
+
+
+def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
+    """Return whether a large move is signed by an active epoch that the contract does not know."""
+    lineage = situation.lineage
+    wanted = select_wanted(lineage, situation.pairs, situation.now_s)
+    active = wanted.documents[0]
+    return active.epoch > lineage.documents[lineage.position].epoch and any(
+        policy.is_large(situation.state.answers[pair], price.price)
+        for pair in wanted.pairs
+        if (price := situation.prices.get((active.hash, pair)))
+    )
 
 
 def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:

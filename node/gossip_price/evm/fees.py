@@ -18,6 +18,13 @@ class FeeLimitError(Exception):
     """The required fee per gas exceeds the configured maximum."""
 
 
+class Limit(NamedTuple):
+    """A maximum fee per gas, and the option that sets it."""
+
+    wei: int
+    option: str = "--fee-max"
+
+
 class Offer(NamedTuple):
     """The maximum fee per gas, and the priority fee that it includes.
 
@@ -28,23 +35,23 @@ class Offer(NamedTuple):
     tip: int | None
 
 
-def make_offer(base_fee: int | None, suggested: int, limit: int) -> Offer:
+def make_offer(base_fee: int | None, suggested: int, limit: Limit) -> Offer:
     """Return the offer for a new transaction. Raises FeeLimitError.
 
     `suggested` is the priority fee or, without a base fee, the gas price.
     """
     required = (base_fee or 0) + suggested
-    if required > limit:
+    if required > limit.wei:
         raise FeeLimitError(
-            f"the required fee of {required / GWEI:.3g} gwei per gas exceeds the limit of"
-            f" {limit / GWEI:.3g}; raise --fee-max or wait for lower fees"
+            f"the required fee of {required / GWEI:.4g} gwei per gas exceeds the limit of"
+            f" {limit.wei / GWEI:g}; raise {limit.option} or wait for lower fees"
         )
     if base_fee is None:
         return Offer(suggested, None)
     # Twice the base fee stays eligible for a few full blocks, and only the actual base fee is
     # charged. A transaction at the limit can never be replaced, so leave room where possible.
-    roomy = max(limit * 3 // 4, _bump(base_fee) + suggested)
-    return Offer(min(2 * base_fee + suggested, roomy, limit), suggested)
+    roomy = max(limit.wei * 3 // 4, _bump(base_fee) + suggested)
+    return Offer(min(2 * base_fee + suggested, roomy, limit.wei), suggested)
 
 
 def outbid(before: Offer, market: Offer, limit: int) -> Offer:

@@ -41,6 +41,7 @@ WARNINGS: Final = {
     "unproven": "unproven",
     "never_pushed": "",
     "chain_ahead": "chain_ahead",
+    "low_balance": "low_balance",
 }
 #: How often a lasting problem or warning is logged again.
 _REPEAT_S: Final = 3600

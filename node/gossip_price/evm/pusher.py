@@ -31,8 +31,16 @@ from gossip_price.evm.batching import (
 )
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.contract_reader import ContractReader
-from gossip_price.evm.due import Situation, Update, UpdatePolicy, find_due, rank, select_wanted
-from gossip_price.evm.fees import ETHER, FeeLimitError, Offer
+from gossip_price.evm.due import (
+    Situation,
+    Update,
+    UpdatePolicy,
+    find_due,
+    is_handover_urgent,
+    rank,
+    select_wanted,
+)
+from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
 from gossip_price.evm.lineage import Lineage, LineageTracker
 from gossip_price.evm.node_reader import NodeReader, Wanted
 from gossip_price.evm.push_status import ProblemError, Status, StatusLog, list_names
@@ -49,6 +57,7 @@ _LAG_MAX_S: Final = 15
 #: How far a block's timestamp may be ahead of this host's clock without a warning.
 _SKEW_MAX_S: Final = 60
 _STARTING: Final = "the first poll has not finished"
+_LARGE_OPTION: Final = "--large-move-fee-max"
 
 
 @dataclass(frozen=True)
@@ -97,6 +106,7 @@ class Pusher:
             mono_s=mono_s,
         )
         self._wanted = Wanted()
+        self._has_large_move = False
         self._head: Head | None = None
         self._head_at = self._chain_checked_at = float("-inf")
         self._behind_since: float | None = None
@@ -129,9 +139,10 @@ class Pusher:
         with self._reporting() as status:
             work = self._observe(status)
             if work is not None and work.steps:
-                market = self.wallet.find_offer(work.head)
-                for call in self._plan(work, work.steps, market, status):
-                    planned.append((call, call.gas_limit * market.fee))  # noqa: PERF401  # may raise
+                with self._choosing_limit(work.steps, work.head, status) as (steps, limit):
+                    market = self.wallet.find_offer(work.head, limit)
+                    for call in self._plan(work, steps, market, status):
+                        planned.append((call, call.gas_limit * market.fee))  # noqa: PERF401  # may raise
                 if any(cost > (self.balance or 0) for _, cost in planned):
                     self._report_funds(status)
         return planned
@@ -153,7 +164,7 @@ class Pusher:
     @contextmanager
     def _reporting(self) -> Iterator[Status]:
         """Collect one poll's findings, including the failure that ends it."""
-        status, self.rpc_error = Status(), None
+        status, self.rpc_error, self._has_large_move = Status(), None, False
         try:
             yield status
         except RpcError as error:
@@ -168,6 +179,11 @@ class Pusher:
             status.add("fee_limit", str(error))
         except ProblemError as error:
             status.add(error.reason, str(error))
+        is_delayed = self._has_large_move and "fee_limit" in status.problems
+        if is_delayed and self._policy.large_move_fee_max is None:
+            status.problems["fee_limit"] += (
+                f"; a large move is waiting: set {_LARGE_OPTION} to pay more only for such moves"
+            )
         self._check_nodes(status)
         if self.contract.version == 1:
             status.add(
@@ -214,7 +230,9 @@ class Pusher:
         updates = find_due(situation, self._policy, status)
         steps = {update.price.pair: make_step(update) for update in updates}
         if (handover := make_handover_step(lineage)) and HANDOVER not in hidden:
-            steps[HANDOVER] = handover
+            is_urgent = is_handover_urgent(situation, self._policy)
+            steps[HANDOVER] = handover._replace(is_large=is_urgent)
+        self._has_large_move = any(step.is_large for step in steps.values())
         self._check_readiness(head, status)
         return _Work(head, lineage, updates, steps)
 
@@ -276,6 +294,12 @@ class Pusher:
             fee = head.base_fee or self._rpc.read_gas_price()
             if balance < UPDATE_GAS * fee:
                 self._report_funds(status)
+        if balance < (cost := self.sender.gas * (self._policy.large_move_fee_max or 0)):
+            status.add(
+                "low_balance",
+                f"wallet {self.wallet.address} has {balance / ETHER:.6f} ether, but one update at"
+                f" {_LARGE_OPTION} needs about {cost / ETHER:.6f}; fund it",
+            )
 
     def _check_nodes(self, status: Status) -> None:
         nodes = self.reader.nodes
@@ -312,18 +336,46 @@ class Pusher:
                 status.add(hold.reason, hold.detail)
             elif waits[subject] >= 0:
                 ready[subject] = step
-        if not self.sender.check_pending(work.steps, status) or not ready:
+        with self._choosing_limit(ready, work.head, status) as (steps, limit):
+            if not self.sender.check_pending(work.steps, status, limit) or not steps:
+                return
+            recent = {subject for subject in steps if waits[subject] < STUCK_S}
+            if recent and self.wallet.sent is None:
+                pending = self._read_pending(work)
+                for subject in recent:
+                    if pending.get(subject, ()) >= steps[subject].new:
+                        del steps[subject]
+            if steps:
+                market = self.wallet.find_offer(work.head, limit)
+                calls = self._plan(work, steps, market, status)
+                self.sender.send_first(calls, work.head, market, status, limit)
+
+    @contextmanager
+    def _choosing_limit(
+        self, ready: Mapping[str, Step], head: Head, status: Status
+    ) -> Iterator[tuple[dict[str, Step], Limit | None]]:
+        """Yield the steps to send, and their fee limit if it is not the wallet's.
+
+        The higher limit applies only while the normal one is too low, and only to large moves. The
+        other steps are reported afterwards, so that a problem of the large moves takes precedence.
+        """
+        large = {subject: step for subject, step in ready.items() if step.is_large}
+        fee_max = self._policy.large_move_fee_max
+        if not (large and fee_max and (problem := self._find_fee_problem(head))):
+            yield dict(ready), None
             return
-        recent = {subject for subject in ready if waits[subject] < STUCK_S}
-        if recent and self.wallet.sent is None:
-            pending = self._read_pending(work)
-            for subject in recent:
-                if pending.get(subject, ()) >= ready[subject].new:
-                    del ready[subject]
-        if ready:
-            market = self.wallet.find_offer(work.head)
-            calls = self._plan(work, ready, market, status)
-            self.sender.send_first(calls, work.head, market, status)
+        has_others = len(large) < len(ready)
+        yield large, Limit(fee_max, _LARGE_OPTION)
+        if has_others:
+            status.add("fee_limit", problem)
+
+    def _find_fee_problem(self, head: Head) -> str:
+        """Return why the wallet's own limit is too low, or an empty string if it may suffice."""
+        try:
+            self.wallet.find_offer(head)
+        except FeeLimitError as error:
+            return str(error)
+        return self.sender.fee_rejection
 
     def _read_pending(self, work: _Work) -> dict[str, Rank]:
         """Return the ranks in the pending block, where another pusher's transaction may show.

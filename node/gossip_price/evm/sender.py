@@ -9,7 +9,7 @@ from typing import Final
 
 from gossip_price.evm.attempts import Attempts, Delivery, Rank, Step
 from gossip_price.evm.batching import Batcher, PlannedCall
-from gossip_price.evm.fees import ETHER, FeeLimitError, Offer
+from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
 from gossip_price.evm.push_status import Status, list_names
 from gossip_price.evm.rpc import Head, Rpc
 from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
@@ -44,11 +44,18 @@ class Sender:
         self._calls: dict[bytes, PlannedCall] = {}
         self._waiting_since: float | None = None
         self._rejection, self._pause_s, self._paused_until = ("", ""), 0, float("-inf")
+        self._is_limit_raised = False
         #: Gas used by the last successful transaction.
         self.gas = UPDATE_GAS
         #: Finished transactions by outcome, and their cost in wei.
         self.outcomes = Counter({"succeeded": 0, "reverted": 0, "unknown": 0})
         self.spent = 0
+
+    @property
+    def fee_rejection(self) -> str:
+        """Why the pool refused the last transaction at every fee up to its limit, if it did."""
+        reason, detail = self._rejection
+        return detail if reason == "fee_limit" else ""
 
     def collect(self, head: Head) -> None:
         """Record the pending transaction's outcome if it was mined by `head`. Raises RpcError."""
@@ -122,36 +129,51 @@ class Sender:
             )
         return hidden
 
-    def check_pending(self, due: Mapping[str, Step], status: Status) -> bool:
-        """Keep the pending transaction alive, and return whether another may be sent now."""
+    def check_pending(self, due: Mapping[str, Step], status: Status, limit: Limit | None) -> bool:
+        """Keep the pending transaction alive, and return whether another may be sent now.
+
+        `limit` is the higher limit of a large move, which waits for neither a transaction nor a
+        pause that the normal limit has caused.
+        """
         sent, now = self._wallet.sent, self._mono_s()
         if not due:
             self._waiting_since = None
             return False
         if sent is not None:
             self._check_stuck(sent.hash, now, status)
-            if not self._wallet.is_stuck:
-                if any(
-                    name in due and due[name].epoch == step.epoch and due[name].old < step.new
+            is_raised = sent.versions[sent.hash] > self._wallet.fee_max
+            is_outbid = limit is not None and not is_raised and sent.used_at is None
+            if not (self._wallet.is_stuck or is_outbid):
+                useful = [  # without any, it would revert
+                    due[name]
                     for name, step in self._calls[sent.hash].steps.items()
-                ):  # otherwise it would revert
+                    if name in due and due[name].epoch == step.epoch and due[name].old < step.new
+                ]
+                if any(step.is_large or not is_raised for step in useful):
                     self._wallet.rebroadcast()
                 return False
-        if now < self._paused_until:
+        is_lifted = limit is not None and self.fee_rejection and not self._is_limit_raised
+        if now < self._paused_until and not is_lifted:
             status.add(*self._rejection)
             return False
         return True
 
     def send_first(
-        self, calls: Iterable[PlannedCall], head: Head, market: Offer, status: Status
+        self,
+        calls: Iterable[PlannedCall],
+        head: Head,
+        market: Offer,
+        status: Status,
+        limit: Limit | None,
     ) -> None:
         """Send the first of `calls`; only one may be pending. Raises RpcError."""
         call = next(iter(calls), None)
         if call is None:
             return
+        self._is_limit_raised = limit is not None
         try:
             sent = self._wallet.send(
-                call.data, call.gas_limit, self._contract, head=head, market=market
+                call.data, call.gas_limit, self._contract, head=head, market=market, limit=limit
             )
         except FeeLimitError as error:
             self._pause("fee_limit", str(error), status, _PAUSE_S[1] // 2)
@@ -160,7 +182,7 @@ class Sender:
         except RpcError as error:
             self._handle_rejection(call, error, status)
         else:
-            self._pause_s = 0
+            self._rejection, self._pause_s, self._paused_until = ("", ""), 0, float("-inf")
             self._calls = {one: self._calls[one] for one in sent.versions if one in self._calls}
             self._calls[sent.hash] = call
             if self._waiting_since is None:

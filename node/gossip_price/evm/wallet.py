@@ -14,7 +14,7 @@ from typing import Final
 from web3 import Web3
 
 from gossip_price.crypto import keccak256
-from gossip_price.evm.fees import FeeLimitError, Offer, list_offers, make_offer, outbid
+from gossip_price.evm.fees import FeeLimitError, Limit, Offer, list_offers, make_offer, outbid
 from gossip_price.evm.rpc import Head, Rpc
 from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.signing import Transaction, TransactionSigner
@@ -82,7 +82,8 @@ class Wallet:
     """Signs and sends transactions from one account, paying at most `fee_max` wei per gas.
 
     It signs only for `chain_id`, or else for the first chain that it sees. Methods that take a
-    `head` read that block instead of the latest one. All requests may raise RpcError.
+    `head` read that block instead of the latest one, and a `limit` replaces `fee_max` for one call.
+    All requests may raise RpcError.
     """
 
     def __init__(
@@ -124,18 +125,19 @@ class Wallet:
         """Query the nonce of the account's next transaction."""
         return self._rpc.read_nonce(self.address, head.number if head else "latest")
 
-    def find_offer(self, head: Head | None = None) -> Offer:
+    def find_offer(self, head: Head | None = None, limit: Limit | None = None) -> Offer:
         """Return the fees for a new transaction. Raises FeeLimitError."""
+        limit = limit or Limit(self.fee_max)
         base_fee = (head or self._rpc.read_head()).base_fee
         if base_fee is None or self._is_legacy:
-            return make_offer(None, max(self._rpc.read_gas_price(), base_fee or 0), self.fee_max)
+            return make_offer(None, max(self._rpc.read_gas_price(), base_fee or 0), limit)
         try:
             tip = self._rpc.read_tip()
         except RpcError as error:
             if error.cause is Cause.RATE_LIMITED:
                 raise
             tip = max(0, self._rpc.read_gas_price() - base_fee)  # the method is not standard
-        return make_offer(base_fee, tip, self.fee_max)
+        return make_offer(base_fee, tip, limit)
 
     def estimate(self, data: bytes, to: str | None = None) -> tuple[int, int]:
         """Return the gas limit and the maximum fee per gas (wei) for sending a transaction now.
@@ -153,6 +155,7 @@ class Wallet:
         *,
         head: Head | None = None,
         market: Offer | None = None,
+        limit: Limit | None = None,
     ) -> PendingTransaction:
         """Send a transaction with gas limit `gas`, replacing any pending one.
 
@@ -163,22 +166,23 @@ class Wallet:
         chain_id = self._chain_id
         if chain_id is None or chain_id != self.seen_chain_id:
             chain_id = self.check_chain()
-        market = market or self.find_offer(head)
+        limit = limit or Limit(self.fee_max)
+        market = market or self.find_offer(head, limit)
         recipient = b"" if to is None else bytes.fromhex(Web3.to_checksum_address(to)[2:])
         transaction = Transaction(chain_id, self.read_nonce(head), gas, recipient, data)
         before = self.sent if self.sent and self.sent.nonce == transaction.nonce else None
         first, patience_s, block = market, STUCK_S, head.number if head else None
         if before and before.offer and not before.send_error:
-            first = outbid(before.offer, market, self.fee_max)
+            first = outbid(before.offer, market, limit.wei)
             if block is not None and block == before.block:
                 patience_s = before.patience_s * _HALTED_FACTOR
-        for offer in list_offers(first, self.fee_max):
+        for offer in list_offers(first, limit.wei):
             try:
                 sent = self._broadcast(transaction, offer, before)
             except RpcError as error:
                 if error.cause is Cause.TYPE_UNSUPPORTED and not self._is_legacy:
                     self._is_legacy = True
-                    return self.send(data, gas, to, head=head)
+                    return self.send(data, gas, to, head=head, limit=limit)
                 if error.cause not in (Cause.UNDERPRICED, Cause.REPLACEMENT_UNDERPRICED):
                     if before and error.cause not in TRANSIENT:
                         before.offer = None  # the raised fee itself may be the cause
@@ -188,8 +192,8 @@ class Wallet:
                 sent.block, sent.patience_s = block, patience_s
                 return sent
         raise FeeLimitError(
-            f"no fee up to the limit is accepted ({rejection}); raise --fee-max, or wait until any"
-            " pending transaction of this wallet is mined or dropped"
+            f"no fee up to the limit is accepted ({rejection}); raise {limit.option}, or wait until"
+            " any pending transaction of this wallet is mined or dropped"
         )
 
     def rebroadcast(self) -> None:

@@ -33,6 +33,10 @@ RESERVED_MESSAGE: Final = (
     "must not contain the word pusher, node or allow, because its objects' names could collide"
     " with another network's; use the chain's name, such as base or base-standby"
 )
+_FEE_FORMAT: Final = (
+    "^([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.]0{0,8}[1-9][0-9]{0,8}) ?gwei$",
+    "a positive amount with the unit gwei, such as 100gwei or 0.05gwei",
+)
 #: The pattern and a description of the valid values, by field. The CRD checks them too.
 FORMATS: Final[Mapping[str, tuple[str, str]]] = {
     "contract": KEY_FORMATS["address"],
@@ -40,9 +44,11 @@ FORMATS: Final[Mapping[str, tuple[str, str]]] = {
         "^(100|[0-9]{1,2}([.][0-9]{1,2})?)%$",
         "a percentage from 0% to 100% with at most two decimals, such as 0.5%",
     ),
-    "maxFee": (
-        "^([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.]0{0,8}[1-9][0-9]{0,8}) ?gwei$",
-        "a positive amount with the unit gwei, such as 100gwei or 0.05gwei",
+    "maxFee": _FEE_FORMAT,
+    "largeMoveMaxFee": _FEE_FORMAT,
+    "largeMove": (
+        "^(100|[1-9][0-9]?([.][0-9]{1,2})?|0[.](0[1-9]|[1-9][0-9]?))%$",
+        "a percentage from 0.01% to 100% with at most two decimals, such as 5%",
     ),
 }
 SHARED_WALLET_REMEDY: Final = (
@@ -50,6 +56,13 @@ SHARED_WALLET_REMEDY: Final = (
     " or set a different chainId on each if they serve different chains"
 )
 ONE_WALLET_MESSAGE: Final = "set exactly one of walletSecret and wallet"
+LARGE_FEE_MESSAGE: Final = "largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei"
+LARGE_MOVE_MESSAGE: Final = "largeMove has no effect without largeMoveMaxFee; set both"
+
+
+def strip_gwei(fee: str) -> str:
+    """Return the number in a fee such as `100gwei`."""
+    return fee.removesuffix("gwei").strip()
 
 
 def _require_format(field: str) -> BeforeValidator:
@@ -158,6 +171,16 @@ class PusherPart(PodPart):
     max_fee: Annotated[str, _require_format("maxFee"), _SHORT] = Field(
         default="100gwei", description="Maximum fee per gas, such as `100gwei` or `0.05gwei`."
     )
+    large_move_max_fee: Annotated[str, _require_format("largeMoveMaxFee"), _SHORT] | None = Field(
+        default=None,
+        description="Higher maximum fee per gas for a large move that `maxFee` would delay, such as"
+        " `1000gwei`. By default, `maxFee` applies to all updates.",
+    )
+    large_move: Annotated[str, _require_format("largeMove"), _SHORT] | None = Field(
+        default=None,
+        description="Difference from the contract's price at which `largeMoveMaxFee` applies."
+        " Defaults to 5%.",
+    )
     image: Text | None = Field(
         default=None,
         description="Container image. Defaults to the node image configured in the operator"
@@ -173,6 +196,15 @@ class PusherPart(PodPart):
     def _check_wallet(self) -> Self:
         if (self.wallet is None) == (self.wallet_secret is None):
             raise make_hidden_error(ONE_WALLET_MESSAGE, is_sentence=True)
+        return self
+
+    @model_validator(mode="after")
+    def _check_large_move(self) -> Self:
+        if self.large_move_max_fee is None:
+            if self.large_move is not None:
+                raise make_hidden_error(LARGE_MOVE_MESSAGE, is_sentence=True)
+        elif float(strip_gwei(self.large_move_max_fee)) <= float(strip_gwei(self.max_fee)):
+            raise make_hidden_error(LARGE_FEE_MESSAGE, is_sentence=True)
         return self
 
     @property

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from gossip_price.network.spec_keys import list_secret_keys
-from gossip_price.network.spec_pushers import PusherPart
+from gossip_price.network.spec_pushers import PusherPart, strip_gwei
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
 from gossip_price_operator.resources.monitoring import make_pusher_monitor
@@ -140,7 +140,9 @@ def _make_options(inputs: Inputs, part: PusherPart) -> list[str]:
         ("heartbeat", part.heartbeat),
         ("standby", part.standby),
         ("every", part.poll_interval),
-        ("fee-max", part.max_fee.removesuffix("gwei").strip()),
+        ("fee-max", strip_gwei(part.max_fee)),
+        ("large-move-fee-max", part.large_move_max_fee and strip_gwei(part.large_move_max_fee)),
+        ("large-move", part.large_move),
         ("metrics", HTTP_PORT),
         ("log-format", "json"),
     ]

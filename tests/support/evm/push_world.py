@@ -26,6 +26,7 @@ from support.protocol.networks import PAIR, START, SampleNetwork, make_network
 
 E18 = 10**18
 FEE_MAX = 100 * GWEI
+LARGE_FEE_MAX = 1000 * GWEI
 
 
 def name_pairs(count: int) -> tuple[str, ...]:

@@ -45,6 +45,11 @@ REJECTED: Final = [
     *(_with("could collide", name=bad) for bad in ("node-0", "a-pusher-b", "allow-dns")),
     *(_with("such as 0.5%", deviation=bad) for bad in ("0.5", "101%", "0.001%", "-1%")),
     *(_with("unit gwei", maxFee=bad) for bad in ("100", "0gwei", "0.0gwei", "1e3gwei", "-1gwei")),
+    _with("unit gwei", largeMoveMaxFee="500"),
+    _with("higher than maxFee", largeMoveMaxFee="100gwei"),
+    _with("higher than maxFee", maxFee="20 gwei", largeMoveMaxFee="9.5gwei"),
+    _with("set both", largeMove="5%"),
+    *(_with("such as 5%", largeMoveMaxFee="500gwei", largeMove=bad) for bad in ("0.00%", "5")),
     _with("deviation", deviation=1),
     _with("chainId", chainId=0),
     _with("pairs[0]", pairs=["--dry-run"]),
@@ -65,6 +70,7 @@ ACCEPTED: Final = [
     [make_pusher(chainId=1), make_pusher("b", "base", chainId=2**53 - 1)],
     [make_pusher("nodes-" + "a" * 24, deviation="0%", maxFee="0.000000001gwei", standby=86_400)],
     [make_pusher(deviation="100%", maxFee="20 gwei", heartbeat="24h", pairs=["A1-B1", "A1-B1"])],
+    [make_pusher(maxFee="9 gwei", largeMoveMaxFee="10.5 gwei", largeMove="0.01%")],
     [make_pusher(contract=CONTRACT.replace("F", "f", 1))],  # only the operator checks the checksum
     [make_pusher(f"p{number}") for number in range(16)],
 ]

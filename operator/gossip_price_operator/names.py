@@ -64,6 +64,7 @@ NODE: Final = "node"
 BOOTSTRAP: Final = "bootstrap"
 POSTGRES: Final = "postgres"
 MIGRATION: Final = "migration"
+IMAGE_CHECK: Final = "image-check"
 PUSHER: Final = "pusher"
 BACKUP: Final = "backup"
 #: The `component` label value of objects that belong to the whole network.
@@ -83,6 +84,11 @@ def connection(network: str) -> str:
 def migration(network: str, digest: str) -> str:
     """Return the name of a migration Job. `digest` identifies the image and the database."""
     return make_name(network, f"migrate-{digest}")
+
+
+def image_check(network: str, digest: str) -> str:
+    """Return the name of a Job that checks an image. `digest` identifies its pod template."""
+    return make_name(network, f"check-{digest}")
 
 
 def network_policy(network: str, purpose: str) -> str:

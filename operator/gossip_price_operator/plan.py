@@ -12,12 +12,13 @@ needs no special handling. It enforces these sequences:
 - Key rotation: replace the node like any other, wait until it is ready with the new key, and then
   replace its member in new epochs. The next rotation waits until the old member has left.
 - Protocol upgrade: update all pods, and then create the epoch that needs the new protocol.
+- Newer settings: confirm that the image supports them, update all nodes, and then add any pairs.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import msgspec
@@ -32,8 +33,10 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.overlap import get_quorum, is_adopted
+from gossip_price.network.pairs import format_pairs
 from gossip_price.network.planner import find_last_start, plan_next
-from gossip_price.network.spec import make_document, make_network_file
+from gossip_price.network.protocols import compute_protocol
+from gossip_price.network.spec import list_new_settings, make_document, make_network_file
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price_operator.conditions import (
     format_node_problems,
@@ -196,6 +199,10 @@ def _plan_next(
             consensus = spec.consensus.model_copy(update={"minimum_signers": kept})
             spec = spec.model_copy(update={"consensus": consensus})
     document = make_document(spec, wanted, network_id=_get_network_id(file), start=now)
+    if held := _find_pairs_wait(desired, observed, newest):
+        waits.append(held)
+        pairs = tuple(sorted(set(spec.pairs) & set(newest.pairs))) or newest.pairs
+        document = msgspec.structs.replace(document, protocol=compute_protocol(pairs), pairs=pairs)
     if document.protocol > newest.protocol and (
         held := find_epoch_wait(desired.inputs, observed, document.protocol)
     ):
@@ -222,6 +229,23 @@ def _plan_next(
     if plan.steps:
         waits.append(_wait_for_members(desired, observed, newest, now))
     return Plan(file, waits=tuple(waits))
+
+
+def _find_pairs_wait(desired: Desired, observed: Observed, newest: Document) -> Wait | None:
+    """Return a wait if a node could price an added pair without a setting such as `scale`."""
+    added = sorted(set(desired.spec.pairs) - set(newest.pairs))
+    behind = [
+        number
+        for number, workload in observed.nodes.items()
+        if number not in desired.lost and workload.template_hash != desired.templates.get(number)
+    ]
+    if not (added and behind and list_new_settings(desired.spec)):
+        return None
+    message = (
+        f"{format_pairs(added)}: will be added once all nodes have the current settings; waiting"
+        f" for {format_nodes(behind)}"
+    )
+    return Wait("PairsPending", message)
 
 
 def _is_adopted(desired: Desired, observed: Observed, file: NetworkFile) -> bool:
@@ -452,7 +476,13 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
         if number in observed.nodes and _is_outdated(desired, observed, number)
     ]
     steady = [number for number in ours if number not in missing and number not in outdated]
-    if outdated and (held := find_settings_wait(desired.inputs, observed)):
+    if (outdated or missing) and (held := observed.image_wait):
+        # The settings are not omitted instead, because a source would then give a wrong price.
+        message = f"{format_nodes([*outdated, *missing])}: not created or updated; {held.message}"
+        return Plan(file, apply=tuple(steady), waits=(replace(held, message=message),))
+    if outdated and (
+        held := find_settings_wait(desired.inputs, observed) or _find_swap_wait(desired, file)
+    ):
         return Plan(file, apply=(*missing, *steady), waits=(held,))
     down = [number for number in outdated if not _is_up(observed, number)]
     up = [number for number in outdated if number not in down]
@@ -486,6 +516,22 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
             )
         )
     return Plan(file, apply=tuple(apply), waits=tuple(waits), recheck_s=recheck)
+
+
+def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
+    """Return a wait if the spec replaces all pairs while the new ones wait for a rollout.
+
+    The old pairs would stay in the epoch, and updated nodes may misprice them or refuse to start.
+    """
+    spec, current = desired.spec, file.epochs[-1].pairs
+    is_swap = spec.document_ref is None and set(spec.pairs).isdisjoint(current)
+    if not (is_swap and list_new_settings(spec)):
+        return None
+    message = (
+        "nodes are not updated, because the spec replaces all pairs and the new ones must wait for"
+        f" the nodes' settings; remedy: keep {current[0]} in spec.pairs until they are added"
+    )
+    return Wait("PairsReplaced", message, is_stalled=True)
 
 
 def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> set[int]:

@@ -18,7 +18,7 @@ from gossip_price_operator.values import HTTP_PORT, Blocker, PusherHealth, Workl
 PUSHERS_READY: Final = "PushersReady"
 #: The reason of a working pusher that reports warnings.
 WARNED: Final = "ReadyWithWarnings"
-_STARTING: Final = "Starting"
+STARTING: Final = "Starting"
 
 
 @dataclass(frozen=True)
@@ -28,6 +28,7 @@ class ObservedPusher:
     `deployment` is the name of its Deployment and `workload` that Deployment's state, if it exists.
     `blocker` says why the Deployment cannot be brought up to date. `health` is its pod's response,
     and `is_image_outdated` is set if the pod exits because its image cannot run this command.
+    `withheld` explains the settings that it runs without.
     """
 
     name: str
@@ -37,6 +38,7 @@ class ObservedPusher:
     workload: Workload | None = None
     health: PusherHealth | None = None
     is_image_outdated: bool = False
+    withheld: str | None = None
 
 
 def describe_pushers(pushers: Sequence[ObservedPusher]) -> list[dict[str, Any]]:
@@ -44,6 +46,9 @@ def describe_pushers(pushers: Sequence[ObservedPusher]) -> list[dict[str, Any]]:
     entries = []
     for pusher in pushers:
         truth, reason, message = _assess(pusher)
+        if pusher.withheld is not None:
+            reason = WARNED if truth is Truth.TRUE else reason
+            message += f"; a setting is withheld: {pusher.withheld}"
         health = pusher.health or PusherHealth()
         entry = {
             "name": pusher.name,
@@ -71,7 +76,7 @@ def summarize_pushers(entries: Sequence[Mapping[str, Any]]) -> list[Condition]:
     order = (Truth.FALSE.value, Truth.UNKNOWN.value, Truth.TRUE.value)
     notable = sorted(
         (entry for entry in entries if (entry["ready"], entry["reason"]) != ("True", "Ready")),
-        key=lambda entry: (order.index(entry["ready"]), entry["reason"] == _STARTING),
+        key=lambda entry: (order.index(entry["ready"]), entry["reason"] == STARTING),
     )
     ready = sum(entry["ready"] == Truth.TRUE.value for entry in entries)
     count = f"{ready} of {len(entries)} pushers are ready"
@@ -89,7 +94,7 @@ def _assess(pusher: ObservedPusher) -> tuple[Truth, str, str]:
         kept = "" if workload is None else "; the existing Deployment is left unchanged"
         return Truth.FALSE, pusher.blocker.reason, pusher.blocker.message + kept
     if workload is None or not workload.is_current:
-        return Truth.FALSE, _STARTING, "the pod is being created"
+        return Truth.FALSE, STARTING, "the pod is being created"
     # Until the pod is replaced, its response describes the previous settings.
     if health is not None and workload.updated:
         if health.problems:
@@ -111,7 +116,7 @@ def _assess(pusher: ObservedPusher) -> tuple[Truth, str, str]:
         remedy = f"allow the operator to reach the pod on port {HTTP_PORT}"
         return Truth.UNKNOWN, "NotAsked", f"no response to the status request; remedy: {remedy}"
     logs = f"kubectl logs deployment/{pusher.deployment}"
-    return Truth.FALSE, _STARTING, f"the pod is not ready yet; if this lasts, run {logs}"
+    return Truth.FALSE, STARTING, f"the pod is not ready yet; if this lasts, run {logs}"
 
 
 def _join(findings: Sequence[Blocker]) -> str:

@@ -19,10 +19,10 @@ from gossip_price_operator.applying import Writer, get_key
 from gossip_price_operator.gather import Gathered, gather_named
 from gossip_price_operator.kube import Kube
 from gossip_price_operator.pusher_secrets import read_access
-from gossip_price_operator.pusher_status import ObservedPusher
+from gossip_price_operator.pusher_status import STARTING, ObservedPusher
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.pusher import render_pusher, render_shared
-from gossip_price_operator.values import Blocker, Inputs, Manifest, PusherAccess, PusherHealth
+from gossip_price_operator.values import Blocker, Inputs, Manifest, PusherAccess, PusherHealth, Wait
 from gossip_price_operator.workloads import get_labels, is_owned, read_workload
 
 #: What earlier releases print: their images lack the command, its packages or an option.
@@ -65,6 +65,7 @@ class Pushers:
     gathered: Gathered
     writer: Writer
     may_write: bool
+    image_waits: Mapping[str | None, Wait]
 
     async def reconcile(self, health: Mapping[str, PusherHealth]) -> list[ObservedPusher]:
         """Write the pushers' objects and return their state. Raises KubeError."""
@@ -85,6 +86,10 @@ class Pushers:
         return [*observed, *self._observe_removed()]
 
     async def _update(self, part: PusherPart, access: PusherAccess) -> Blocker | None:
+        wait = self.image_waits.get(part.name)
+        if wait is not None and wait.is_stalled:
+            # Without these options, the pusher still works and never pays more.
+            part = part.model_copy(update={"large_move_max_fee": None, "large_move": None})
         *_, deployment = manifests = render_pusher(self.inputs, part, access)
         live = self.gathered.get(*get_key(deployment)) or {}
         is_changed = get_template_hash(live) != get_template_hash(deployment)
@@ -92,6 +97,8 @@ class Pushers:
             return _SUSPENDED if is_changed else None
         if is_changed and self._observe_removed():
             return _NOT_DELETED  # it may have taken over the wallet
+        if is_changed and wait is not None and not wait.is_stalled:
+            return Blocker(STARTING, wait.message)
         return await self._apply(manifests, stops_at_failure=True)
 
     async def _apply(
@@ -137,11 +144,13 @@ class Pushers:
         live = self.gathered.get(k.DEPLOYMENT, name)
         selector = names.make_pusher_selector(self.inputs.name, part.name).items()
         pods = [pod for pod in self.gathered.pods if selector <= get_labels(pod).items()]
+        wait = self.image_waits.get(part.name)
         return ObservedPusher(
             name=part.name,
             deployment=name,
             workload=None if live is None else read_workload(live, pods),
             is_image_outdated=any(map(_has_outdated_image, pods)),
+            withheld=wait.message if wait is not None and wait.is_stalled else None,
         )
 
 

@@ -39,6 +39,7 @@ from gossip_price_operator.gather import (
 )
 from gossip_price_operator.health import HealthReader
 from gossip_price_operator.identities import ensure_identities
+from gossip_price_operator.image_checks import ensure_image_checks, find_image_waits, is_image_check
 from gossip_price_operator.kube import (
     ConflictError,
     Kube,
@@ -190,6 +191,7 @@ class Reconciler:
             supplied=await self._read_supplied(ctx),
             lost=ctx.lost,
         )
+        ctx.image_waits = find_image_waits(ctx)
         observed = find_drift(ctx, observe(ctx), deployments)
         plan = make_plan(desired, observed, int(self._wall_s()))
         if ctx.may_write and plan.file is not None:
@@ -197,13 +199,16 @@ class Reconciler:
             mounted = ctx.gathered.get(k.CONFIG_MAP, names.network_file(ctx.inputs.name))
             await self._apply(ctx, plan.file, plan, deployments)
             await self._migrate(ctx)
+            await ensure_image_checks(ctx)
             await self._delete(ctx, plan)
             await self._remind(ctx, plan, mounted)
             # Observe again, because workloads that were just changed are no longer ready.
             observed = observe(ctx)
         # A Deployment without an epoch record would look like a network that has lost its record.
         may_write = ctx.may_write and ctx.file is not None
-        pushers = Pushers(self._kube, ctx.inputs, ctx.gathered, ctx.writer, may_write)
+        pushers = Pushers(
+            self._kube, ctx.inputs, ctx.gathered, ctx.writer, may_write, ctx.image_waits
+        )
         ctx.pushers = await pushers.reconcile(pusher_health)
         routes = Routes(self._kube, ctx.inputs, ctx.gathered, ctx.writer, memory, ctx.may_write)
         ctx.routes = await routes.reconcile()
@@ -363,8 +368,8 @@ class Reconciler:
                 ctx.file = file
         keys = set(map(get_key, wanted))
         for key, live in list(ctx.gathered.objects.items()):
-            # Node Deployments are deleted by `_delete`, Jobs by `_migrate`, and pushers' objects
-            # by `Pushers`.
+            # Node Deployments are deleted by `_delete`, Jobs by `_migrate` and
+            # `ensure_image_checks`, and pushers' objects by `Pushers`.
             is_node = key[0] == k.DEPLOYMENT and get_number(live) is not None
             is_kept = is_node or key[0] in (*_KEPT_KINDS, k.JOB) or is_pusher_object(live)
             if key not in keys and not is_kept and is_owned(live, ctx.inputs.uid):
@@ -412,7 +417,8 @@ class Reconciler:
         elif has_lost_schema(ctx, job, self._wall_s()):
             await ctx.writer.delete(job, "nodes find no schema, so the migration will be rerun")
         for other in ctx.gathered.find(k.JOB):
-            if other["metadata"]["name"] != name and is_owned(other, ctx.inputs.uid):
+            is_obsolete = other["metadata"]["name"] != name and not is_image_check(other)
+            if is_obsolete and is_owned(other, ctx.inputs.uid):
                 await ctx.writer.delete(other, "it was for another image or database")
 
     async def _delete(self, ctx: Context, plan: Plan) -> None:

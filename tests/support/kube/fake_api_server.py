@@ -132,6 +132,8 @@ class FakeCluster:
         self.pusher_health: dict[str, PusherHealth | None] = {}
         #: Names of the workloads whose pods never become ready.
         self.down: set[str] = set()
+        #: Images that fail the image check.
+        self.old_images: set[str] = set()
         #: If true, no pod can be scheduled.
         self.is_full = False
         self.reconciler = Reconciler(
@@ -174,7 +176,7 @@ class FakeCluster:
         self.server.writes.clear()
 
     def settle(self) -> None:
-        """Mark all workloads not in `down` as ready, and complete all Jobs."""
+        """Mark all workloads not in `down` as ready, and end their Jobs."""
         server = self.server
         for (kind, name), live in list(server.objects.items()):
             if kind == k.DEPLOYMENT:
@@ -186,8 +188,11 @@ class FakeCluster:
                     "readyReplicas": int(name not in self.down),
                 }
                 server.touch(live)
-            if kind == k.JOB:
+            if kind == k.JOB and name not in self.down:
                 ended = [{"type": "Complete", "status": "True"}]
+                image = live["spec"]["template"]["spec"]["containers"][0]["image"]
+                if image in self.old_images and "podFailurePolicy" in live["spec"]:
+                    ended = [{"type": "Failed", "status": "True", "reason": "PodFailurePolicy"}]
                 live["status"] = {"conditions": ended, "completionTime": CREATED_AT}
 
     def _run(self, live: Manifest, name: str) -> None:

@@ -79,6 +79,7 @@ class Kubelet:
 
     - `broken_images`: pods with these images never start.
     - `broken_jobs`: whether Jobs with those images also never complete.
+    - `old_images`: these images fail the image check.
     - `silent`: Deployment names of nodes that do not serve HTTP.
     - `is_market_open`: whether rounds produce prices.
     - `isolated`: Deployment names of nodes without peers.
@@ -91,6 +92,7 @@ class Kubelet:
         self.api = api
         self.broken_images: set[str] = set()
         self.broken_jobs = True
+        self.old_images: set[str] = set()
         self.silent: set[str] = set()
         self.is_market_open = True
         self.isolated: set[str] = set()
@@ -307,6 +309,10 @@ class Kubelet:
                 {"type": "Complete", **common},
             ],
         }
+        if image in self.old_images and "podFailurePolicy" in job["spec"]:
+            common["reason"] = "PodFailurePolicy"
+            ended = [{"type": "FailureTarget", **common}, {"type": "Failed", **common}]
+            status = {"startTime": now, "failed": 1, "conditions": ended}
         await self._patch_status("jobs", job, status)
 
     async def _write(self, plural: str, workload: Object, counts: Object) -> None:

@@ -1,0 +1,105 @@
+"""Find out whether images support the spec's newer settings, before any pod is given them.
+
+An older image exits on a setting that it does not know. Images are checked only while such a
+setting is present.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from gossip_price.network.spec import list_new_settings
+from gossip_price.network.spec_pods import PodPart
+from gossip_price_operator import kube as k
+from gossip_price_operator import names
+from gossip_price_operator.applying import get_key
+from gossip_price_operator.context import Context
+from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
+from gossip_price_operator.values import Inputs, JobState, Manifest, Wait
+from gossip_price_operator.workloads import (
+    find_migration_problem,
+    get_labels,
+    has_failed,
+    is_owned,
+    read_job,
+)
+
+_FIELDS_NAMED_MAX: Final = 3
+
+
+@dataclass(frozen=True)
+class _Check:
+    """The `settings` of the pusher with this name, or of the nodes, and the image to check."""
+
+    pusher: str | None
+    part: PodPart
+    image: str
+    image_field: str
+    settings: Sequence[str]
+
+
+def is_image_check(live: Manifest) -> bool:
+    """Return whether a Job checks an image."""
+    return get_labels(live).get(names.COMPONENT) == names.IMAGE_CHECK
+
+
+def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
+    """Return why settings cannot be applied, by pusher name, or under None for the nodes.
+
+    A wait is stalled once the image is known to be too old.
+    """
+    waits = {}
+    for check in _list_checks(ctx.inputs):
+        key = get_key(make_image_check(ctx.inputs, check.part, check.image))
+        job = ctx.gathered.get(*key)
+        if read_job(job) is JobState.DONE:
+            continue
+        settings = ", ".join(check.settings[:_FIELDS_NAMED_MAX])
+        if (more := len(check.settings) - _FIELDS_NAMED_MAX) > 0:
+            settings += f" and {more} more"
+        if job is not None and _is_too_old(job):
+            message = (
+                f"image {check.image} does not support {settings}; remedy: set {check.image_field}"
+                f" to an image of version {SETTINGS_VERSION} or later, or remove the settings"
+            )
+            waits[check.pusher] = Wait("SettingsUnsupported", message, is_stalled=True)
+            continue
+        message = (
+            f"waiting for Job {key[1]} to confirm that image {check.image} supports {settings}"
+        )
+        refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
+        if problem := refusal or find_migration_problem(key[1], ctx.gathered.pods):
+            message += f": {problem}"
+        waits[check.pusher] = Wait("CheckingImage", message)
+    return waits
+
+
+async def ensure_image_checks(ctx: Context) -> None:
+    """Create the missing Jobs, and delete those that are obsolete or failed without a result."""
+    made = (make_image_check(ctx.inputs, one.part, one.image) for one in _list_checks(ctx.inputs))
+    wanted = {get_key(manifest): manifest for manifest in made}
+    for job in filter(is_image_check, ctx.gathered.find(k.JOB)):
+        if get_key(job) not in wanted and is_owned(job, ctx.inputs.uid):
+            await ctx.writer.delete(job, "the spec no longer requires it")
+    for key, manifest in wanted.items():
+        live = ctx.gathered.get(*key)
+        if live is None:
+            await ctx.writer.create(manifest, "the image has not been checked")
+        elif has_failed(live) and not _is_too_old(live):
+            await ctx.writer.delete(live, "the Job failed and will be recreated")
+
+
+def _list_checks(inputs: Inputs) -> Iterator[_Check]:
+    if settings := list_new_settings(inputs.spec):
+        yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings)
+    for part in inputs.spec.pushers:
+        if part.large_move_max_fee is not None:
+            image = part.image or inputs.defaults.node_image
+            yield _Check(part.name, part, image, "this pusher's image", ["largeMoveMaxFee"])
+
+
+def _is_too_old(job: Manifest) -> bool:
+    conditions = (job.get("status") or {}).get("conditions") or ()
+    return any(one.get("reason") == "PodFailurePolicy" for one in conditions)

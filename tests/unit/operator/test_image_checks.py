@@ -1,0 +1,195 @@
+"""Settings that version 0.1.0 rejects reach only images that are known to support them."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from gossip_price import __version__
+from gossip_price.cli import run
+from gossip_price_operator import kube as k
+from gossip_price_operator.applying import Memory
+from gossip_price_operator.plan import make_plan
+from gossip_price_operator.resources.image_check import make_image_check
+from gossip_price_operator.values import Wait
+from support.kube.fake_api_server import FakeCluster
+from support.kube.operator_cases import START, make_desired, make_inputs, observe_running
+from support.kube.pusher_cases import make_pusher, make_pusher_secret
+
+OLD, NEW = "node:old", "node:new"
+SOURCE = {"name": "own", "url": "https://prices.example/{pair}", "path": ["price"]}
+PLAIN = {"price": {"sources": [SOURCE]}}
+SCALED = {"price": {"sources": [SOURCE | {"scale": "0.001"}]}}
+BOTH = {"pairs": ["BTC-USD", "ETH-USD"]}
+LARGE = {"largeMoveMaxFee": "500gwei", "largeMove": "3%"}
+PUSHER = "eth-pusher-base"
+
+
+def make_cluster(image: str, spec: dict[str, Any]) -> FakeCluster:
+    cluster = FakeCluster({"nodes": {"image": image}, **spec})
+    cluster.server.put(make_pusher_secret(), manager="kubectl")
+    cluster.old_images = {OLD}
+    return cluster
+
+
+async def start(image: str, spec: dict[str, Any]) -> FakeCluster:
+    cluster = make_cluster(image, spec)
+    await cluster.start()
+    return cluster
+
+
+async def change(cluster: FakeCluster, times: int = 3, **spec: Any) -> None:
+    """Reconcile a change, restarting the operator each time."""
+    cluster.server.change(k.NETWORK, "eth", spec=spec)
+    for _ in range(times):
+        cluster.memory = Memory()
+        await cluster.reconcile()
+
+
+def list_scaled(cluster: FakeCluster) -> list[bool]:
+    names = sorted(cluster.server.find(k.DEPLOYMENT))
+    return ["0.001" in json.dumps(cluster.server.objects[k.DEPLOYMENT, name]) for name in names]
+
+
+def list_restarts(cluster: FakeCluster) -> list[str]:
+    return [line for line in cluster.server.writes if " Deployment " in line]
+
+
+def find_checks(cluster: FakeCluster) -> set[str]:
+    return {name for name in cluster.server.find(k.JOB) if "-check-" in name}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code"),
+    [
+        (None, 0),
+        ([f"--min-version={__version__}"], 0),
+        (["--min-version", "0.0.10"], 0),
+        (["--min-version", "0.1000.0"], 2),
+        (["--min-version", "latest"], 2),
+    ],
+)
+def test_command_compares_its_version(arguments: list[str] | None, code: int) -> None:
+    inputs = make_inputs()
+    pod = make_image_check(inputs, inputs.spec.nodes, NEW)["spec"]["template"]["spec"]
+    with pytest.raises(SystemExit) as caught:
+        run(arguments or pod["containers"][0]["args"])
+    assert caught.value.code == code
+
+
+@pytest.mark.parametrize(
+    ("image", "before", "after"),
+    [
+        (OLD, PLAIN, SCALED),
+        (OLD, PLAIN, SCALED | {"nodes": {"count": 5, "restartedAt": "2027-01-15T09:00:00Z"}}),
+        (NEW, PLAIN, SCALED | {"nodes": {"image": OLD}}),
+        (NEW, SCALED, {"nodes": {"image": OLD}}),
+    ],
+    ids=["setting", "scale-up", "setting and rollback", "rollback"],
+)
+async def test_no_node_is_given_a_setting_that_its_image_rejects(
+    image: str, before: dict[str, Any], after: dict[str, Any]
+) -> None:
+    cluster = await start(image, before)
+    await change(cluster, **after)
+    assert list_restarts(cluster) == []
+    stalled = cluster.conditions["Stalled"]
+    assert stalled["reason"] == "SettingsUnsupported"
+    assert f"{OLD} does not support spec.price.sources[0].scale; remedy: set" in stalled["message"]
+    cluster.server.writes.clear()
+    await cluster.reconcile(2)
+    assert cluster.server.writes == [], "a known result is not checked again"
+    await change(cluster, 8, nodes={"image": OLD, "count": 4}, **PLAIN)
+    assert (cluster.conditions["Ready"]["status"], find_checks(cluster)) == ("True", set())
+
+
+async def test_new_network_starts_only_with_a_supported_image() -> None:
+    cluster = make_cluster(OLD, SCALED)
+    assert (await cluster.reconcile(3)).is_stalled
+    assert list_scaled(cluster) == []
+    await change(cluster, nodes={"image": NEW})
+    assert list_scaled(cluster) == [True] * 4
+
+
+async def test_setting_and_new_image_roll_out_together_without_any_node_status() -> None:
+    cluster = await start(OLD, PLAIN)
+    cluster.is_full = True
+    await change(cluster, 1, nodes={"image": NEW}, **SCALED)
+    for updated in range(5):
+        assert sum(list_scaled(cluster)) == updated
+        await change(cluster, 1)
+
+
+async def test_check_without_a_result_is_repeated_and_stops_no_running_node() -> None:
+    cluster = await start(NEW, SCALED)
+    (name,) = find_checks(cluster)
+    cluster.down = {name}
+    evicted = {"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}
+    cluster.server.objects[k.JOB, name]["status"] = {"conditions": [evicted]}
+    assert (await cluster.reconcile(2)).is_ready
+    assert f"create Job {name}" in cluster.server.writes
+    del cluster.server.objects[k.DEPLOYMENT, "eth-node-1"]
+    await cluster.reconcile()
+    assert cluster.conditions["Reconciling"]["reason"] == "CheckingImage"
+    cluster.down.clear()
+    await cluster.reconcile(2)
+    assert list_scaled(cluster) == [True] * 4
+
+
+def plan_pairs(
+    before: dict[str, Any], after: dict[str, Any], updated: int = 0, **changes: Any
+) -> tuple[tuple[str, ...], list[str]]:
+    """Return the newest epoch's pairs and the waits, when `updated` nodes have the spec `after`."""
+    desired = make_desired(make_inputs(after))
+    observed = observe_running(make_desired(make_inputs(before)), **changes)
+    current = {n: observe_running(desired).nodes[n] for n in range(updated)}
+    plan = make_plan(desired, replace(observed, nodes={**observed.nodes, **current}), START + 100)
+    assert plan.file is not None
+    return plan.file.epochs[-1].pairs, [wait.reason for wait in plan.waits]
+
+
+def test_added_pair_waits_until_every_node_has_the_settings() -> None:
+    old = Wait("SettingsUnsupported", "", is_stalled=True)
+    held, added = ("ETH-USD",), ("BTC-USD", "ETH-USD")
+    assert plan_pairs(PLAIN, SCALED | BOTH, image_wait=old) == (held, ["PairsPending", old.reason])
+    assert plan_pairs(PLAIN, SCALED | BOTH, 3) == (held, ["PairsPending", "RollingOut"])
+    assert plan_pairs(PLAIN, SCALED | BOTH, 4)[0] == added
+    assert plan_pairs(PLAIN | {"nodes": {"count": 5}}, SCALED | BOTH, 4)[0] == held
+    assert plan_pairs({}, PLAIN | BOTH)[0] == added
+
+
+def test_added_pair_does_not_wait_for_a_node_whose_keys_are_lost() -> None:
+    desired = replace(make_desired(make_inputs(SCALED | BOTH)), lost=frozenset({3}))
+    before = observe_running(make_desired(make_inputs(PLAIN)))
+    nodes = {**observe_running(desired).nodes, 3: before.nodes[3]}
+    plan = make_plan(desired, replace(before, nodes=nodes), START + 100)
+    assert [wait.reason for wait in plan.waits] == ["EpochStarting"]
+
+
+def test_removed_pair_does_not_wait() -> None:
+    after = SCALED | {"pairs": ["ETH-USD", "SOL-USD"]}
+    assert plan_pairs(PLAIN | BOTH, after)[0] == ("ETH-USD",)
+
+
+def test_replacing_all_pairs_with_a_setting_needs_two_steps() -> None:
+    other = {"pairs": ["BTC-USD"]}
+    assert plan_pairs(PLAIN, SCALED | other) == (("ETH-USD",), ["PairsPending", "PairsReplaced"])
+    assert plan_pairs(SCALED, SCALED | other) == (("BTC-USD",), ["EpochStarting"])
+
+
+@pytest.mark.parametrize(("before", "after"), [(OLD, OLD), (NEW, OLD), (OLD, NEW)])
+async def test_pusher_runs_without_options_that_its_image_rejects(before: str, after: str) -> None:
+    cluster = await start(NEW, {"pushers": [make_pusher(image=before)]})
+    await change(cluster, 1, pushers=[make_pusher(image=after, **LARGE)])
+    assert list_restarts(cluster) == []
+    await cluster.reconcile(2)
+    (container,) = cluster.server.objects[k.POD, f"{PUSHER}-pod"]["spec"]["containers"]
+    options = [one for one in container["args"] if "large" in one]
+    assert (container["image"], len(options)) == (after, 2 * (after == NEW))
+    assert len(list_restarts(cluster)) == (before != after)
+    ready = cluster.conditions["PushersReady"]
+    assert ready["reason"] == ("Ready" if after == NEW else "ReadyWithWarnings")
+    assert (f"{OLD} does not support largeMoveMaxFee; remedy" in ready["message"]) is (after == OLD)

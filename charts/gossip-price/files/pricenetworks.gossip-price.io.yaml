@@ -95,19 +95,19 @@ spec:
               pairs:
                 type: array
                 description: 'Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping
-                  with `name` and price bounds. Default: ETH-USD.'
+                  with `name` and its limits. Default: ETH-USD.'
                 minItems: 1
                 maxItems: 50000
                 items:
-                  description: A pair name such as ETH-USD, or a mapping with the name and price bounds.
+                  description: A pair name such as ETH-USD, or a mapping with the name and its limits.
                   properties:
                     minPrice:
                       x-kubernetes-int-or-string: true
                       anyOf:
                       - type: integer
                       - type: string
-                      description: 'Lowest price that a node accepts from a source, in the quote currency:
-                        an integer, or a decimal number in quotes.'
+                      description: 'Lowest price that a node observes, in the quote currency: an integer,
+                        or a decimal number in quotes.'
                       pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
                       minimum: 0
                       maxLength: 40
@@ -116,10 +116,51 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: Highest price that a node accepts, in the format of `minPrice`.
+                      description: Highest price that a node observes, in the format of `minPrice`.
                       pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
                       minimum: 0
                       maxLength: 40
+                    minSources:
+                      type: integer
+                      description: Number of live sources that this pair needs. Defaults to `price.minSources`.
+                      minimum: 1
+                      maximum: 32
+                    minVolume:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Ignores a source that reports a lower daily volume, in the base currency.
+                      pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
+                      minimum: 0
+                      maxLength: 40
+                    outlierLimit:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Distance from the sources' median beyond which a quote is an outlier.
+                        Defaults to 5%.
+                      pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
+                      minimum: 1
+                      maximum: 10000
+                      maxLength: 8
+                    dropOutliers:
+                      type: boolean
+                      description: Whether to remove outliers before counting the sources, so that the
+                        pair has no price while they disagree. By default, outliers among three or more
+                        sources are only reported.
+                    maxSpread:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Ignores a source whose bid and ask are further apart than this plus
+                        one tick. Defaults to 5%.
+                      pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
+                      minimum: 1
+                      maximum: 10000
+                      maxLength: 8
                     name:
                       type: string
                       description: The pair, as BASE-QUOTE in upper case.
@@ -174,6 +215,16 @@ spec:
                     - maxPrice
                     - decimals
                     maxProperties: 4
+                  - required:
+                    - minSources
+                  - required:
+                    - minVolume
+                  - required:
+                    - outlierLimit
+                  - required:
+                    - dropOutliers
+                  - required:
+                    - maxSpread
               networkId:
                 type: string
                 description: The ID that this network must have, in quotes, as `status.networkId` shows
@@ -239,7 +290,8 @@ spec:
                         name:
                           type: string
                           description: Name of the source, used as a metric label. A preset needs no other
-                            fields, but accepts `aliases`, `exclude`, `headers` and `query`.
+                            fields, but accepts `aliases`, `exclude`, `headers`, `query`, `maxAge`, `pollInterval`
+                            and `staleAfter`.
                           pattern: ^[a-z0-9][a-z0-9-]{0,31}$
                           minLength: 1
                           maxLength: 32
@@ -429,8 +481,8 @@ spec:
                                         maxLength: 128
                                       function:
                                         type: string
-                                        description: Signature of a view function whose first result is
-                                          the rate, such as `stEthPerToken()`.
+                                        description: Signature of a view function that returns the rate,
+                                          such as `stEthPerToken()`.
                                         pattern: ^[A-Za-z_][A-Za-z0-9_]{0,63}\(((uint[0-9]{1,3}|address|bytes32)(,(uint[0-9]{1,3}|address|bytes32)){0,3})?\)$
                                         maxLength: 128
                                       arguments:
@@ -448,6 +500,18 @@ spec:
                                         description: Number of decimal places in the result.
                                         minimum: 0
                                         maximum: 36
+                                      result:
+                                        type: integer
+                                        description: Position of the rate among the function's results,
+                                          counted from 0. Defaults to the first, but is required for `latestRoundData`
+                                          and `getRoundData`, where it is 1.
+                                        minimum: 0
+                                      timeResult:
+                                        type: integer
+                                        description: 'Position of the result with the rate''s Unix time,
+                                          which the source''s `maxAge` limits: 3 for `latestRoundData`.
+                                          By default, the rate is as recent as the block.'
+                                        minimum: 0
                                     required:
                                     - address
                                     - function
@@ -580,6 +644,58 @@ spec:
                           description: Whether the source also prices inverse pairs such as USD-ETH, so
                             that one request for USD can cover all USD pairs.
                           default: false
+                        inverted:
+                          type: boolean
+                          description: Whether the source gives the opposite market, such as USD-JPY for
+                            JPY-USD, so that the price is its reciprocal. {base} and {quote} still stand
+                            for the pair's own.
+                        scale:
+                          x-kubernetes-int-or-string: true
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: 'Multiplies every price, after `inverted`, and divides every volume:
+                            `"31.1034768"` converts grams to troy ounces.'
+                          pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
+                          minimum: 0
+                          maxLength: 40
+                        maxAge:
+                          x-kubernetes-int-or-string: true
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Maximum age of this source's prices, such as `2h` or `4d`. More
+                            than `5m` needs a timestamp. Defaults to `GP_SOURCE_MAXAGE`, which is 60s.
+                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          minimum: 1
+                          maximum: 3888000
+                          minLength: 1
+                          maxLength: 21
+                        pollInterval:
+                          x-kubernetes-int-or-string: true
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: How often to query the source, at most `maxAge`. Its prices are
+                            reused in between. By default, it is queried in every round.
+                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          minimum: 1
+                          maximum: 3888000
+                          minLength: 1
+                          maxLength: 21
+                        staleAfter:
+                          x-kubernetes-int-or-string: true
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Rejects a response in which no market's price has changed for this
+                            long. Defaults to `15m` for the tables of `coinbase` and `gemini`, and is
+                            otherwise off.
+                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          minimum: 1
+                          maximum: 3888000
+                          minLength: 1
+                          maxLength: 21
                         stream:
                           type: object
                           description: WebSocket stream that supplies the same prices when rounds are
@@ -735,8 +851,7 @@ spec:
                       simulated: false
                   minSources:
                     type: integer
-                    description: Number of sources that must return a valid price for a node to observe
-                      a pair.
+                    description: Number of live sources that a node needs to observe a pair.
                     minimum: 1
                     maximum: 32
                     default: 1
@@ -3142,6 +3257,24 @@ spec:
                       - rule: self.matches('^([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.]0{0,8}[1-9][0-9]{0,8})
                           ?gwei$')
                         message: must be a positive amount with the unit gwei, such as 100gwei or 0.05gwei
+                    largeMoveMaxFee:
+                      type: string
+                      description: Higher maximum fee per gas for a large move that `maxFee` would delay,
+                        such as `1000gwei`. By default, `maxFee` applies to all updates.
+                      maxLength: 100
+                      x-kubernetes-validations:
+                      - rule: self.matches('^([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.]0{0,8}[1-9][0-9]{0,8})
+                          ?gwei$')
+                        message: must be a positive amount with the unit gwei, such as 100gwei or 0.05gwei
+                    largeMove:
+                      type: string
+                      description: Difference from the contract's price at which `largeMoveMaxFee` applies.
+                        Defaults to 5%.
+                      maxLength: 100
+                      x-kubernetes-validations:
+                      - rule: self.matches('^(100|[1-9][0-9]?([.][0-9]{1,2})?|0[.](0[1-9]|[1-9][0-9]?))%$')
+                        message: must be a percentage from 0.01% to 100% with at most two decimals, such
+                          as 5%
                     image:
                       type: string
                       description: Container image. Defaults to the node image configured in the operator
@@ -3210,6 +3343,11 @@ spec:
                   x-kubernetes-validations:
                   - rule: has(self.wallet) != has(self.walletSecret)
                     message: set exactly one of walletSecret and wallet
+                  - rule: '!has(self.largeMove) || has(self.largeMoveMaxFee)'
+                    message: largeMove has no effect without largeMoveMaxFee; set both
+                  - rule: '!has(self.largeMoveMaxFee) || double(self.largeMoveMaxFee.find(''[0-9.]+''))
+                      > double(self.maxFee.find(''[0-9.]+''))'
+                    message: largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei
                 x-kubernetes-validations:
                 - rule: self.all(a, self.all(b, a.name == b.name || !has(a.walletSecret) || !has(b.walletSecret)
                     || a.walletSecret.name != b.walletSecret.name || a.walletSecret.key != b.walletSecret.key

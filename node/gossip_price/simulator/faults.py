@@ -494,6 +494,7 @@ KINDS: Final[dict[str, Kind]] = {
     "slowsigner": Kind(_slow_signer, partial(_slow_signer, sign=-1), "node", 20_000),
     "nosigner": Kind(_refuse(*Purpose), _refuse(), "node", 10_000, "signer"),
     "novotes": Kind(_refuse(Purpose.VOTE), _refuse(), "node", 10_000, "signer"),
+    "outage": Kind(_fail, _end_failure, "sources"),
     "rewind": Kind(lambda world, _: scripts.rewind(world), _nothing, "all"),
     "pages": Kind(_nothing, lambda world, _: scripts.scan_in_pages(world), "database", 60_000),
     "crawl": Kind(_store_down, lambda world, _: scripts.crawl(world), "database", 300_000),

@@ -12,6 +12,9 @@ PRICE: Final = 2_500 * 10**18
 #: Maximum price movement per minute and maximum quote error, in basis points.
 _WALK_BP: Final = 12
 _NOISE_BP: Final = 4
+#: The first and the longest time between attempts at a failed source, as in the HTTP adapter.
+_RETRY_MS: Final = 250
+_RETRY_MAX_MS: Final = 2_000
 
 
 class Quotes(NamedTuple):
@@ -37,17 +40,25 @@ class Market:
         self.lag_s: dict[int, int] = {}
         #: Extra latency of a member's source for the last pair.
         self.delay_ms: dict[int, int] = {}
-        #: Members that get no price for the first pair (`blind`) or for any pair (`failing`).
+        #: Members that get no price for the first pair (`blind`) or for any pair (`failing`). Only
+        #: the second counts as a temporary failure, which is retried.
         self.blind: set[int] = set()
         self.failing: set[int] = set()
         self._walks: dict[str, list[int]] = {}
         self._start_min: int | None = None
 
-    def observe(self, member: int, pairs: Sequence[str], true_ms: int, deadline_ms: int) -> Quotes:
-        """Return a member's current quotes, omitting those that would take over `deadline_ms`."""
+    def observe(
+        self, member: int, pairs: Sequence[str], true_ms: int, deadline_ms: int, last_ms: int
+    ) -> Quotes:
+        """Return a member's current quotes, omitting those that would take over `deadline_ms`.
+
+        The first quote may take until `last_ms`.
+        """
         rng = self._rng
         usual_ms = self.fetch_ms + rng.below(self.fetch_ms + 1)
         slow_ms = usual_ms + self.delay_ms.get(member, 0)
+        first_ms = usual_ms if len(pairs) > 1 + (member in self.blind) else slow_ms
+        deadline_ms = max(deadline_ms, min(first_ms, last_ms))
         unix_s = true_ms // 1000 - self.lag_s.get(member, 0)
         prices: list[int | None] = []
         for pair in pairs:
@@ -60,6 +71,11 @@ class Market:
             shift_bp = 10_000 + noise_bp + self.shift_bp.get(member, 0)
             prices.append(max(1, self.get_price(pair, unix_s) * shift_bp // 10_000))
         return Quotes(min(slow_ms, deadline_ms), tuple(prices))
+
+    def draw_backoff_ms(self, retries: int, deadline_ms: int) -> int:
+        """Return the time from the start of a failed attempt to the next, with ±50% jitter."""
+        backoff_ms = (_RETRY_MS << retries) * self._rng.between(50, 150) // 100
+        return min(backoff_ms, _RETRY_MAX_MS, max(deadline_ms, _RETRY_MS))
 
     def get_price(self, pair: str, unix_s: int) -> int:
         """Return a pair's true price at a Unix time. The price changes once a minute."""

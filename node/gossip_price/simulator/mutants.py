@@ -55,6 +55,10 @@ _ROTATION: Final = _only(members=4, epochs=True, byzantine=False)
 MUTANTS: Final = (
     # --- observe and compute the price
     Mutant("query the sources twice", "cost", rounds.fetch_twice, _only("blind", "sources")),
+    Mutant("give up on the sources after one delay", "observing", rounds.give_up_early,
+           _only("outage")),
+    Mutant("wait for the sources past a fallback slot", "observing", rounds.wait_past_fallback,
+           _only("outage")),
     Mutant("ignore the deviation limit", "promise", rounds.take_any_median, _only("disagree")),
     Mutant("use the mean instead of the median", "promise", rounds.take_mean, _only("disagree")),
     # --- propose

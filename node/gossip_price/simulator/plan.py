@@ -42,7 +42,10 @@ _TERMS_PERMILLE: Final = 400
 _STORAGE: Final = ("compact", "packed", "flood", "backlog")
 _STORAGE_PERMILLE: Final = 300
 #: Faults that follow a script. They occur only when they are selected by name, and then alone.
-SCRIPTED: Final = ("pages", "crawl", "expire", "rewind")
+SCRIPTED: Final = ("pages", "crawl", "expire", "rewind", "outage")
+#: The longest `outage`, and the most by which the members' recoveries from one differ.
+_OUTAGE_MS: Final = 25_000
+_STAGGER_MS: Final = 3_000
 #: Large clock errors and faults of remote signers, and the share of seeds that add each group. If
 #: the second group is selected, all nodes have remote signers.
 _JUMPS: Final = ("jump", "jumpboot", "jumpvolume")
@@ -216,6 +219,8 @@ def _is_conflict(new: Fault, old: Fault) -> bool:
 
 def _make_scripted_plan(seed: int, kind: str, options: Options) -> Plan:
     """Return a scenario with one scripted fault, which also sets the interval and the rounds."""
+    if kind == "outage":
+        return _make_outage_plan(seed, options)
     if kind == "expire":
         # The nodes store two rounds, and return 5 s before the first one is 7 days old.
         interval, rounds = 120, JOURNAL_AGE_S // 120
@@ -229,6 +234,22 @@ def _make_scripted_plan(seed: int, kind: str, options: Options) -> Plan:
     calm = Options(options.members or 4, interval, rounds, faults=(), pairs=options.pairs or 1)
     fault = Fault(kind, START_MS + start_s * 1000, START_MS + end_s * 1000)
     return make_plan(seed, calm)._replace(faults=(fault,))
+
+
+def _make_outage_plan(seed: int, options: Options) -> Plan:
+    """Return a scenario in which all members' sources are down at the start of every round."""
+    rng = Rng(seed, "outage")
+    members, interval = options.members or rng.pick((4, 5, 7)), options.interval or 60
+    # Selecting any fault gives the clocks their errors.
+    skewed = Options(members, interval, options.rounds, ("sources",), byzantine=False)
+    plan = make_plan(seed, skewed._replace(pairs=options.pairs))
+    faults = []
+    for start_ms in range(START_MS, plan.faults_end_ms, interval * 1000):
+        end_ms = start_ms + rng.below(_OUTAGE_MS)
+        for node in range(members):
+            until_ms = min(end_ms + rng.below(_STAGGER_MS), start_ms + interval * 1000 - 2_000)
+            faults.append(Fault("outage", start_ms - 1_000, until_ms, node))
+    return plan._replace(faults=tuple(faults))
 
 
 def _shorten_cap(plan: Plan, rng: Rng) -> Plan:

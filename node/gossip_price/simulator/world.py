@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Final
 
 import msgspec
@@ -513,7 +514,25 @@ class World:
     def _fetch(self, node: Node, effect: ev.Fetch, moment: Moment) -> None:
         for watcher in self.watchers:
             watcher.fetched(moment, node.index, effect.epoch, effect.round)
-        quotes = self.market.observe(node.index, effect.pairs, self.true_ms, effect.deadline_ms)
+        self._query(node, node.incarnation, effect, self.true_ms, 0)
+
+    def _query(
+        self, node: Node, incarnation: int, effect: ev.Fetch, began_ms: int, retries: int
+    ) -> None:
+        """Make one attempt at a fetch. If the sources are down, schedule the next one."""
+        if node.incarnation != incarnation:
+            return
+        elapsed_ms = self.true_ms - began_ms
+        deadline_ms, last_ms = effect.deadline_ms - elapsed_ms, effect.last_ms - elapsed_ms
+        quotes = self.market.observe(node.index, effect.pairs, self.true_ms, deadline_ms, last_ms)
+        delay_ms = quotes.delay_ms
+        if node.index in self.market.failing:
+            backoff_ms = self.market.draw_backoff_ms(retries, effect.deadline_ms)
+            delay_ms = min(max(delay_ms, backoff_ms), last_ms)
+            if delay_ms < last_ms:
+                retry = partial(self._query, node, incarnation, effect, began_ms, retries + 1)
+                self.schedule(delay_ms, retry)
+                return
         given = zip(effect.pairs, quotes.prices, strict=True)
         prices = tuple(
             [
@@ -523,7 +542,7 @@ class World:
                 for pair, price in given
             ]
         )
-        self.give(node.index, ev.Observed(effect.epoch, effect.round, prices), quotes.delay_ms)
+        self.give(node.index, ev.Observed(effect.epoch, effect.round, prices), delay_ms)
 
     def get_true_moment(self) -> Moment:
         """Return the true time, for an event that belongs to no node."""

@@ -102,10 +102,12 @@ class FixedMarket(Market):
         #: Overrides of `price` for single (member, pair) combinations.
         self.price_by_pair: dict[tuple[int, str], int | None] = {}
 
-    def observe(self, member: int, pairs: Sequence[str], true_ms: int, deadline_ms: int) -> Quotes:
+    def observe(
+        self, member: int, pairs: Sequence[str], true_ms: int, deadline_ms: int, last_ms: int
+    ) -> Quotes:
         fetch_ms = self.fetch_ms_by_member.get(member, self.fetch_ms)
-        if fetch_ms > deadline_ms:
-            return Quotes(deadline_ms, (None,) * len(pairs))
+        if fetch_ms > last_ms:
+            return Quotes(last_ms, (None,) * len(pairs))
         usual = self.price(member, (true_ms + fetch_ms) // 1000)
         prices = [self.price_by_pair.get((member, pair), usual) for pair in pairs]
         return Quotes(fetch_ms, tuple(prices))

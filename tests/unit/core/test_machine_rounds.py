@@ -96,9 +96,9 @@ def test_each_member_fetches_all_pairs_once_at_the_round_start(
     fetches: list[tuple[int, int, tuple[str, ...], int]] = []
     observe = world.market.observe
 
-    def watch(member: int, pairs: tuple[str, ...], true_ms: int, deadline_ms: int) -> object:
-        fetches.append((member, true_ms, pairs, deadline_ms))
-        return observe(member, pairs, true_ms, deadline_ms)
+    def watch(member: int, pairs: tuple[str, ...], true_ms: int, *timeouts_ms: int) -> object:
+        fetches.append((member, true_ms, pairs, timeouts_ms[0]))
+        return observe(member, pairs, true_ms, *timeouts_ms)
 
     monkeypatch.setattr(world.market, "observe", watch)
     world.run_until(START + 14)
@@ -115,12 +115,17 @@ def test_observation_has_zero_for_a_pair_without_a_price() -> None:
     assert (reported.pair, reported.reason) == ("BTC-USD", "timeout")
 
 
-def test_empty_observation_is_sent_after_half_the_fallback_delay() -> None:
-    world = World(NETWORK)
+@pytest.mark.parametrize(
+    ("interval", "delay_s", "last_s"), [(600, 10, 18), (15, 3, 5.4), (3, 2, 3), (1, 2, 2)]
+)
+def test_empty_observation_is_sent_at_the_last_deadline(
+    interval: int, delay_s: int, last_s: float
+) -> None:
+    world = World(make_network(4, interval=interval, fallback_delay=delay_s))
     world.fetch_ms_by_member[0] = 60_000
-    world.run_until(START + DELAY_S / 2 - 0.01)
+    world.run_until(START + last_s - 0.01)
     assert list_observations(world.nodes[0]) == []
-    world.run_until(START + DELAY_S / 2 + 0.01)
+    world.run_until(START + last_s + 0.01)
     assert list_observations(world.nodes[0]) == [(0,)]
 
 

@@ -15,6 +15,7 @@ from gossip_price.simulator.checkers.cost import CostChecker
 from gossip_price.simulator.checkers.durability import DurabilityChecker
 from gossip_price.simulator.checkers.evidence import Evidence
 from gossip_price.simulator.checkers.liveness import LivenessChecker
+from gossip_price.simulator.checkers.observing import ObservingChecker
 from gossip_price.simulator.checkers.ordering import ScanOrderChecker, WriteOrderChecker
 from gossip_price.simulator.checkers.penalties import PenaltyChecker
 from gossip_price.simulator.checkers.proof import ProofChecker
@@ -35,6 +36,7 @@ def make_checkers(setting: Setting) -> list[Checker]:
         DurabilityChecker,
         SettlingChecker,
         LivenessChecker,
+        ObservingChecker,
         AbilityChecker,
         BoundsChecker,
         CostChecker,

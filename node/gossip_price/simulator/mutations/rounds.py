@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
+from functools import partial
+from types import SimpleNamespace
 from typing import Any
 
 from gossip_price.core import consensus, observations, validation
@@ -24,9 +26,22 @@ def fetch_twice() -> AbstractContextManager[None]:
         original(self, event, now)
         if not all(one.price for one in event.prices):
             pairs = tuple(one.pair for one in event.prices)
-            self._effects.append(ev.Fetch(event.epoch, event.round, pairs, 500))
+            self._effects.append(ev.Fetch(event.epoch, event.round, pairs, 500, 500))
 
     return changed(Consensus, "take_source_prices", take_source_prices)
+
+
+def _give_up_after(delays: int) -> AbstractContextManager[None]:
+    """Make a member without a price wait for this many fallback delays."""
+
+    def fetch(epoch: bytes, round_: int, pairs: Any, deadline_ms: int, last_ms: int) -> ev.Fetch:
+        return ev.Fetch(epoch, round_, pairs, deadline_ms, 2 * delays * deadline_ms)
+
+    return changed(consensus, "ev", SimpleNamespace(**vars(ev) | {"Fetch": fetch}))
+
+
+give_up_early = partial(_give_up_after, 1)
+wait_past_fallback = partial(_give_up_after, 3)
 
 
 # --- the price --------------------------------------------------------------------------------

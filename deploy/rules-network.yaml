@@ -200,6 +200,16 @@ groups:
       description: Check the source_failing log events for the source's error. If another source fails,
         these nodes may stop observing prices.
       runbook_url: docs/runbooks/GossipPriceSourceFailing.md
+  - alert: GossipPricePairLostSources
+    expr: count by (job, pair) (0 < gossip_price_observed_sources < gossip_price_expected_sources)
+    for: 30m
+    labels:
+      severity: warning
+    annotations:
+      summary: '{{ $labels.pair }} has lost a source on {{ $value }} nodes.'
+      description: The pair still has a price, but fewer sources control it. The source_failing log events
+        name the source and its error.
+      runbook_url: docs/runbooks/GossipPricePairLostSources.md
   - alert: GossipPricePairUnpriced
     expr: count by (job) (avg by (job, pair) (gossip_price_rounds_unpriced_in_a_row) >= 3)
     for: 0m

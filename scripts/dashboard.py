@@ -198,6 +198,16 @@ ROWS: Final = (
                     ),
                 ),
             ),
+            Panel(
+                "Spread between sources, five widest pairs",
+                (
+                    Query(
+                        "topk(5, max by (pair) (gossip_price_source_spread_ratio{$m}))", "{{pair}}"
+                    ),
+                ),
+                "percentunit",
+                description="Members that miss different sources can disagree by up to this much.",
+            ),
             Panel("Unpriced pairs by reason", _increase_by("reason", "pairs_unpriced_total")),
             Panel(
                 "Withheld signatures by reason",

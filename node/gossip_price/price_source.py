@@ -7,6 +7,7 @@ from types import MappingProxyType
 
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.network.price_bounds import find_bounds_problems
 from gossip_price.network.price_policy import PriceBounds, Weights
 from gossip_price.network.problems import Problem
 from gossip_price.settings import SettingsError, SourceSettings
@@ -25,6 +26,11 @@ def make_price_source(
     if settings.min_sources > (count := len(settings.sources)):
         allowed = f"1 to {count} (the number of configured sources)"
         raise SettingsError([Problem("GP_MINSOURCES", str(settings.min_sources), allowed)])
+    bounds = default_bounds if settings.price_bounds is None else settings.price_bounds
+    if problems := list(find_bounds_problems(bounds, count, settings.derived)):
+        raise SettingsError(
+            [Problem("GP_PRICE_BOUNDS", None, one, is_sentence=True) for one in problems]
+        )
     proxy = settings.read_source_proxy()
     try:
         return HttpPriceSource(
@@ -35,7 +41,7 @@ def make_price_source(
             clock=SystemClock(),
             pairs=pairs,
             derived=settings.derived,
-            bounds=default_bounds if settings.price_bounds is None else settings.price_bounds,
+            bounds=bounds,
             is_weighted=settings.weights is Weights.VOLUME,
             may_stream=settings.streams,
             proxy=proxy,

@@ -48,8 +48,8 @@ from gossip_price.network.history_limits import (
 from gossip_price.network.keys import KeyFormatError, parse_address
 from gossip_price.network.multiaddrs import check_dial, check_full, check_listen
 from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import PriceBounds, parse_bounds
-from gossip_price.network.price_policy import Weights
+from gossip_price.network.price_bounds import parse_bounds
+from gossip_price.network.price_policy import PriceBounds, Weights
 from gossip_price.network.problems import (
     Problem,
     ProblemsError,
@@ -61,10 +61,10 @@ from gossip_price.network.problems import (
 )
 from gossip_price.network.quantities import MIB, parse_quantity
 from gossip_price.network.signer_uri import ADDRESS_FORM, SignerUri, SignerUriError
-from gossip_price.network.source_mapping import SOURCES_MAX, parse_sources
-from gossip_price.network.sources import Source
+from gossip_price.network.source_mapping import parse_sources
+from gossip_price.network.sources import MAX_AGE_S, Source
 from gossip_price.network.spec_transport import TransportName
-from gossip_price.network.spec_values import DerivedPairs, check_proxy
+from gossip_price.network.spec_values import SOURCES_MAX, DerivedPairs, check_proxy
 from gossip_price.network.strict_yaml import load_mapping
 from gossip_price.setting_paths import (
     check_authorities,
@@ -240,16 +240,16 @@ class SourceSettings(BaseModel):
     min_sources: Annotated[Count, Field(ge=1, le=SOURCES_MAX)] = Field(
         default=1,
         alias="GP_MINSOURCES",
-        description="Number of sources that must return a valid price for the node to observe a"
-        " pair.",
+        description="Number of live sources that the node needs to observe a pair.",
     )
     source_timeout_s: Annotated[Seconds, Field(ge=1, le=60)] = Field(
         default=5, alias="GP_SOURCE_TIMEOUT", description="Timeout for one request to a source."
     )
     source_max_age_s: Annotated[Seconds, Field(ge=1, le=DAY_S)] = Field(
-        default=60,
+        default=MAX_AGE_S,
         alias="GP_SOURCE_MAXAGE",
-        description="Maximum age of a source's price. Older prices are ignored.",
+        description="Maximum age of the prices of a source without its own `maxAge`. Older prices"
+        " are ignored.",
     )
     derived: Annotated[DerivedPairs, BeforeValidator(_parse_mapping)] = Field(
         default={},
@@ -260,8 +260,8 @@ class SourceSettings(BaseModel):
     price_bounds: Annotated[dict[str, PriceBounds], BeforeValidator(parse_bounds)] | None = Field(
         default=None,
         alias="GP_PRICE_BOUNDS",
-        description='Per-pair limits outside which a price is ignored, as JSON: `{"ETH-USD":'
-        ' {"minPrice": "0.01", "maxPrice": 100000}}`.',
+        description='Per-pair limits, with the fields of `spec.pairs`, as JSON: `{"ETH-USD":'
+        ' {"minPrice": "0.01", "minSources": 3}}`.',
     )
     weights: Weights = Field(
         default=Weights.EQUAL,

@@ -17,17 +17,22 @@ Schema = dict[str, Any]
 
 #: CEL's cost limit rules out comparing all entries of a longer list.
 _COMPARED_MAX: Final = 64
+#: Each of these doubles the schema that detects a pair's unknown fields. The operator detects those
+#: of a pair that has any other field.
+_COUNTED: Final = ("minPrice", "maxPrice", "decimals")
 
 
 def make_pair_entry(mapping: Schema) -> Schema:
     """Return the schema of a pair, given the schema of its mapping form."""
-    optional = [name for name in mapping["properties"] if name != "name"]
     # Unknown fields of an untyped value are preserved, so they are detected by counting.
-    field_sets = [
+    field_sets: list[Schema] = [
         {"required": ["name", *fields], "maxProperties": count + 1}
-        for count in range(len(optional) + 1)
-        for fields in combinations(optional, count)
+        for count in range(len(_COUNTED) + 1)
+        for fields in combinations(_COUNTED, count)
     ]
+    field_sets += (
+        {"required": [name]} for name in mapping["properties"] if name not in ("name", *_COUNTED)
+    )
     return _allow_name(mapping, mapping["properties"]["name"]["pattern"]) | {"anyOf": field_sets}
 
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from gossip_price.network.deprecations import find_deprecations
-from gossip_price.network.spec import SpecError, find_unpriced, parse_network
+from gossip_price.network.spec import SpecError, find_dependences, find_unpriced, parse_network
 from gossip_price_operator import names
 from gossip_price_operator.backup_status import BACKUP_SUCCEEDED
 from gossip_price_operator.postgres_status import WARNING
@@ -146,10 +146,14 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
     for warning in find_deprecations(spec):
         since = f"{warning.path} {resource['metadata']['generation']}"
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
-    if unpriced := find_unpriced(spec):
-        more = f" (and {len(unpriced) - 1} more)" if len(unpriced) > 1 else ""
-        since = str(resource["metadata"]["generation"])
-        yield _EventData("PairExcluded", f"{unpriced[0]}{more}", since, at, is_warning=True)
+    for reason, warnings in (
+        ("PairExcluded", find_unpriced(spec)),
+        ("SourcesNotIndependent", find_dependences(spec)),
+    ):
+        if warnings:
+            more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""
+            since = str(resource["metadata"]["generation"])
+            yield _EventData(reason, f"{warnings[0]}{more}", since, at, is_warning=True)
 
 
 def _is_expected(

@@ -1,44 +1,126 @@
-"""Aggregating any source responses yields a price within their range or a failure reason."""
+"""Aggregation keeps a price in the honest range, and keeps one at all, whatever sources respond."""
 
 from __future__ import annotations
 
+import statistics
 from decimal import Decimal
 
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.sources.pricing import OUTLIER_SHARE, aggregate
+from gossip_price.adapters.sources.pricing import aggregate
 from gossip_price.adapters.sources.response import Quote, SourceError
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 
-NEAR = st.decimals("2900", "3100", places=2)
-FAR = st.decimals("1e-17", "7e10", places=18).filter(lambda price: price > Decimal("1e-18"))
-VOLUMES = st.none() | st.decimals("1e-9", "1e9", places=9).filter(bool)
-TIMES = st.none() | st.just(1_700_000_000_000)
-RESULTS = st.builds(Quote, NEAR | FAR, TIMES, VOLUMES) | st.just(SourceError("zero", "0"))
+LIMIT = Decimal("0.05")
+CALM = st.decimals("2990", "3010", places=2)
+CRASH = st.decimals("1000", "4000", places=2)
+ANY = CRASH | st.decimals("1e-9", "7e10", places=9)
+VOLUMES = st.none() | st.decimals("1e-9", "1e9", places=9)
+DOWN = SourceError("timeout", "no response")
+BOUNDS = st.builds(
+    PriceBounds,
+    min_price=st.none() | st.decimals("1", "2500", places=0),
+    max_price=st.none() | st.decimals("2500", "5000", places=0),
+    outlier_limit=st.none() | st.integers(1, 10_000),
+    drop_outliers=st.booleans(),
+    min_volume=st.none(),
+    min_sources=st.none(),
+    max_spread=st.none(),
+)
 
 
-@given(st.dictionaries(st.sampled_from("abcdefg"), RESULTS), st.integers(1, 4), st.booleans())
-def test_result_is_within_the_accepted_quotes_or_has_a_reason(
-    results: dict[str, Quote | SourceError], min_sources: int, is_weighted: bool
+def decide(results: list, min_sources: int = 1, **options):
+    by_name = {
+        str(place): Quote(one) if isinstance(one, Decimal) else one
+        for place, one in enumerate(results)
+    }
+    return aggregate("ETH-USD", by_name, min_sources, **options)
+
+
+@given(
+    st.lists(st.builds(Quote, ANY, st.none(), VOLUMES) | st.just(DOWN), max_size=7),
+    st.integers(1, 4),
+    st.booleans(),
+    BOUNDS,
+)
+def test_result_is_within_the_counted_quotes_and_the_bounds_or_has_a_reason(
+    results: list, min_sources: int, is_weighted: bool, bounds: PriceBounds
 ) -> None:
-    decided = aggregate("ETH-USD", results, min_sources, is_weighted=is_weighted)
-    good = [one.price for one in decided.results.values() if isinstance(one, Quote)]
+    decided = decide(results, min_sources, is_weighted=is_weighted, bounds=bounds)
     if decided.price is None:
-        assert len(good) < min_sources
+        assert (decided.seen.price, decided.seen.sources) == (0, ())
         assert decided.seen.reason
     else:
-        assert len(good) >= min_sources
-        assert min(good) <= decided.price <= max(good)
-        assert decided.seen.price
+        counted = [results[int(name)].price for name in decided.seen.sources]
+        assert len(counted) >= min_sources
+        assert min(counted) <= decided.price <= max(counted)
+        assert not bounds.find_violation(decided.price)
 
 
-@given(st.lists(NEAR, min_size=2, max_size=6), FAR, VOLUMES, st.booleans())
-def test_one_bad_source_cannot_move_the_price_whatever_its_volume(
-    honest: list[Decimal], bad_price: Decimal, volume: Decimal | None, is_weighted: bool
+@given(st.lists(CRASH, min_size=1, max_size=5), st.lists(ANY, max_size=4), BOUNDS)
+@example([Decimal("0.01")] * 4, [Decimal("0.107")], PriceBounds(Decimal("0.1"))).via(
+    "a halted market above minPrice"
+)
+def test_honest_majority_keeps_the_price_in_the_honest_range(
+    honest: list[Decimal], faulty: list[Decimal], bounds: PriceBounds
 ) -> None:
-    results = {str(place): Quote(price, None, Decimal(1)) for place, price in enumerate(honest)}
-    with_bad = results | {"bad": Quote(bad_price, None, volume)}
-    price = aggregate("ETH-USD", with_bad, 1, is_weighted=is_weighted).price
-    if price is not None:
-        bound = OUTLIER_SHARE * max(honest)
-        assert min(honest) - bound <= price <= max(honest) + bound
+    results = [*honest, *faulty[: len(honest) - 1], DOWN]
+    price = decide(results, bounds=bounds._replace(drop_outliers=False)).price
+    assert price is None or min(honest) <= price <= max(honest)
+
+
+@given(
+    st.lists(CRASH, min_size=2, max_size=5),
+    st.lists(st.builds(Quote, ANY, st.none(), VOLUMES), max_size=4),
+    st.booleans(),
+    st.booleans(),
+)
+def test_weights_and_dropped_outliers_leave_the_honest_range_by_at_most_the_outlier_limit(
+    honest: list[Decimal], faulty: list[Quote], is_weighted: bool, is_strict: bool
+) -> None:
+    results = [*honest, *faulty[: len(honest) - 1]]
+    bounds = PriceBounds(drop_outliers=is_strict)
+    price = decide(results, is_weighted=is_weighted, bounds=bounds).price
+    assert price is None or min(honest) * (1 - LIMIT) <= price <= max(honest) * (1 + LIMIT)
+
+
+@given(st.lists(ANY, min_size=3, max_size=8), st.integers(1, 8), st.booleans())
+@example([Decimal(one) for one in ("0.13", "0.15", "0.17")], 2, False)
+@example([Decimal(one) for one in (1, 1, 2, 9)], 4, True)
+@example([Decimal(one) for one in (1, 1, "2.01", 9)], 1, False)
+def test_three_live_sources_give_a_price_unless_the_middle_quotes_are_apart(
+    live: list[Decimal], min_sources: int, is_weighted: bool
+) -> None:
+    decided = decide([*live, DOWN], min_sources, is_weighted=is_weighted)
+    is_close = statistics.median_high(live) <= 2 * statistics.median_low(live)
+    assert (decided.price is not None) == (is_close and len(live) >= min_sources)
+    if decided.price is not None:
+        assert len(decided.seen.sources) == len(live)
+        assert is_weighted or decided.price == statistics.median(live)
+    assert decided.seen.spread_bp == round(
+        (max(live) - min(live)) * 10_000 / statistics.median(live)
+    )
+
+
+def decide_as_released(prices: list[Decimal], min_sources: int) -> Decimal | None:
+    middle = statistics.median(prices)
+    kept = [price for price in prices if abs(price - middle) <= middle * LIMIT]
+    return statistics.median(kept) if len(kept) >= min_sources else None
+
+
+@given(
+    st.tuples(st.lists(CALM, min_size=1, max_size=7), st.just(UNBOUNDED))
+    | st.tuples(st.lists(CALM | ANY, min_size=1, max_size=2), st.just(UNBOUNDED))
+    | st.tuples(
+        st.lists(CALM | ANY, min_size=1, max_size=7), st.just(PriceBounds(drop_outliers=True))
+    ),
+    st.integers(1, 4),
+)
+def test_calm_markets_two_sources_and_the_strict_rule_give_the_price_of_released_nodes(
+    case: tuple[list[Decimal], PriceBounds], min_sources: int
+) -> None:
+    prices, bounds = case
+    assert decide(prices, min_sources, bounds=bounds).price == decide_as_released(
+        prices, min_sources
+    )

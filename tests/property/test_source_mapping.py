@@ -52,6 +52,9 @@ CUSTOMISED_PRESETS = st.builds(
     exclude=EXCLUSIONS,
     headers=st.lists(st.tuples(HEADERS | st.just("x-cg-pro-api-key"), CREDENTIALS), max_size=1),
     query=st.just(()),
+    max_age_s=st.none() | st.integers(60, 300),
+    poll_interval_s=st.none() | st.integers(1, 60),
+    stale_after_s=st.none() | st.sampled_from([60, 900]),
 )
 SOURCES = st.builds(
     Source,
@@ -74,6 +77,11 @@ SOURCES = st.builds(
     ask_path=PATHS,
     exclude=EXCLUSIONS,
     url=st.just("https://a/{base}"),
+    max_age_s=st.none() | st.integers(60, 300),
+    poll_interval_s=st.none() | st.integers(1, 60),
+    stale_after_s=st.none() | st.integers(1, 10**6),
+    scale=st.none() | st.decimals("1e-9", "1e9", places=9),
+    inverted=st.booleans(),
     path=PATHS,
     quotes=st.dictionaries(CURRENCIES, CURRENCIES, max_size=2).map(lambda one: tuple(one.items())),
     query=st.dictionaries(HEADERS, CREDENTIALS, max_size=2).map(lambda one: tuple(one.items())),

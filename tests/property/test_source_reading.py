@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import json
-import statistics
 from contextlib import suppress
-from decimal import Decimal, localcontext
+from decimal import Decimal
 from fractions import Fraction
 
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.sources.pricing import OUTLIER_SHARE, aggregate, price_directly
+from gossip_price.adapters.sources.pricing import aggregate, price_directly
 from gossip_price.adapters.sources.response import (
     ParsedResponse,
     Quote,
@@ -108,26 +107,6 @@ def test_units_round_half_to_even_within_the_range(units: int, tenths: int) -> N
         for function in (check_range, to_units):
             with pytest.raises(SourceError, match="out_of_range"):
                 function(price)
-
-
-@EXAMPLES
-@given(st.lists(st.integers(90, 110).map(Decimal), min_size=1, max_size=5), st.integers(1, 3))
-def test_price_is_the_median_without_outliers(prices: list[Decimal], min_sources: int) -> None:
-    quotes = {str(place): Quote(price) for place, price in enumerate(prices)}
-    seen = aggregate("ETH-USD", quotes, min_sources).seen
-    with localcontext(prec=60):
-        middle = statistics.median(prices)
-        kept = {
-            name: one.price
-            for name, one in quotes.items()
-            if abs(one.price - middle) <= middle * OUTLIER_SHARE
-        }
-        if len(kept) < min_sources:
-            assert (seen.price, seen.sources) == (0, ())
-            return
-        median = statistics.median(kept.values())
-        spread_bp = round((max(kept.values()) - min(kept.values())) * 10_000 / median)
-    assert (seen.price, seen.spread_bp, seen.sources) == (median * 10**18, spread_bp, tuple(kept))
 
 
 RATES = st.builds("{}.{}".format, DIGITS, DIGITS) | st.sampled_from(["2", "1e3", "-1", "", None, 7])

@@ -309,7 +309,8 @@ class SourceAnswer(ResponseBody):
     reason: Annotated[
         str | None,
         Meta(
-            description="Why the result was not used, as a metric label value. Null if it was used."
+            description="What is wrong with the result, as a metric label value, or null. Among"
+            " three or more sources, an `outlier` or `out_of_range` price may still count."
         ),
     ]
     detail: Annotated[
@@ -325,9 +326,19 @@ class SourceAnswers(ResponseBody):
         Time | None,
         Meta(description="When the sources were last queried. Null before the first query."),
     ]
-    needed: Annotated[int, Meta(ge=1, description="Valid results required for a price.")]
+    needed: Annotated[
+        int,
+        Meta(ge=1, description="Live sources that the pair needs, or the default without `pair`."),
+    ]
     answers: list[SourceAnswer]
     counted: SourceCounts = None
+    warnings: Annotated[
+        list[str] | None,
+        Meta(
+            description="The ways in which one provider counts as several sources. Version 0.1.0"
+            " omits it."
+        ),
+    ] = None
 
 
 class Event(ResponseBody, omit_defaults=True):

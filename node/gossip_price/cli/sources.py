@@ -34,7 +34,8 @@ from gossip_price.localnet.overrides import Overrides, read_resource
 from gossip_price.network.coverage import list_requested_pairs, resolve_derived
 from gossip_price.network.document import PAIR_PATTERN, DocumentError, NetworkFile
 from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import PriceBounds, make_bounds_variables
+from gossip_price.network.price_bounds import make_bounds_variables
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.problems import ProblemsError
 from gossip_price.network.spec import make_price_variables
 from gossip_price.price_source import make_price_source
@@ -76,7 +77,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "-f",
         "--file",
         type=Path,
-        help="PriceNetwork manifest with the sources, pairs and price bounds (default: none)",
+        help="PriceNetwork manifest with the sources, pairs and their limits (default: none)",
     )
     parser.add_argument(
         "--config",
@@ -136,6 +137,8 @@ def run(options: argparse.Namespace) -> int:
         described = {**described, "crossCheck": [one._asdict() for one in comparisons]}
         lines += ["", *map(_format_comparison, comparisons)]
         is_ok = not any(one.problem for one in comparisons)
+    elif "sources" in configured.model_fields_set:
+        lines += [f"warning: {one}" for one in described["warnings"]]
     print(json.dumps(described) if options.json else "\n".join(lines))
     if is_ok:
         return EXIT_OK
@@ -150,7 +153,7 @@ async def _query_sources(
     """Return each pair's price, each source's response, and the responses in the API's format."""
     source = make_price_source(settings, pairs, default_bounds)
     try:
-        prices = await source.observe(pairs, settings.source_timeout_s + TIMEOUT_MARGIN_S)
+        prices = await source.probe(pairs, settings.source_timeout_s + TIMEOUT_MARGIN_S)
         return prices, source.describe(), describe_sources(source)
     finally:
         await source.aclose()
@@ -170,7 +173,8 @@ def _cross_check(
     for pair in list_requested_pairs(pairs, (), derived):
         on_chain = any(one.chain and not one.find_exclusion(pair) for one in configured.sources)
         needed = 1 if on_chain and pair not in pairs else configured.min_sources
-        comparisons.append(compare(pair, responses, names, needed))
+        own = (configured.price_bounds or {}).get(pair, UNBOUNDED).min_sources
+        comparisons.append(compare(pair, responses, names, own or needed))
     direct: Sequence[SourceAnswer] = ()
     if computed := [pair for pair in pairs if pair in derived]:
         references = extended.model_copy(update={"sources": add_references(()), "derived": {}})

@@ -20,7 +20,8 @@ from gossip_price.network.durations import format_duration
 from gossip_price.network.history_limits import format_age
 from gossip_price.network.keys import shorten
 from gossip_price.network.pairs import format_pairs
-from gossip_price.network.price_bounds import PriceBounds, describe_bounds
+from gossip_price.network.price_bounds import describe_bounds
+from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.spec_history import HistoryPart
 
 #: Estimated time from the banner until all nodes have started and connected, on two cores.

@@ -37,7 +37,8 @@ from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.legacy.documents import list_format1
 from gossip_price.network.document import DocumentError, Member, NetworkFile
 from gossip_price.network.keys import compute_peer_id
-from gossip_price.network.price_bounds import PriceBounds, format_bounds, parse_bounds
+from gossip_price.network.price_bounds import format_bounds, parse_bounds
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.problems import Problem
 from gossip_price.network.spec import SpecError, make_network_file
 from gossip_price.network.spec_parts import NetworkSpec
@@ -214,8 +215,13 @@ class DataDirectory:
             ) from error
 
     def write_bounds(self, bounds: Mapping[str, PriceBounds]) -> None:
-        """Save price bounds for later runs without a manifest. Raises DataDirectoryError."""
-        write_record(self.path / BOUNDS_FILE, format_bounds(bounds))
+        """Save price bounds for later runs without a manifest. Raises DataDirectoryError.
+
+        The other limits are left out, because such runs do not use the manifest's sources.
+        """
+        saved = {pair: one.price_only for pair, one in bounds.items()}
+        text = format_bounds({pair: one for pair, one in saved.items() if one != UNBOUNDED})
+        write_record(self.path / BOUNDS_FILE, text)
 
     @property
     def _bootstrap_key(self) -> Path:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from types import MappingProxyType
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -11,6 +12,8 @@ from gossip_price.core.types import SourcePrice
 from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.network.pairs import are_all_real
 from gossip_price.network.presets import make_coinbase_like
+from gossip_price.network.price_bounds import make_bounds_variables
+from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.network.spec import make_price_variables
 from gossip_price.network.spec_parts import PricePart
@@ -46,6 +49,8 @@ class Prices:
     variables: Mapping[str, str] = field(repr=False)
     description: str
     kind: PriceKind = PriceKind.SIMULATED
+    #: The manifest's per-pair limits, if its sources are used. Another feed could not meet them.
+    bounds: Mapping[str, PriceBounds] = field(default_factory=dict)
 
 
 async def choose_prices(
@@ -54,10 +59,12 @@ async def choose_prices(
     pairs: Sequence[str],
     environ: Mapping[str, str],
     existing: PriceKind | None = None,
+    *,
+    bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
 ) -> Prices:
     """Return the source that `feed` (auto, live, simulated or a URL) selects.
 
-    `price` holds the configured sources, and `environ` may name a proxy and CA file for them.
+    `price` and `bounds` configure the sources, and `environ` may name a proxy and CA file for them.
     `existing` is the kind of prices in the data directory, or None for a new one; auto never adds
     the other kind. Raises NoLivePricesError, and ValueError for any other `feed`.
     """
@@ -85,16 +92,20 @@ async def choose_prices(
     names = ", ".join(source.name for source in price.sources)
     host_variables = {name: environ[name] for name in _HOST_VARIABLES if environ.get(name)}
     variables = make_price_variables(price) | host_variables
+    # A price outside its bounds is still a live price.
+    quote_limits = {
+        pair: one._replace(min_price=None, max_price=None) for pair, one in bounds.items()
+    }
     try:
-        responses = await _probe(variables, pairs)
+        responses = await _probe(variables | make_bounds_variables(quote_limits), pairs)
         missing = [response for response in responses if not response.price]
         problem = f"{missing[0].pair}: {missing[0].detail}" if missing else ""
         if len(missing) < len(pairs):
             lacking = f"; no price for {len(missing)} of {len(pairs)} pairs ({problem})"
             origin = f"from {names}{lacking if missing else ''}"
             if is_real:
-                return Prices(variables, f"live, {origin}", PriceKind.REAL)
-            return Prices(variables, f"SIMULATED, {origin}")
+                return Prices(variables, f"live, {origin}", PriceKind.REAL, bounds)
+            return Prices(variables, f"SIMULATED, {origin}", bounds=bounds)
     except SettingsError as error:
         problem = "; ".join(map(str, error.problems))
     if "GP_SOURCE_PROXY" not in variables and (unused := find_unused_proxies(environ)):
@@ -146,6 +157,6 @@ async def _probe(variables: Mapping[str, str], pairs: Sequence[str]) -> tuple[So
     except SettingsError as error:
         raise NoLivePricesError(str(error)) from error
     try:
-        return await source.observe(pairs, PROBE_S)
+        return await source.probe(pairs, PROBE_S)
     finally:
         await source.aclose()

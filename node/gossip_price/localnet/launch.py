@@ -157,8 +157,14 @@ class Launch:
         with _reporting_database_errors():
             existing = existing or await infer_kind(network, database)
         prices = await choose_prices(
-            self._options.feed, wanted.spec.price, pairs, os.environ, existing
+            self._options.feed,
+            wanted.spec.price,
+            pairs,
+            os.environ,
+            existing,
+            bounds=wanted.spec.price_bounds,
         )
+        bounds = {**bounds, **prices.bounds}
         with _reporting_database_errors():
             migration = await migrate(database)
             has_older_rows = await _has_older_rows(database)

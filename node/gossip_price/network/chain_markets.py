@@ -8,10 +8,14 @@ from typing import Annotated, Any, Final, Self
 from pydantic import AfterValidator, BeforeValidator, Field, StrictInt, StrictStr, model_validator
 
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address
+from gossip_price.network.problems import make_hidden_error
 from gossip_price.network.spec_values import Interval, Listed, Pair, Part
 
 MARKETS_MAX: Final = 32
 ARGUMENTS_MAX: Final = 4
+RESULTS_MAX: Final = 64
+#: Chainlink's functions, whose first result is a round id that looks like a price.
+_ROUND_DATA: Final = ("latestRoundData(", "getRoundData(")
 
 _ADDRESS: Final = "^0x[0-9a-fA-F]{40}$"
 #: Only types that are encoded as one 32-byte word.
@@ -50,6 +54,7 @@ def _pattern(pattern: str) -> Any:
 
 Address = Annotated[StrictStr, BeforeValidator(_check_address), _pattern(_ADDRESS)]
 Word = Annotated[StrictStr, AfterValidator(_check_word), _pattern(_WORD)]
+Position = Annotated[StrictInt, Field(ge=0, lt=RESULTS_MAX)]
 
 
 def parse_word(text: str) -> int:
@@ -79,8 +84,7 @@ class ContractRate(Part):
 
     address: Address = Field(description="Address of the contract.")
     function: Annotated[StrictStr, AfterValidator(_check_function), _pattern(_FUNCTION)] = Field(
-        description="Signature of a view function whose first result is the rate, such as"
-        " `stEthPerToken()`."
+        description="Signature of a view function that returns the rate, such as `stEthPerToken()`."
     )
     arguments: Annotated[tuple[Word, ...], Listed, Field(max_length=ARGUMENTS_MAX)] = Field(
         default=(), description="The function's arguments, as quoted decimal or hex numbers."
@@ -88,12 +92,30 @@ class ContractRate(Part):
     decimals: Annotated[StrictInt, Field(ge=0, le=36)] = Field(
         description="Number of decimal places in the result."
     )
+    result: Position | None = Field(
+        default=None,
+        description="Position of the rate among the function's results, counted from 0. Defaults to"
+        " the first, but is required for `latestRoundData` and `getRoundData`, where it is 1.",
+    )
+    time_result: Position | None = Field(
+        default=None,
+        description="Position of the result with the rate's Unix time, which the source's `maxAge`"
+        " limits: 3 for `latestRoundData`. By default, the rate is as recent as the block.",
+    )
 
     @model_validator(mode="after")
     def _check_arguments(self) -> Self:
         expected = len(re.findall(r"\w+", self.function)) - 1
         if len(self.arguments) != expected:
             raise ValueError(f"one argument for each parameter of {self.function}")
+        if self.result is None and self.function.startswith(_ROUND_DATA):
+            raise make_hidden_error(
+                f"the first result of {self.function} is a round id, not a price; set result: 1"
+                " and timeResult: 3",
+                is_sentence=True,
+            )
+        if self.time_result == (self.result or 0):
+            raise ValueError("different positions for result and timeResult")
         return self
 
 

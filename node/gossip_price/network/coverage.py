@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import combinations
 from typing import Final
 
 from gossip_price.network.conversions import Derived, find_factors, order_derived
+from gossip_price.network.presets import PRESETS
 from gossip_price.network.sources import Source
 
 #: A warning quotes the reasons of at most this many sources.
@@ -110,6 +112,49 @@ def find_coverage_problem(
                     " kraken"
                 )
     return None
+
+
+def list_dependences(
+    pairs: Iterable[str], sources: Sequence[Source], derived: Derived
+) -> list[str]:
+    """Return a warning for each way in which one provider counts as several sources.
+
+    `derived` is the result of `resolve_derived`.
+    """
+    warnings = [
+        f"{one.name} and {other.name} have the same provider but count as two sources; remove one,"
+        " or raise minSources by one"
+        for one, other in combinations(sources, 2)
+        if _get_provider(one) == _get_provider(other)
+    ]
+    rates = dict.fromkeys(
+        rate
+        for pair in list_requested_pairs(pairs, (), derived)
+        for source in sources
+        if (rate := source.find_rate(pair)) and not source.find_exclusion(pair)
+    )
+    for part in list_requested_pairs(rates, (), derived):
+        names = [source.name for source in sources if _provides_rate(source, part)]
+        if len(names) == 1:
+            warnings.append(explain_sole_rate(names[0], part))
+    return warnings
+
+
+def explain_sole_rate(name: str, rate: str) -> str:
+    """Return the warning for a conversion rate that only the source `name` lists."""
+    return (
+        f"only {name} lists the conversion rate {rate}, so it controls every converted price; add"
+        " another source that lists it"
+    )
+
+
+def _get_provider(source: Source) -> object:
+    """Return a value that is equal for two sources if they are known to share their prices."""
+    if source.chain is not None:
+        return source.chain.id, source.chain.markets
+    if source.name in PRESETS and source.url == PRESETS[source.name].url:
+        return source.name.partition("-")[0]
+    return source.url, source.path, source.aliases, source.quotes, source.exclude
 
 
 def list_excluded(pairs: Iterable[str], sources: Sequence[Source], derived: Derived) -> list[str]:

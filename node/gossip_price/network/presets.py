@@ -25,6 +25,9 @@ from gossip_price.network.sources import Listing, RateLimit, Single, Source, Str
 _TETHER: Final = (("USD", "USDT"),)
 #: Aggregators cache a price for a minute, after averaging over their own sources.
 _AGGREGATOR_DELAY_S: Final = 120
+#: For tables without a book or timestamp. Among hundreds of markets, some price changes every few
+#: seconds.
+_TABLE_STALE_S: Final = 900
 _COINGECKO: Final = (
     "coingecko.com/api/v3/simple/price?ids={pairs}&vs_currencies=usd&precision=full"
     "&include_last_updated_at=true"
@@ -42,6 +45,7 @@ def make_coinbase_like(name: str, server: str, *, simulated: bool = False) -> So
         # Coinbase has returned USD rates when the currency parameter was lost.
         echoes=((("data", "currency"), "{base}"),),
         invertible=True,
+        stale_after_s=None if simulated else _TABLE_STALE_S,
     )
 
 
@@ -291,6 +295,7 @@ _EXCHANGES: Final = (
         name="gemini",
         url="https://api.gemini.com/v1/pricefeed",
         **_locate(("pair={base}{quote}",), "price", change="percentChange24h"),
+        stale_after_s=_TABLE_STALE_S,
         limit=RateLimit(120, 60),
         single=Single(
             "https://api.gemini.com/v1/pubticker/{base_lower}{quote_lower}",
@@ -365,6 +370,9 @@ def customise_preset(
     exclude: Iterable[str],
     headers: Iterable[tuple[str, Credential]],
     query: Iterable[tuple[str, Credential]],
+    max_age_s: int | None = None,
+    poll_interval_s: int | None = None,
+    stale_after_s: int | None = None,
 ) -> Source:
     """Return a preset with a user's additions. Raises ValueError if one of them is invalid.
 
@@ -385,6 +393,9 @@ def customise_preset(
         headers=tuple(headers),
         query=tuple(query),
         stream=stream,
+        max_age_s=max_age_s,
+        poll_interval_s=poll_interval_s,
+        stale_after_s=stale_after_s or preset.stale_after_s,
     )
     for header, _ in source.headers:
         if keyed := _KEYED.get((name, header.lower())):

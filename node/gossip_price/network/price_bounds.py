@@ -1,93 +1,75 @@
-"""Per-pair limits on the prices that a node observes.
+"""Per-pair limits on the prices that a node observes and on its sources' quotes.
 
-Bounds are a node setting (GP_PRICE_BOUNDS) and not part of the epoch document, so changing them
-needs no new epoch.
+They are a node setting (GP_PRICE_BOUNDS) and not part of the epoch document, so changing them needs
+no new epoch.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from decimal import Decimal, InvalidOperation
-from typing import Annotated, Final, Self
+from typing import Final, Self
 
-from pydantic import (
-    BeforeValidator,
-    Field,
-    TypeAdapter,
-    ValidationError,
-    WithJsonSchema,
-    model_validator,
-)
+from pydantic import Field, StrictBool, TypeAdapter, ValidationError, model_validator
+from pydantic.alias_generators import to_camel
 
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.network.conversions import Derived
+from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.problems import collect_problems, make_hidden_error
-from gossip_price.network.spec_values import Pair, Part
+from gossip_price.network.spec_values import Deviation, Number, Pair, Part, SourceCount
 
-__all__ = [
-    "BOUNDED_PAIRS_MAX",
-    "UNBOUNDED",
-    "BoundsSpec",
-    "PriceBounds",
-    "describe_bounds",
-    "format_bounds",
-    "make_bounds_variables",
-    "parse_bounds",
-]
-
-#: Keeps GP_PRICE_BOUNDS below the 128 KiB that Linux allows for one environment variable.
 BOUNDED_PAIRS_MAX: Final = 512
-_PRICE_LENGTH_MAX: Final = 40
-_EXPONENT_MAX: Final = 20
+#: Keeps GP_PRICE_BOUNDS below the 128 KiB that Linux allows for one environment variable.
+BOUNDS_BYTES_MAX: Final = 120 * 1024
 _DESCRIBED_MAX: Final = 3
 
 
-def _parse_price(value: object) -> Decimal:
-    # Floats are rejected: they lose digits, and Kubernetes has no number-or-string type.
-    if isinstance(value, int | str | Decimal):
-        with suppress(InvalidOperation):
-            price = Decimal(str(value))
-            is_usable = price.is_finite() and price >= 0 and abs(price.adjusted()) <= _EXPONENT_MAX
-            if is_usable and len(f"{price:f}") <= _PRICE_LENGTH_MAX:
-                return price
-    raise ValueError('a non-negative integer, or a decimal number in quotes such as "0.01"')
-
-
-_Price = Annotated[
-    Decimal,
-    BeforeValidator(_parse_price),
-    WithJsonSchema(
-        {
-            "anyOf": [{"type": "integer"}, {"type": "string"}],
-            "minimum": 0,
-            "maxLength": _PRICE_LENGTH_MAX,
-            "pattern": r"^[0-9]{1,20}(\.[0-9]{1,18})?$",
-        }
-    ),
-]
-
-
 class BoundsSpec(Part):
-    """Price bounds as written in a manifest or a setting."""
+    """A pair's limits as written in a manifest or a setting."""
 
-    min_price: _Price | None = Field(
+    min_price: Number | None = Field(
         default=None,
-        description="Lowest price that a node accepts from a source, in the quote currency: an"
-        " integer, or a decimal number in quotes.",
+        description="Lowest price that a node observes, in the quote currency: an integer, or a"
+        " decimal number in quotes.",
     )
-    max_price: _Price | None = Field(
-        default=None, description="Highest price that a node accepts, in the format of `minPrice`."
+    max_price: Number | None = Field(
+        default=None, description="Highest price that a node observes, in the format of `minPrice`."
+    )
+    min_sources: SourceCount | None = Field(
+        default=None,
+        description="Number of live sources that this pair needs. Defaults to `price.minSources`.",
+    )
+    min_volume: Number | None = Field(
+        default=None,
+        description="Ignores a source that reports a lower daily volume, in the base currency.",
+    )
+    outlier_limit: Deviation | None = Field(
+        default=None,
+        description="Distance from the sources' median beyond which a quote is an outlier."
+        " Defaults to 5%.",
+    )
+    drop_outliers: StrictBool | None = Field(
+        default=None,
+        description="Whether to remove outliers before counting the sources, so that the pair has"
+        " no price while they disagree. By default, outliers among three or more sources are only"
+        " reported.",
+    )
+    max_spread: Deviation | None = Field(
+        default=None,
+        description="Ignores a source whose bid and ask are further apart than this plus one tick."
+        " Defaults to 5%.",
     )
 
     @property
     def bounds(self) -> PriceBounds:
         """The limits as a plain value."""
-        return PriceBounds(self.min_price, self.max_price)
+        return PriceBounds(*(getattr(self, name) for name in PriceBounds._fields))
 
     @model_validator(mode="after")
     def _check_order(self) -> Self:
-        low, high = self.bounds
+        low, high = self.min_price, self.max_price
         if high is not None and (high == 0 or high < (low or 0)):
             raise make_hidden_error(
                 f"maxPrice {high:f} excludes every price: it must be above 0 and at least minPrice",
@@ -100,7 +82,7 @@ _BY_PAIR: Final = TypeAdapter(dict[Pair, BoundsSpec])
 
 
 def parse_bounds(value: object) -> dict[str, PriceBounds]:
-    """Parse a mapping from pair to `{minPrice, maxPrice}`, or its JSON text. Raises ValueError."""
+    """Parse a mapping from pair to a `BoundsSpec`, or its JSON text. Raises ValueError."""
     if isinstance(value, str):
         with suppress(ValueError, RecursionError, InvalidOperation):
             value = json.loads(value, parse_float=Decimal)
@@ -111,6 +93,28 @@ def parse_bounds(value: object) -> dict[str, PriceBounds]:
     except ValidationError as error:
         message = "; ".join(map(str, collect_problems(error, BoundsSpec)))
         raise make_hidden_error(message, is_sentence=True) from None
+
+
+def find_bounds_problems(
+    bounds: Mapping[str, PriceBounds], source_count: int, derived: Derived
+) -> Iterator[str]:
+    """Yield an error for each limit that the sources can never meet, or that has no effect."""
+    for pair, limits in bounds.items():
+        if pair in derived and (names := list_quote_limits(limits)):
+            yield (
+                f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"
+                f" components ({', '.join(derived[pair])}) instead"
+            )
+        elif (limits.min_sources or 0) > source_count:
+            yield (
+                f"{pair} has minSources {limits.min_sources}; expected at most the number of"
+                f" sources ({source_count})"
+            )
+
+
+def list_quote_limits(bounds: PriceBounds) -> list[str]:
+    """Return the names of the limits that are set, other than minPrice and maxPrice."""
+    return list(_format_limits(bounds._replace(min_price=None, max_price=None)))
 
 
 def format_bounds(bounds: Mapping[str, PriceBounds]) -> str:
@@ -131,13 +135,25 @@ def make_bounds_variables(
 def describe_bounds(bounds: Mapping[str, PriceBounds]) -> str:
     """Summarise `bounds` in one line."""
     shown = "; ".join(
-        f"{pair} " + ", ".join(map(" ".join, _format_limits(bounds[pair]).items()))
+        f"{pair} " + ", ".join(map(_describe_limit, _format_limits(bounds[pair]).items()))
         for pair in sorted(bounds)[:_DESCRIBED_MAX]
     )
     omitted = len(bounds) - _DESCRIBED_MAX
     return f"{shown}; and {omitted} more" if omitted > 0 else shown
 
 
-def _format_limits(bounds: PriceBounds) -> dict[str, str]:
-    limits = {"minPrice": bounds.min_price, "maxPrice": bounds.max_price}
-    return {name: f"{price:f}" for name, price in limits.items() if price is not None}
+def _describe_limit(limit: tuple[str, object]) -> str:
+    name, value = limit
+    return f"{name} {str(value).lower()}"
+
+
+def _format_limits(bounds: PriceBounds) -> dict[str, object]:
+    """Return the limits that are set, as JSON values. Released nodes reject the newer names."""
+    limits: dict[str, object] = {}
+    for name, value in bounds._asdict().items():
+        if isinstance(value, Decimal):
+            limits[to_camel(name)] = f"{value:f}"
+        elif value is not None:
+            is_share = name in ("outlier_limit", "max_spread")
+            limits[to_camel(name)] = f"{value / 100:g}%" if is_share else value
+    return limits

@@ -6,6 +6,11 @@ from decimal import Decimal
 from enum import Enum
 from typing import Final, NamedTuple
 
+#: A fixed limit is used instead of standard deviations, because one bad quote among three inflates
+#: the standard deviation enough to pass.
+OUTLIER_LIMIT_BP: Final = 500
+SPREAD_MAX_BP: Final = 500
+
 
 class Weights(Enum):
     """How sources are weighted in a node's median: equally or by trading volume."""
@@ -15,10 +20,20 @@ class Weights(Enum):
 
 
 class PriceBounds(NamedTuple):
-    """Inclusive limits in the quote currency; None means unlimited."""
+    """The limits on one pair's price and quotes, as described in `BoundsSpec`. None means unset."""
 
     min_price: Decimal | None = None
     max_price: Decimal | None = None
+    min_sources: int | None = None
+    min_volume: Decimal | None = None
+    outlier_limit: int | None = None
+    drop_outliers: bool | None = None
+    max_spread: int | None = None
+
+    @property
+    def price_only(self) -> PriceBounds:
+        """The limits that do not depend on which sources are used."""
+        return PriceBounds(self.min_price, self.max_price)
 
     def find_violation(self, price: Decimal) -> str | None:
         """Return a message that names the limit that `price` violates, if any."""

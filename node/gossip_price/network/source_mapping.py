@@ -21,22 +21,31 @@ from pydantic import (
     ValidationError,
     WithJsonSchema,
 )
+from pydantic.alias_generators import to_camel
 
 from gossip_price.network.chain_markets import Chain
 from gossip_price.network.presets import PRESETS, customise_preset
 from gossip_price.network.problems import collect_problems, make_hidden_error, show, suggest
 from gossip_price.network.source_syntax import URL_LENGTH_MAX, Credential
 from gossip_price.network.sources import ECHOES_MAX, NAME_PATTERN, PATH_LENGTH_MAX, Source, Stream
-from gossip_price.network.spec_values import Listed, Name, Part, Text
+from gossip_price.network.spec_values import (
+    SOURCES_MAX,
+    Listed,
+    Name,
+    Number,
+    Part,
+    SourceAge,
+    Text,
+)
 
-SOURCES_MAX: Final = 32
 ALIASES_MAX: Final = 64
 CREDENTIALS_MAX: Final = 8
 EXCLUSIONS_MAX: Final = 256
-_COMMON_FIELDS: Final = ("name", "exclude", "headers", "query")
+_COMMON_FIELDS: Final = ("name", "exclude", "headers", "query", "max_age", "poll_interval")
 #: The fields that a preset and an on-chain source accept.
-_PRESET_FIELDS: Final = (*_COMMON_FIELDS, "aliases")
-_CHAIN_FIELDS: Final = (*_COMMON_FIELDS, "url", "chain", "quotes", "simulated")
+_PRESET_FIELDS: Final = (*_COMMON_FIELDS, "aliases", "stale_after")
+_CHAIN_FIELDS: Final = (*_COMMON_FIELDS, "url", "chain", "quotes", "scale", "inverted", "simulated")
+_NEW_FIELDS: Final = ("maxAge", "pollInterval", "staleAfter", "scale", "inverted")
 #: `[coinbase, kraken]`, as copied from a manifest into GP_SOURCES.
 _NAME_LIST: Final = re.compile(r"\[([a-z0-9, -]+)\]")
 
@@ -145,7 +154,8 @@ class SourceSpec(Part):
 
     name: Annotated[Text, Field(json_schema_extra=_NAME_SCHEMA)] = Field(
         description="Name of the source, used as a metric label. A preset needs no other"
-        " fields, but accepts `aliases`, `exclude`, `headers` and `query`."
+        " fields, but accepts `aliases`, `exclude`, `headers`, `query`, `maxAge`, `pollInterval`"
+        " and `staleAfter`."
     )
     url: Annotated[StrictStr, Field(json_schema_extra=_URL_SCHEMA)] | None = Field(
         default=None,
@@ -222,6 +232,31 @@ class SourceSpec(Part):
         description="Whether the source also prices inverse pairs such as USD-ETH, so that one"
         " request for USD can cover all USD pairs.",
     )
+    inverted: StrictBool | None = Field(
+        default=None,
+        description="Whether the source gives the opposite market, such as USD-JPY for JPY-USD, so"
+        " that the price is its reciprocal. {base} and {quote} still stand for the pair's own.",
+    )
+    scale: Number | None = Field(
+        default=None,
+        description="Multiplies every price, after `inverted`, and divides every volume:"
+        ' `"31.1034768"` converts grams to troy ounces.',
+    )
+    max_age: SourceAge | None = Field(
+        default=None,
+        description="Maximum age of this source's prices, such as `2h` or `4d`. More than `5m`"
+        " needs a timestamp. Defaults to `GP_SOURCE_MAXAGE`, which is 60s.",
+    )
+    poll_interval: SourceAge | None = Field(
+        default=None,
+        description="How often to query the source, at most `maxAge`. Its prices are reused in"
+        " between. By default, it is queried in every round.",
+    )
+    stale_after: SourceAge | None = Field(
+        default=None,
+        description="Rejects a response in which no market's price has changed for this long."
+        " Defaults to `15m` for the tables of `coinbase` and `gemini`, and is otherwise off.",
+    )
     stream: StreamSpec | None = Field(
         default=None,
         description="WebSocket stream that supplies the same prices when rounds are short.",
@@ -238,7 +273,14 @@ class SourceSpec(Part):
         if self.name in PRESETS and self.url is None:
             self._reject_others(_PRESET_FIELDS, "a preset")
             return customise_preset(
-                self.name, aliases=self.aliases, exclude=self.exclude, headers=headers, query=query
+                self.name,
+                aliases=self.aliases,
+                exclude=self.exclude,
+                headers=headers,
+                query=query,
+                max_age_s=self.max_age,
+                poll_interval_s=self.poll_interval,
+                stale_after_s=self.stale_after,
             )
         if self.chain is not None:
             self._reject_others(_CHAIN_FIELDS, "an on-chain source")
@@ -271,6 +313,11 @@ class SourceSpec(Part):
             ask_path=self.ask_path,
             exclude=self.exclude,
             chain=self.chain,
+            max_age_s=self.max_age,
+            poll_interval_s=self.poll_interval,
+            stale_after_s=self.stale_after,
+            scale=self.scale,
+            inverted=bool(self.inverted),
         )
 
     def _reject_others(self, allowed: Sequence[str], kind: str) -> None:
@@ -284,7 +331,7 @@ class SourceSpec(Part):
         if others:
             raise ValueError(
                 f"{', '.join(others)} cannot be set for {kind}, which accepts only"
-                f" {', '.join(allowed)}"
+                f" {', '.join(map(to_camel, allowed))}"
             )
 
 
@@ -323,13 +370,15 @@ def format_source(source: Source) -> dict[str, Any]:
         return _format_custom(source)
     if aliases:
         mapping["aliases"] = aliases
+    if source.stale_after_s == PRESETS[source.name].stale_after_s:
+        source = replace(source, stale_after_s=None)
     return mapping | _format_common(source)
 
 
 def _find_added_aliases(source: Source) -> dict[str, str] | None:
     """Return the aliases that `source` adds to its preset, or None if it is a custom source."""
     preset = PRESETS.get(source.name)
-    if preset is None:
+    if preset is None or source.limit is None:  # only presets have a rate limit
         return None
     added = dict(one for one in source.aliases if one not in preset.aliases)
     rebuilt = customise_preset(
@@ -338,6 +387,9 @@ def _find_added_aliases(source: Source) -> dict[str, str] | None:
         exclude=source.exclude,
         headers=source.headers,
         query=source.query,
+        max_age_s=source.max_age_s,
+        poll_interval_s=source.poll_interval_s,
+        stale_after_s=source.stale_after_s,
     )
     return added if rebuilt == source else None
 
@@ -347,7 +399,14 @@ def _format_common(source: Source) -> dict[str, Any]:
     for field, given in (("headers", source.headers), ("query", source.query)):
         if given:
             mapping[field] = {name: _format_credential(one) for name, one in given}
-    return mapping
+    optional = {
+        "maxAge": source.max_age_s,
+        "pollInterval": source.poll_interval_s,
+        "staleAfter": source.stale_after_s,
+        "scale": source.scale and f"{source.scale:f}",
+        "inverted": source.inverted,
+    }
+    return mapping | {field: value for field, value in optional.items() if value}
 
 
 def _format_custom(source: Source) -> dict[str, Any]:
@@ -421,6 +480,19 @@ def parse_sources(value: object) -> tuple[Source, ...]:
     if len(set(names)) < len(names):
         raise make_hidden_error("a unique name for each source")
     return sources
+
+
+def list_new_fields(source: Source) -> list[str]:
+    """Return the paths of the source's fields that are set and that version 0.1.0 rejects."""
+    mapping = format_source(source)
+    paths: list[str] = [name for name in _NEW_FIELDS if name in mapping]
+    for index, market in enumerate(mapping.get("chain", {}).get("markets", ())):
+        paths += (
+            f"chain.markets[{index}].call.{name}"
+            for name in ("result", "timeResult")
+            if name in market.get("call", ())
+        )
+    return paths
 
 
 def format_sources(sources: Sequence[Source]) -> str:

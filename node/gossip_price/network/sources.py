@@ -11,10 +11,12 @@ import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from functools import cached_property, lru_cache
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 from urllib.parse import quote
 
+from gossip_price.network.chain_markets import Chain
 from gossip_price.network.document import SYMBOL_PATTERN
 from gossip_price.network.source_syntax import (
     ALIAS,
@@ -30,11 +32,6 @@ from gossip_price.network.source_syntax import (
 )
 from gossip_price.network.symbols import EXCLUSION, Market, list_patterns
 
-if TYPE_CHECKING:  # a node without an on-chain source does not load pydantic
-    from gossip_price.network.chain_markets import Chain
-else:
-    Chain = object  # the settings and the spec resolve the annotations of `Source`
-
 #: A source name is used as a metric label and is stored in each row's list of sources.
 NAME_PATTERN: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,31}")
 #: Maximum pairs per request. At 31 characters each (`%22…%22,`), they fit in the usual 8 KB URL
@@ -46,6 +43,10 @@ TIME_UNITS: Final = ("s", "ms", "us", "ns", "rfc3339")
 ONLY: Final = "*"
 PATH_LENGTH_MAX: Final = 16
 ECHOES_MAX: Final = 16
+#: The default of GP_SOURCE_MAXAGE.
+MAX_AGE_S: Final = 60
+#: A longer `maxAge` needs a timestamp. Without one, a slow source looks like a dead one.
+UNDATED_AGE_S_MAX: Final = 300
 
 #: Matches a placeholder in a subscription message, where other braces are JSON syntax.
 _NAMED: Final = re.compile(r"\{\w+\}")
@@ -58,10 +59,10 @@ class Reading(NamedTuple):
     """Instructions for extracting the price of `pair` from a response, with templates expanded.
 
     A path is empty if the source does not provide that value. If `is_inverted`, the response holds
-    the inverse pair and the price is its reciprocal. `rate` is the pair that converts the price to
-    the requested quote currency, or empty if no conversion is needed. `pair_elements` holds the
-    path elements that identify the pair: if one is missing among other entries, the source does not
-    list the pair.
+    the inverse pair and the price is its reciprocal. `scale` then multiplies it. `rate` is the pair
+    that converts the price to the requested quote currency, or empty if no conversion is needed.
+    `pair_elements` holds the path elements that identify the pair: if one is missing among other
+    entries, the source does not list the pair.
     """
 
     pair: str
@@ -75,6 +76,7 @@ class Reading(NamedTuple):
     bid_path: tuple[str, ...] = ()
     ask_path: tuple[str, ...] = ()
     change_path: tuple[str, ...] = ()
+    scale: Decimal | None = None
 
 
 class Request(NamedTuple):
@@ -201,7 +203,8 @@ class Source:
     `bid_path` and `ask_path` locate the best orders, which bound the price. `change_path` locates
     the 24-hour change, which reveals a frozen row where there is no book. `delay_s` is the source's
     publication delay, which extends the maximum age. `exclude` has patterns of pairs that must not
-    be taken from this source.
+    be taken from this source. `max_age_s`, `poll_interval_s`, `stale_after_s`, `scale` and
+    `inverted` are described in `SourceSpec`.
 
     Pairs with the same URL share one request. `{pairs}` in the URL expands to a comma-separated
     list with each pair formatted by `each`. `invertible` means that the server prices USD-ETH as
@@ -236,6 +239,11 @@ class Source:
     listing: Listing = _NO_LISTING
     limit: RateLimit | None = None
     chain: Chain | None = None
+    max_age_s: int | None = None
+    poll_interval_s: int | None = None
+    stale_after_s: int | None = None
+    scale: Decimal | None = None
+    inverted: bool = False
 
     def __post_init__(self) -> None:
         problems = find_problems(self)
@@ -245,6 +253,15 @@ class Source:
     def is_narrowed(self, pairs: Sequence[str]) -> bool:
         """Return whether the request names specific markets, so an unlisted one may fail it."""
         return PAIRS in self.url or _is_single(self, pairs)
+
+    def get_max_age_ms(self, default_s: float) -> int:
+        """Return the age at which a price is stale, given the node's default."""
+        return int((self.max_age_s or default_s + self.delay_s) * 1_000)
+
+    def get_stale_after_s(self, request: Request) -> int | None:
+        """Return how long the response to `request` may keep the same prices, or None."""
+        is_single = self.single is not None and request.url != self.url
+        return None if is_single else self.stale_after_s
 
     @cached_property
     def _aliases(self) -> dict[str, str]:
@@ -423,7 +440,7 @@ def _make_reading(source: Source, pair: str, *, is_inverted: bool = False) -> Re
         path=fill(source.path),
         time_path=fill(source.time_path),
         echoes=tuple((fill(path), market.fill(text)) for path, text in source.echoes),
-        is_inverted=is_inverted,
+        is_inverted=is_inverted or source.inverted,
         # An inverted pair's volume is in the wrong currency, so it is omitted.
         volume_path=() if is_inverted else fill(source.volume_path),
         rate=source.find_rate(pair) or "",
@@ -431,6 +448,7 @@ def _make_reading(source: Source, pair: str, *, is_inverted: bool = False) -> Re
         bid_path=fill(source.bid_path),
         ask_path=fill(source.ask_path),
         change_path=fill(source.change_path),
+        scale=source.scale,
     )
 
 
@@ -471,11 +489,31 @@ def find_problems(source: Source) -> list[str]:
     problems += find_currency_problems("quotes", source.quotes, SYMBOL_PATTERN)
     if source.invertible and source.quotes:
         problems.append("invertible: cannot be combined with quotes")
+    if source.invertible and source.inverted:
+        problems.append("invertible: cannot be combined with inverted")
+    if source.scale == 0:
+        problems.append("scale: expected a number above 0")
+    problems += _find_age_problems(source)
     problems += find_credential_problems("headers", source.headers)
     problems += find_credential_problems("query", source.query)
     if source.stream is not None:
         problems += (f"stream.{one}" for one in _find_stream_problems(source, source.stream))
     return problems
+
+
+def _find_age_problems(source: Source) -> Iterator[str]:
+    max_age_s = source.max_age_s or MAX_AGE_S
+    is_dated = source.time_path and (source.stream is None or source.stream.time_path)
+    if max_age_s > UNDATED_AGE_S_MAX and not is_dated and source.chain is None:
+        yield (
+            f"maxAge: more than {UNDATED_AGE_S_MAX // 60}m needs prices with a timestamp, also in a"
+            " stream, or a source that has stopped would go unnoticed; set timePath or lower maxAge"
+        )
+    if (source.poll_interval_s or 0) > max_age_s:
+        yield (
+            "pollInterval: prices would expire between requests; set maxAge to at least"
+            " pollInterval plus the age of a new price"
+        )
 
 
 def _find_stream_problems(source: Source, stream: Stream) -> Iterator[str]:

@@ -14,7 +14,12 @@ from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
-from gossip_price.network.coverage import find_coverage_problem, list_excluded, resolve_derived
+from gossip_price.network.coverage import (
+    find_coverage_problem,
+    list_dependences,
+    list_excluded,
+    resolve_derived,
+)
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     ZERO_HASH,
@@ -29,11 +34,17 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.go_settings import find_go_file
 from gossip_price.network.keys import parse_address
-from gossip_price.network.price_bounds import BOUNDED_PAIRS_MAX
+from gossip_price.network.price_bounds import (
+    BOUNDED_PAIRS_MAX,
+    BOUNDS_BYTES_MAX,
+    find_bounds_problems,
+    format_bounds,
+    list_quote_limits,
+)
 from gossip_price.network.price_policy import Weights
 from gossip_price.network.problems import Problem, ProblemsError, collect_problems, show
 from gossip_price.network.protocols import compute_protocol
-from gossip_price.network.source_mapping import format_sources
+from gossip_price.network.source_mapping import format_sources, list_new_fields
 from gossip_price.network.spec_backup import NEEDS_MANAGED
 from gossip_price.network.spec_keys import KeysPart
 from gossip_price.network.spec_parts import (
@@ -41,6 +52,7 @@ from gossip_price.network.spec_parts import (
     Mode,
     NetworkSpec,
     NodesPart,
+    PairSpec,
     PriceNetwork,
     PricePart,
 )
@@ -74,6 +86,35 @@ def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 
+def find_dependences(spec: NetworkSpec) -> list[Problem]:
+    """Return a warning for each way in which one provider of a valid spec counts as several."""
+    pairs, sources = spec.pairs if spec.document_ref is None else (), spec.price.sources
+    messages = list_dependences(pairs, sources, resolve_derived(spec.price.derived, sources))
+    return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
+
+
+def list_new_settings(spec: NetworkSpec) -> list[str]:
+    """Return the paths of the fields that are set and that a node of version 0.1.0 rejects."""
+    paths = [
+        f"spec.pairs[{index}].{name}"
+        for index, entry in enumerate(spec.pair_entries)
+        if isinstance(entry, PairSpec)
+        for name in list_quote_limits(entry.bounds)
+    ]
+    for index, source in enumerate(spec.price.sources):
+        paths += (f"spec.price.sources[{index}].{name}" for name in list_new_fields(source))
+    return paths
+
+
+def _check_bounds(spec: NetworkSpec) -> list[Problem]:
+    bounds, price = spec.price_bounds, spec.price
+    if len(bounds) > BOUNDED_PAIRS_MAX or len(format_bounds(bounds)) > BOUNDS_BYTES_MAX:
+        allowed = f"limits on at most {BOUNDED_PAIRS_MAX} pairs, in {BOUNDS_BYTES_MAX // 1024} KiB"
+        return [Problem("spec.pairs", f"{len(bounds)} pairs with bounds", allowed)]
+    messages = find_bounds_problems(bounds, len(price.sources), price.derived)
+    return [Problem("spec.pairs", None, one, is_sentence=True) for one in messages]
+
+
 def _check_sources(pairs: Sequence[str], price: PricePart) -> list[Problem]:
     try:
         derived = resolve_derived(price.derived, price.sources)
@@ -99,9 +140,7 @@ def parse_network(raw: object) -> PriceNetwork:
         problems += find_pusher_problems(spec.pushers)
         if spec.backup is not None and spec.postgres.managed is None:
             problems.append(Problem("spec.backup", None, NEEDS_MANAGED, is_sentence=True))
-        if (bounded := len(spec.price_bounds)) > BOUNDED_PAIRS_MAX:
-            allowed = f"minPrice or maxPrice on at most {BOUNDED_PAIRS_MAX} pairs"
-            problems.append(Problem("spec.pairs", f"{bounded} pairs with bounds", allowed))
+        problems += _check_bounds(spec)
     given = raw.get("spec") if isinstance(raw, Mapping) else None
     if isinstance(given, Mapping):
         problems += _find_contradictions(given)

@@ -32,10 +32,10 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.multiaddrs import HOST_PATTERN, check_host
 from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import UNBOUNDED, BoundsSpec, PriceBounds
-from gossip_price.network.price_policy import Weights
+from gossip_price.network.price_bounds import BoundsSpec
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds, Weights
 from gossip_price.network.problems import make_hidden_error
-from gossip_price.network.source_mapping import SOURCES_MAX, SecretKey, SourceValue
+from gossip_price.network.source_mapping import SecretKey, SourceValue
 from gossip_price.network.spec_access import AccessPart
 from gossip_price.network.spec_backup import BackupPart
 from gossip_price.network.spec_ca import CaPart
@@ -47,6 +47,7 @@ from gossip_price.network.spec_postgres import Managed, PostgresPart
 from gossip_price.network.spec_pushers import PUSHERS_MAX, PusherPart
 from gossip_price.network.spec_transport import TransportChoice
 from gossip_price.network.spec_values import (
+    SOURCES_MAX,
     DerivedPairs,
     Deviation,
     Interval,
@@ -55,6 +56,7 @@ from gossip_price.network.spec_values import (
     Pair,
     Part,
     PlainProxy,
+    SourceCount,
     Text,
     check_pair_name,
 )
@@ -75,7 +77,7 @@ class Mode(Enum):
 
 
 class PairSpec(BoundsSpec):
-    """A pair name such as ETH-USD, or a mapping with the name and price bounds."""
+    """A pair name such as ETH-USD, or a mapping with the name and its limits."""
 
     name: Pair = Field(description="The pair, as BASE-QUOTE in upper case.")
     decimals: Annotated[StrictInt, Field(ge=0, le=18)] | None = Field(
@@ -147,10 +149,9 @@ class PricePart(Part):
         description="Price sources that each node queries. An entry is a preset name"
         f" ({', '.join(PRESETS)}) or a custom source with `name`, `url` and `path`.",
     )
-    min_sources: Annotated[StrictInt, Field(ge=1, le=SOURCES_MAX)] = Field(
+    min_sources: SourceCount = Field(
         default=1,
-        description="Number of sources that must return a valid price for a node to observe a"
-        " pair.",
+        description="Number of live sources that a node needs to observe a pair.",
     )
     derived: DerivedPairs = Field(
         default_factory=dict,
@@ -315,7 +316,7 @@ class NetworkSpec(Part):
         default=("ETH-USD",),
         alias="pairs",
         description="Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping"
-        " with `name` and price bounds.",
+        " with `name` and its limits.",
     )
     network_id: NetworkId | None = Field(
         default=None,

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from contextlib import suppress
+from decimal import Decimal, InvalidOperation
 from typing import Annotated, Final
 from urllib.parse import urlsplit
 
@@ -17,6 +19,7 @@ from pydantic import (
     BeforeValidator,
     ConfigDict,
     Field,
+    StrictInt,
     StrictStr,
     WithJsonSchema,
     model_validator,
@@ -38,7 +41,13 @@ from gossip_price.network.problems import make_hidden_error
 
 #: Maximum number of derived pairs in a configuration.
 DERIVED_MAX: Final = 256
+SOURCES_MAX: Final = 32
+#: The longest duration among a source's settings, enough for a value that is published monthly.
+SOURCE_AGE_MAX_S: Final = 45 * DAY_S
 
+_NUMBER_LENGTH_MAX: Final = 40
+_EXPONENT_MAX: Final = 20
+_DAYS: Final = re.compile(r"([0-9]{1,3})d")
 _PERCENT: Final = re.compile(r"\+?([0-9]{0,3})(?:\.([0-9]{0,2})0*)? *%")
 _BARE_NUMBER: Final = re.compile(r"[0-9]{1,5}(\.[0-9]{1,5})?")
 _HOST_PORT: Final = r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}/?"
@@ -58,6 +67,26 @@ def parse_deviation(value: object) -> int:
             " ambiguous because it could be either"
         )
     raise ValueError("a percentage from 0.01% to 100%, or basis points from 1 to 10000")
+
+
+def _parse_number(value: object) -> Decimal:
+    # Floats are rejected: they lose digits, and Kubernetes has no number-or-string type.
+    if isinstance(value, int | str | Decimal):
+        with suppress(InvalidOperation):
+            number = Decimal(str(value))
+            is_usable = number.is_finite() and abs(number.adjusted()) <= _EXPONENT_MAX
+            if is_usable and number >= 0 and len(f"{number:f}") <= _NUMBER_LENGTH_MAX:
+                return number
+    raise ValueError('a non-negative integer, or a decimal number in quotes such as "0.01"')
+
+
+def _parse_source_age(value: object) -> int:
+    with suppress(ValueError):
+        days = _DAYS.fullmatch(value) if isinstance(value, str) else None
+        seconds = int(days[1]) * DAY_S if days else parse_duration(value)
+        if 1 <= seconds <= SOURCE_AGE_MAX_S:
+            return seconds
+    raise ValueError(f"a duration from 1s to {SOURCE_AGE_MAX_S // DAY_S}d, such as 90s, 2h or 4d")
 
 
 def check_pair_name(name: object) -> str:
@@ -126,6 +155,33 @@ Interval = Annotated[
         }
     ),
 ]
+SourceAge = Annotated[
+    int,
+    BeforeValidator(_parse_source_age),
+    WithJsonSchema(
+        {
+            **_INT_OR_TEXT,
+            "minimum": 1,
+            "maximum": SOURCE_AGE_MAX_S,
+            "minLength": 1,
+            "maxLength": 21,
+            "pattern": r"^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$",
+        }
+    ),
+]
+Number = Annotated[
+    Decimal,
+    BeforeValidator(_parse_number),
+    WithJsonSchema(
+        {
+            **_INT_OR_TEXT,
+            "minimum": 0,
+            "maxLength": _NUMBER_LENGTH_MAX,
+            "pattern": r"^[0-9]{1,20}(\.[0-9]{1,18})?$",
+        }
+    ),
+]
+SourceCount = Annotated[StrictInt, Field(ge=1, le=SOURCES_MAX)]
 Deviation = Annotated[
     int,
     BeforeValidator(parse_deviation),

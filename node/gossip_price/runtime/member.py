@@ -200,7 +200,12 @@ async def _run(
 
     register(
         registry,
-        SourceCollector(source.get_counters, source.get_failing_since, lambda: source.seen),
+        SourceCollector(
+            source.get_counters,
+            source.get_failing_since,
+            source.list_outcomes,
+            source.count_expected,
+        ),
         TransportCollector(transport.get_counters, transport.get_peers),
         EpochCollector(lambda: watch.chain, signer.address, lambda: clock.now().wall_ms // 1000),
         BacklogCollector(lambda: machine.describe_backlog(clock.now())),
@@ -321,7 +326,7 @@ async def _check_sources(source: HttpPriceSource, chain: EpochChain, me: bytes) 
     document = chain.get_current(now_s)
     left_s = document.get_round(now_s) + document.interval - now_s
     if me in document.index_by_address and left_s > 2 * SOURCE_CHECK_TIMEOUT_S:
-        await source.observe(document.pairs, SOURCE_CHECK_TIMEOUT_S)
+        await source.probe(document.pairs, SOURCE_CHECK_TIMEOUT_S)
 
 
 def _make_peer_saver(journal: SqliteJournal) -> Callable[[dict[str, tuple[str, ...]]], None]:

@@ -271,6 +271,17 @@ NETWORK_ALERTS: Final = (
         " these nodes may stop observing prices.",
     ),
     Alert(
+        "GossipPricePairLostSources",
+        "A pair has lacked a source for 30 minutes, although that source serves other pairs.",
+        "count by ($by, pair)"
+        " (0 < gossip_price_observed_sources{$m} < gossip_price_expected_sources{$m})",
+        "30m",
+        "warning",
+        "{{ $labels.pair }} has lost a source on {{ $value }} nodes.",
+        "The pair still has a price, but fewer sources control it. The source_failing log events"
+        " name the source and its error.",
+    ),
+    Alert(
         "GossipPricePairUnpriced",
         "A pair has had no price in three consecutive proven rounds.",
         # Averaged because a node that has just started or is disconnected has a wrong count.

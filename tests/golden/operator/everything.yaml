@@ -4062,6 +4062,17 @@ spec:
         description: Check the source_failing log events for the source's error. If another source fails,
           these nodes may stop observing prices.
         runbook_url: docs/runbooks/GossipPriceSourceFailing.md
+    - alert: GossipPricePairLostSources
+      expr: count by (namespace, app_kubernetes_io_instance, pair) (0 < gossip_price_observed_sources{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        < gossip_price_expected_sources{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+      for: 30m
+      labels:
+        severity: warning
+      annotations:
+        summary: '{{ $labels.pair }} has lost a source on {{ $value }} nodes.'
+        description: The pair still has a price, but fewer sources control it. The source_failing log
+          events name the source and its error.
+        runbook_url: docs/runbooks/GossipPricePairLostSources.md
     - alert: GossipPricePairUnpriced
       expr: count by (namespace, app_kubernetes_io_instance) (avg by (namespace, app_kubernetes_io_instance,
         pair) (gossip_price_rounds_unpriced_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})

@@ -313,6 +313,32 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         Case("not within the hour", {(_FAILING, "a", 'source="kraken"'): "60+0x70"}, at=61),
         Case("the source recovered", {(_FAILING, "a", 'source="kraken"'): "60+0x61 0+0x9"}, at=63),
     ),
+    "GossipPricePairLostSources": (
+        Case(
+            "one of three sources is lost: one alert for all nodes",
+            {
+                ("observed_sources", "", PAIR): "2+0x40",
+                ("expected_sources", "", PAIR): "3+0x40",
+                ("observed_sources", "", 'pair="BTC-USD"'): "3+0x40",
+                ("expected_sources", "", 'pair="BTC-USD"'): "3+0x40",
+            },
+            at=31,
+            fires=({"pair": "ETH-USD"},),
+        ),
+        Case(
+            "the source returns",
+            {
+                ("observed_sources", "", PAIR): "2+0x20 3+0x20",
+                ("expected_sources", "", PAIR): "3+0x41",
+            },
+            at=31,
+        ),
+        Case(
+            "a pair without any price has its own alerts",
+            {("observed_sources", "", PAIR): "0+0x40", ("expected_sources", "", PAIR): "3+0x40"},
+            at=31,
+        ),
+    ),
     "GossipPricePairUnpriced": (
         Case(
             "three rounds in a row, though a node has just started",

@@ -65,6 +65,7 @@ def make_full_registry(journal: Path) -> CollectorRegistry:
             lambda: ({("coinbase", "ok"): 3}, {("coinbase", "ok"): 3}),
             lambda: {"coinbase": 0},
             lambda: [SourcePrice(PAIR, PRICE, sources=("coinbase",))],
+            lambda _pair: 1,
         ),
         TransportCollector(Counters(delivered=7, dials=5).snapshot, lambda: ["a", "b"]),
         EpochCollector(lambda: EpochChain([document]), me, lambda: START),

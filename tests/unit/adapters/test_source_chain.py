@@ -12,6 +12,7 @@ from support.sources.price_observer import NOW_S
 
 ADDRESS = "0x7f39C581F595B53c5cb19bD0b3f8dA6c935E2Ca0"
 CALL = {"address": ADDRESS, "function": "stEthPerToken()", "decimals": 18}
+FEED = CALL | {"function": "latestRoundData()", "result": 1, "timeResult": 3}
 HEAD = [{"result": "0x1"}, {"result": {"number": "0x10", "timestamp": hex(NOW_S)}}]
 
 
@@ -24,12 +25,13 @@ async def observe(monkeypatch: pytest.MonkeyPatch, replies: list, rounds: int = 
     exchanges = Exchanges(monkeypatch)
     exchanges.reply = lambda _url: replies[len(exchanges.urls) - 1]
     node = exchanges.start_node(make_source(**fields))
-    return [(await node.observe(["WSTETH-STETH"], 20))[0] for _ in range(rounds)][-1]
+    return [(await node.observe(["WSTETH-STETH"], 5))[0] for _ in range(rounds)][-1]
 
 
 def test_configuration_round_trips() -> None:
-    given = make_source(quotes={"USD": "USDC"}, headers={"Authorization": {"env": "KEY"}})
-    assert format_source(parse_source(json.loads(json.dumps(given)))) == given
+    released = make_source(quotes={"USD": "USDC"}, headers={"Authorization": {"env": "KEY"}})
+    for given in (released, make_source(FEED, maxAge=7_200, scale="0.5", inverted=True)):
+        assert format_source(parse_source(json.loads(json.dumps(given)))) == given
 
 
 @pytest.mark.parametrize(
@@ -42,6 +44,11 @@ def test_configuration_round_trips() -> None:
         (make_source(CALL | {"function": "f(uint256address)"}), "a signature such as"),
         (make_source(CALL | {"function": "f(uint256)", "arguments": [1]}), "value in quotes"),
         (make_source(CALL | {"function": "f(uint256)", "arguments": ["9" * 78]}), "a decimal"),
+        (make_source(CALL | {"function": "latestRoundData()"}), "a round id, not a price; set res"),
+        (make_source(CALL | {"function": "getRoundData(uint80)", "arguments": ["7"]}), "round id"),
+        (make_source(FEED | {"timeResult": 1}), "different positions"),
+        (make_source(FEED | {"result": -1}), "result"),
+        (make_source(staleAfter="1h"), "staleAfter cannot be set for an on-chain source"),
         (make_source(None), "exactly one of uniswapV3 and call"),
         (make_source(path=["p"]), "path cannot be set for an on-chain source"),
         (make_source(url="https://rpc.example/{pair}"), "must not contain a placeholder"),
@@ -67,12 +74,41 @@ async def test_rate_is_scaled_by_its_decimals(monkeypatch: pytest.MonkeyPatch) -
         ([*HEAD, {"result": "0x1234"}], "rpc"),
         ([*HEAD, {"error": {"code": 3, "message": "execution reverted"}}], "rpc"),
         ([*HEAD, {"result": "0x" + "00" * 32}], "zero"),
-        ([*HEAD, {"result": "0x" + "ff" * 32}], "out_of_range"),
+        ([*HEAD, {"result": "0x" + "ff" * 32}], "negative"),
+        ([*HEAD, {"result": "0x7f" + "ff" * 31}], "out_of_range"),
     ],
 )
 async def test_invalid_response_gives_no_price(monkeypatch, replies: list, reason: str) -> None:
     seen = await observe(monkeypatch, replies)
     assert (seen.price, seen.reason) == (0, reason)
+
+
+def make_round_data(answer: int, updated_s: int) -> dict:
+    words = (2**64 + 1_500, answer % 2**256, updated_s, updated_s, 2**64 + 1_500)
+    return {"result": "0x" + "".join(f"{word:064x}" for word in words)}
+
+
+@pytest.mark.parametrize(
+    ("reply", "fields", "price", "reason"),
+    [
+        (make_round_data(999 * 10**15, NOW_S - 60), {}, 999 * 10**15, ""),
+        (make_round_data(999 * 10**15, NOW_S - 61), {}, 0, "stale"),
+        (make_round_data(999 * 10**15, NOW_S - 86_400), {"maxAge": "25h"}, 999 * 10**15, ""),
+        (make_round_data(999 * 10**15, 0), {"maxAge": "25h"}, 0, "stale"),
+        (make_round_data(999 * 10**15, NOW_S * 1_000), {}, 0, "ahead"),
+        (make_round_data(-(10**18), NOW_S), {}, 0, "negative"),
+        (make_round_data(4 * 10**18, NOW_S), {"inverted": True, "scale": 2}, 5 * 10**17, ""),
+        ({"result": f"0x{10**18:064x}"}, {}, 0, "rpc"),
+    ],
+)
+async def test_call_selects_its_price_and_time(monkeypatch, reply, fields, price, reason) -> None:
+    seen = await observe(monkeypatch, [*HEAD, reply], call=FEED, **fields)
+    assert (seen.price, seen.reason) == (price, reason)
+
+
+async def test_outage_of_the_endpoint_is_retried(monkeypatch) -> None:
+    replies = [(503, "")] * 4 + [*HEAD, (502, ""), *HEAD, {"result": f"0x{10**18:064x}"}]
+    assert (await observe(monkeypatch, replies)).price == 10**18
 
 
 async def test_throttled_endpoint_is_paused_and_its_key_is_hidden(monkeypatch) -> None:

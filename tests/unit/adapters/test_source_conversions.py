@@ -5,15 +5,18 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import AsyncIterator, Mapping
+from dataclasses import replace
 
 import pytest
 
 from gossip_price.network.conversions import order_derived
 from gossip_price.network.coverage import find_coverage_problem
 from gossip_price.network.presets import PRESETS
+from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.sources import Source
+from gossip_price.network.spec import find_dependences, make_resource, parse_network
 from support.sources.canned_server import CannedServer, make_response
-from support.sources.price_observer import NOW_S, ONE, make_observer, observe_all
+from support.sources.price_observer import NOW_S, ONE, at, make_observer, observe_all
 
 TRUTH = {"ETH-USD": 3_000.0, "BTC-USD": 60_000.0}
 
@@ -84,6 +87,91 @@ async def test_quotes_without_a_conversion_rate_are_rejected(
     prices, _, answers = await observe_all(*sources, pairs=["ETH-USD"])
     assert (prices["ETH-USD"].price, prices["ETH-USD"].sources) == (3_000 * ONE, ("dollars",))
     assert answers["a", "no_rate"] == answers["b", "no_rate"] == 1
+
+
+@pytest.mark.parametrize(
+    ("rates", "min_sources", "limits", "converted"),
+    [
+        # None is a source that is down, and "" one that does not list the rate.
+        ([0.85, None, None], 2, {}, None),
+        ([0.85, 1, None], 2, {}, None),
+        ([0.85, 1, 1.15], 2, {}, None),
+        ([0.85, 1, 1], 2, {}, 3_000),
+        ([1, 1, None], 2, {}, 3_000),
+        ([1, "", ""], 2, {}, 3_000),
+        ([1, "", None], 2, {}, None),
+        ([1, None, None], 1, {}, 3_000),
+        ([1, None, None], 2, {"ETH-USD": {"minSources": 1}}, 3_000),
+        ([1, None, None], 1, {"ETH-USD": {"minSources": 2}}, None),
+        ([1, None, None], 2, {"USDT-USD": {"minSources": 1}}, None),
+        ([1, 1, None], 2, {"USDT-USD": {"minSources": 3}}, None),
+    ],
+)
+@pytest.mark.parametrize("is_derived", [False, True])
+async def test_one_source_cannot_set_a_conversion_rate(
+    server: CannedServer, rates, min_sources, limits, converted, *, is_derived
+) -> None:
+    market = "USD-USDT" if is_derived else "USDT-USD"
+    if is_derived and "USDT-USD" in limits:
+        limits = {market: limits["USDT-USD"]}
+    others = {f"C{number}-USD": 1 for number in range(20)}
+    dollars = [
+        at(server, f"usd{place}", make_response("", status="404 No"))
+        if rate is None
+        else quote(server, f"usd{place}", others | ({market: rate} if rate else {}))
+        for place, rate in enumerate(rates)
+    ]
+    dollars = [replace(one, path=("{pair}", "p")) for one in dollars]
+    observer = make_observer(
+        *dollars,
+        *quote_tether(server, 1, "a", "b", "c"),
+        min_sources=min_sources,
+        bounds=parse_bounds(limits),
+        derived={"USDT-USD": [market]} if is_derived else {},
+    )
+    (seen,) = await observer.observe(["ETH-USD"], 20)
+    await observer.aclose()
+    assert seen.price == (converted or 0) * ONE
+    assert converted or "no_rate: the conversion rate USDT-USD is unavailable: " in seen.detail
+    warning = f"only usd0 lists the conversion rate {market}, so it controls every converted price"
+    assert [one.partition(";")[0] for one in observer.warnings] == [warning] * (
+        rates[1:] == ["", ""]
+    )
+
+
+async def test_rate_that_is_derived_from_the_pair_adds_no_source(server: CannedServer) -> None:
+    dollars = quote(server, "dollars", {"ETH-USD": 2_550, "ETH-USDT": 3_000})
+    sources = [dollars, *quote_tether(server, 1, "a", "b")]
+    derived = {"USDT-USD": ["ETH-USDT", "ETH-USD"]}
+    prices, _, _ = await observe_all(*sources, pairs=["ETH-USD"], derived=derived, min_sources=3)
+    assert prices["ETH-USD"].price == 0
+    assert "is derived from ETH-USD itself" in prices["ETH-USD"].detail
+
+
+async def test_derived_pair_counts_the_sources_of_its_weakest_component(server) -> None:
+    sources = [quote(server, name, {"ETH-USD": 3_000}) for name in "ab"]
+    sources.append(quote(server, "c", TRUTH))
+    derived = {"ETH-BTC": ["ETH-USD", "BTC-USD"]}
+    prices, _, _ = await observe_all(*sources, pairs=["ETH-BTC"], derived=derived)
+    assert prices["ETH-BTC"].sources == ("c",)
+
+
+OWN = {"name": "a", "url": "https://own.example/{pair}", "path": ["p"]}
+
+
+@pytest.mark.parametrize(
+    ("sources", "warning"),
+    [
+        (["coinbase", "coinbase-exchange"], "coinbase and coinbase-exchange have the same provid"),
+        ([OWN, OWN | {"name": "b", "volumePath": ["v"]}], "a and b have the same provider"),
+        ([OWN, OWN | {"name": "b", "path": ["q"]}], None),
+        (["kraken", "binance"], "only kraken lists the conversion rate USDT-USD"),
+        (["kraken", "bitstamp", "binance"], None),
+    ],
+)
+def test_spec_warns_if_one_provider_counts_as_several(sources: list, warning: str | None) -> None:
+    spec = parse_network(make_resource({"price": {"sources": sources}})).spec
+    assert [warning in str(one) for one in find_dependences(spec)] == [True] * bool(warning)
 
 
 async def test_one_rate_quote_is_enough_to_skip_retrying_a_slow_source(

@@ -10,6 +10,7 @@ import pytest
 
 from gossip_price.adapters.sources.response import ParsedResponse, SourceError
 from gossip_price.network.presets import PRESETS
+from gossip_price.network.price_bounds import parse_bounds
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 
@@ -86,7 +87,33 @@ async def test_recorded_wide_book_gives_no_price(exchanges: Exchanges) -> None:
     row = {"a": ["0.04437"], "b": ["0.04107"], "c": ["0.04656"]}
     (seen,) = await exchanges.observe("kraken", {"result": {"IDEXUSD": row}}, "IDEX-USD")
     assert seen.reason == "illiquid"
-    assert "(0.04107, 0.04437) are 7.7% apart; the limit is 5%" in seen.detail
+    assert "(0.04107, 0.04437) are 7.7% apart; the limit is 5% plus one tick" in seen.detail
+
+
+@pytest.mark.parametrize(
+    ("bid", "ask", "limits", "is_liquid"),
+    [
+        ("0.00011", "0.00012", {}, True),
+        ("0.00011000", "0.00012000", {}, True),
+        ("1.1e-4", "1.2e-4", {}, True),
+        ("0.00009000", "0.00010000", {}, True),
+        ("0.00000002", "0.00000003", {}, True),
+        ("0.00011", "0.00013", {}, False),
+        ("0.000111", "0.000121", {}, False),
+        # Round orders in a dead market do not show the tick.
+        ("0.00100000", "0.00200000", {}, False),
+        ("0.1", "0.2", {}, False),
+        ("11", "12", {}, False),
+        ("2000", "3000", {}, False),
+        ("11", "12", {"maxSpread": "10%"}, True),
+        ("100", "101", {"maxSpread": "0.5%"}, False),
+    ],
+)
+async def test_spread_limit_allows_for_one_tick(exchanges, bid, ask, limits, is_liquid) -> None:
+    exchanges.reply = lambda _url: {"result": {"ETHUSD": {"a": [ask], "b": [bid], "c": [ask]}}}
+    node = exchanges.start_node("kraken", bounds=parse_bounds({"ETH-USD": limits}))
+    (seen,) = await node.observe(["ETH-USD"], 20)
+    assert seen.reason == ("" if is_liquid else "illiquid")
 
 
 async def test_null_sides_of_a_nested_book_are_empty(exchanges: Exchanges) -> None:
@@ -127,3 +154,46 @@ async def test_row_that_never_changes_under_a_current_timestamp_is_stale(
         reasons += [one.reason for one in await node.observe(["ETH-USDT"], 20)]
         exchanges.advance(600)
     assert reasons == [""] * 7 + ["stale", ""]
+
+
+def make_coinbase_table(other: int, _now_s: int) -> object:
+    return {"data": {"currency": "USDC", "rates": {"USD": "1", "BTC": f"0.0000{other}"}}}
+
+
+def make_gemini_table(other: int, now_s: int) -> object:
+    rows = {"USDC": 1, "GUSD": 1, "BTC": other}
+    return [{"pair": f"{base}USD", "price": price, "time": now_s} for base, price in rows.items()]
+
+
+CUSTOM = {"name": "own", "url": "https://own.example/", "path": ["pair={base}USD", "price"]}
+
+
+@pytest.mark.parametrize(
+    ("source", "make_table", "pairs", "fresh_rounds"),
+    [
+        ("coinbase", make_coinbase_table, ["USDC-USD"], 2),
+        ({"name": "coinbase", "staleAfter": "5m"}, make_coinbase_table, ["USDC-USD"], 1),
+        ("gemini", make_gemini_table, ["USDC-USD", "GUSD-USD"], 2),
+        (CUSTOM | {"staleAfter": "30m"}, make_gemini_table, ["USDC-USD"], 4),
+        (CUSTOM, make_gemini_table, ["USDC-USD"], 6),
+    ],
+)
+async def test_table_is_stale_while_none_of_its_prices_changes(
+    exchanges: Exchanges, source, make_table, pairs, fresh_rounds
+) -> None:
+    node, reasons = exchanges.start_node(source), []
+    # The requested stablecoins never change. Another market does, after the first six rounds.
+    for other in [11] * 6 + list(range(12, 18)):
+        table = make_table(other, exchanges.clock.wall_ms // 1_000)
+        exchanges.reply = lambda _url, table=table: table
+        reasons.append({one.reason for one in await node.observe(pairs, 20)})
+        exchanges.advance(600)
+    assert reasons == [{""}] * fresh_rounds + [{"stale"}] * (6 - fresh_rounds) + [{""}] * 6
+
+
+async def test_single_ticker_with_a_changing_book_is_no_frozen_table(exchanges: Exchanges) -> None:
+    exchanges.reply = lambda _url: {"last": 1, "bid": 1, "ask": f"1.000{len(exchanges.urls)}"}
+    node = exchanges.start_node("gemini")
+    for _ in range(4):
+        assert (await node.observe(["USDC-USD"], 20))[0].price == ONE
+        exchanges.advance(600)

@@ -160,11 +160,12 @@ async def test_budget_of_an_hourly_limit_causes_no_gap(
     def reply(url) -> object:
         if 0 <= exchanges.clock.wall_ms // 1_000 - NOW_S - 1_500 < throttled_s:
             return 429, ""
-        return {"data": {"currency": url.params["currency"], "rates": {"USD": 3, "EUR": 2}}}
+        rates = {"USD": 3, "EUR": 2, "JPY": len(exchanges.urls)}
+        return {"data": {"currency": url.params["currency"], "rates": rates}}
 
     exchanges.reply, node, missed = reply, exchanges.start_node("coinbase"), 0
     for _ in range(3_000 // round_s):
-        missed += not all(one.price for one in await node.observe(pairs, 20))
+        missed += not all(one.price for one in await node.observe(pairs, 1))
         exchanges.advance(round_s)
     assert missed * round_s == missed_s
 

@@ -123,12 +123,14 @@ async def test_source_outage_does_not_mark_pairs_as_unlisted(
 ) -> None:
     busy = make_response('{"error":["EService:Unavailable"]}')
     good = make_response('{"result": {"BTCUSD": 60000, "ETHUSD": 3000}}')
-    server.serve("/t?s=BTCUSD,ETHUSD", busy, busy, busy, good)
+    server.serve("/t?s=BTCUSD,ETHUSD", busy)
     server.serve("/t", busy)
     url = server.url + "/t?s={pairs}"
     source = Source("lists", url, ("result", "{base}{quote}"), each="{base}{quote}")
     observer = make_observer(source)
-    first, second = [await observer.observe(["BTC-USD", "ETH-USD"], 5) for _ in range(2)]
+    first = await observer.observe(["BTC-USD", "ETH-USD"], 5)
+    server.serve("/t?s=BTCUSD,ETHUSD", good)
+    second = await observer.observe(["BTC-USD", "ETH-USD"], 5)
     await observer.aclose()
     assert {price.reason for price in first} == {"missing_path"}
     assert "EService:Unavailable" in first[0].detail
@@ -353,9 +355,9 @@ async def test_deeply_nested_json_fails_cleanly(server: CannedServer) -> None:
 
 @pytest.mark.parametrize("response", [silent, dripping])
 async def test_timeout_covers_the_whole_response(server: CannedServer, response: object) -> None:
-    price, requests, _ = await observe(at(server, "slow", response), timeout_s=0.05)
-    assert price.reason == "timeout"
-    assert requests == {("slow", "timeout"): 3}
+    price, requests, _ = await observe(at(server, "slow", response, priced("3")), timeout_s=0.3)
+    assert price.price == 3 * ONE
+    assert requests == {("slow", "timeout"): 1, ("slow", "ok"): 1}
 
 
 async def test_closed_port_is_a_connection_failure() -> None:
@@ -364,7 +366,7 @@ async def test_closed_port_is_a_connection_failure() -> None:
     price, requests, _ = await observe(source)
     assert price.reason == "connection"
     assert f"('127.0.0.1', {gone.url.rpartition(':')[2]})" in price.detail, "address is missing"
-    assert requests == {("gone", "connection"): 3}
+    assert list(requests) == [("gone", "connection")]
 
 
 async def test_observation_deadline_overrides_the_request_timeout(
@@ -441,9 +443,9 @@ async def test_invalid_price_is_not_retried(server: CannedServer) -> None:
 async def test_slow_source_is_not_retried_once_there_are_enough_quotes(
     server: CannedServer,
 ) -> None:
-    quick, slow = at(server, "quick", priced("3000")), at(server, "slow", silent)
-    price, requests, _ = await observe(quick, slow, timeout_s=0.2)
-    assert price.sources == ("quick",)
+    quick = [at(server, name, priced("3000")) for name in "ab"]
+    price, requests, _ = await observe(*quick, at(server, "slow", silent), timeout_s=0.2)
+    assert price.sources == ("a", "b")
     assert requests[("slow", "timeout")] == 1
 
 
@@ -468,13 +470,13 @@ async def test_persistently_busy_source_is_not_retried_in_the_next_round(
     server: CannedServer,
 ) -> None:
     good = priced("3000")
-    observer = make_observer(at(server, "busy", *[BUSY] * 4, good, BUSY, good))
+    observer = make_observer(at(server, "busy", *[BUSY] * 9, good, BUSY, good))
     request_count = []
     for _ in range(4):
         seen = await observer.observe([PAIR], 5)
         request_count.append((len(server.heads), bool(seen[0].price)))
     await observer.aclose()
-    assert request_count == [(3, False), (4, False), (5, True), (7, True)]
+    assert request_count == [(8, False), (9, False), (10, True), (12, True)]
 
 
 def refuse(status: str, retry_after: str) -> bytes:
@@ -614,13 +616,14 @@ async def test_median_of_an_even_count_is_averaged_before_rounding(server: Canne
 
 
 @pytest.mark.parametrize("outlier", ["30.00", "3200.00", "2800.00", "90000.00"])
-async def test_one_outlier_among_three_sources_is_dropped(
+async def test_one_outlier_among_three_sources_is_reported_and_outvoted(
     server: CannedServer, outlier: str
 ) -> None:
     sources = [at(server, "a", priced("3000")), at(server, "b", priced("3002")),
                at(server, "bad", priced(outlier))]  # fmt: skip
     price, requests, answers = await observe(*sources, min_sources=2)
-    assert (price.price, price.sources) == (3_001 * ONE, ("a", "b"))
+    assert price.price in (3_000 * ONE, 3_002 * ONE)
+    assert price.sources == ("a", "b", "bad")
     assert (requests[("bad", "ok")], answers[("bad", "outlier")]) == (1, 1)
 
 
@@ -637,8 +640,10 @@ def trade(server: CannedServer, name: str, price: str, volume: str) -> Source:
         ([("3000", "1"), ("3010", "3"), ("3020", "2")], 3_010, 3_010),
         ([("3000", "2"), ("3010", "2")], 3_005, 3_005),
         ([("3000", "null"), ("3010", "5"), ("3020", "9")], 3_010, 3_010),
-        # An outlier is rejected even if it has 90% of the volume.
-        ([("3000", "1"), ("3010", "1"), ("4000", "18")], 3_005, 3_005),
+        # An outlier has no weight even if it has 90% of the volume.
+        ([("3000", "1"), ("3010", "1"), ("4000", "18")], 3_010, 3_005),
+        # If all quotes are outliers, none has a weight.
+        ([("2000", "1"), ("2500", "9"), ("3500", "1"), ("4000", "1")], 3_000, 3_000),
         # A price with zero 24-hour volume is stale.
         ([("3000", "0"), ("3010", "5"), ("3020", "0.0")], 3_010, 3_010),
     ],
@@ -816,11 +821,11 @@ async def test_describe_shows_each_source_result_and_failure(
     assert {(one.pair, one.market) for one in answers.values()} == {(PAIR, PAIR)}
     assert (answers["a"].price, answers["a"].deviation_bp, answers["a"].since_ms) == (
         3000 * ONE,
-        -5,
+        -10,
         None,
     )
     off = answers["c"]
-    assert (off.price, off.deviation_bp, off.reason) == (644822 * ONE // 100, 11483, "outlier")
+    assert (off.price, off.deviation_bp, off.reason) == (644822 * ONE // 100, 11473, "outlier")
     assert (answers["d"].price, answers["d"].reason) == (0, "http_4xx")
     assert "not in your country" in answers["d"].detail
     assert off.since_ms == answers["d"].since_ms == NOW_S * 1_000, "time of the first failure"

@@ -57,7 +57,7 @@ def test_table_flags_deviating_and_failing_sources(
     servers.name(a=PRICED, b=PRICED, c=make_response('{"ETH-USD": 6448.22}'), d=BLOCKED)
     assert run(["sources"]) == 1
     first, headings, *rows = capsys.readouterr().out.splitlines()
-    assert first == "ETH-USD  3000.5  from 2 sources"
+    assert first == "ETH-USD  3000.5  from 3 sources"
     assert headings.split() == ["source", "market", "price", "deviation", "age", "latency"]
     assert rows[0].split()[:4] == ["a", "ETH-USD", "3000.5", "+0.00%"]
     assert rows[2].split()[:4] == ["c", "ETH-USD", "6448.22", "+114.90%"]

@@ -31,6 +31,7 @@ from gossip_price.localnet.supervisor import Exited, Line
 from gossip_price.localnet.tcp_ports import choose_ports, is_free
 from gossip_price.network.pairs import are_all_real, make_sample_pairs
 from gossip_price.network.presets import PRESETS, make_coinbase_like
+from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.problems import ProblemsError
 from gossip_price.network.spec import make_price_variables
 from gossip_price.network.spec_history import make_history_variables
@@ -449,9 +450,11 @@ def test_a_missing_postgres_version_leaves_the_directory_unchanged(
 
 
 def test_price_bounds_are_kept_until_a_manifest_changes_them(tmp_path: Path) -> None:
-    bounded = write_resource(tmp_path / "a.yaml", {"pairs": [{"name": "ETH-USD", "maxPrice": 9}]})
+    # A run without the manifest has other sources, so the limits on them are not kept.
+    entry = {"name": "ETH-USD", "maxPrice": 9, "minSources": 1}
+    bounded = write_resource(tmp_path / "a.yaml", {"pairs": [entry]})
     plain = write_resource(tmp_path / "b.yaml", {})
-    limits = {"ETH-USD": (None, 9)}
+    limits = parse_bounds({"ETH-USD": {"maxPrice": 9}})
     for file, expected in ((bounded, limits), (None, limits), (plain, {}), (bounded, limits)):
         load_or_create(parse("--data", str(tmp_path), *(("-f", str(file)) if file else ())))
         with closing(DataDirectory.open(tmp_path)) as directory:

@@ -13,6 +13,7 @@ from gossip_price.localnet.feed_choice import NoLivePricesError, choose_prices
 from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.network.presets import PRESETS, make_coinbase_like
+from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.source_mapping import parse_sources
 from gossip_price.network.sources import Source
 from gossip_price.network.spec import make_price_variables
@@ -43,6 +44,15 @@ async def test_uses_live_prices_when_available(server: CannedServer, feed: str) 
     assert prices.variables == make_price_variables(price)
     assert prices.description == "live, from exchange"
     assert server.count(PATH) == 1
+
+
+async def test_per_pair_limits_apply_only_to_the_configured_sources(server: CannedServer) -> None:
+    down = Source("down", server.serve("/down", make_response("", status="404 No")), ("price",))
+    price = PricePart(sources=(*serve_source(server, PRICE).sources, down), minSources=2)
+    bounds = parse_bounds({"ETH-USD": {"minSources": 1, "maxPrice": 5}})
+    assert (await choose_prices("live", price, PAIRS, {}, bounds=bounds)).bounds == bounds
+    for feed in ("simulated", server.url):
+        assert not (await choose_prices(feed, price, PAIRS, {}, bounds=bounds)).bounds
 
 
 async def test_stays_live_and_reports_pair_without_price(server: CannedServer) -> None:

@@ -9,11 +9,11 @@ from gossip_price.localnet.overrides import Overrides
 from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.network.price_bounds import (
     BOUNDED_PAIRS_MAX,
-    PriceBounds,
     describe_bounds,
     format_bounds,
     parse_bounds,
 )
+from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.network.spec import SpecError, make_document, parse_network
 from gossip_price.price_source import make_price_source
@@ -118,11 +118,9 @@ async def test_an_out_of_bounds_price_is_not_observed(server, price, limit):
     assert f"{price} is {limit}" in seen.detail
 
 
-async def test_out_of_bounds_sources_neither_outvote_a_valid_one_nor_stop_its_retry(server):
+async def test_out_of_bounds_source_neither_vetoes_a_valid_one_nor_stops_its_retry(server):
     valid = at(server, "c", *[make_response("", status="503 Unavailable")] * 2, priced("3000"))
-    seen, _, _ = await observe(
-        at(server, "a", priced("3")), at(server, "b", priced("3")), valid, bounds=BOUNDS
-    )
+    seen, _, _ = await observe(at(server, "a", priced("3")), valid, bounds=BOUNDS)
     assert (seen.price, seen.sources) == (3000 * ONE, ("c",))
 
 

@@ -1,8 +1,9 @@
 """Fetch prices from exchanges and other HTTP sources.
 
 `fetch` makes one request and `response` parses its body. `stream` receives prices over a WebSocket.
-`client` queries one source for the prices that its stream did not deliver. `observer` queries all
-sources, and `pricing` aggregates their quotes.
+`client` queries one source for the prices that its stream did not deliver, as `retries` and
+`polling` allow. `observer` queries all sources, `combining` converts and derives their quotes, and
+`pricing` aggregates those of one pair.
 """
 
 from gossip_price.adapters.sources.observer import HttpPriceSource, SourceAnswer

@@ -1,6 +1,6 @@
 """Read prices from an EVM chain over JSON-RPC: Uniswap v3 TWAPs and contract rates.
 
-All calls of one observation use the same block. The endpoint is trusted for their results, like an
+All calls of one attempt use the same block. The endpoint is trusted for their results, like an
 exchange for its ticker.
 """
 
@@ -9,22 +9,26 @@ from __future__ import annotations
 import asyncio
 import re
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Mapping, Sequence
 from decimal import Decimal
+from itertools import count
 from typing import Final
 
 import httpx
 
-from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX, QuoteResult
+from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
 from gossip_price.adapters.sources.credentials import Secrets, find_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.response import (
     ParsedResponse,
     Quote,
+    QuoteResult,
     SourceError,
+    adjust,
     show,
     to_units,
 )
+from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.crypto import keccak256
 from gossip_price.network.chain_markets import (
@@ -49,10 +53,7 @@ _DECIMALS_MAX: Final = 36
 
 
 class ChainClient:
-    """Queries one JSON-RPC endpoint. Its attributes and `query` match those of `SourceClient`.
-
-    Failed calls are not retried within an observation.
-    """
+    """Queries one JSON-RPC endpoint. Its arguments and attributes match those of `SourceClient`."""
 
     def __init__(
         self,
@@ -60,6 +61,7 @@ class ChainClient:
         chain: Chain,
         client: httpx.AsyncClient,
         *,
+        max_age_s: float,
         timeout_s: float,
         clock: Clock,
     ) -> None:
@@ -69,6 +71,7 @@ class ChainClient:
         self.streamed: set[str] = set()
         self._chain = chain
         self._client = client
+        self._max_age_s = source.get_max_age_ms(max_age_s) // 1_000
         self._timeout_s = timeout_s
         self._clock = clock
         self._throttle = Throttle(None, clock)
@@ -77,10 +80,7 @@ class ChainClient:
         self._shifts: dict[UniswapV3, int] = {}
 
     async def query(
-        self,
-        pairs: Sequence[str],
-        results: dict[str, QuoteResult],
-        _is_enough: Callable[[Collection[str]], bool],
+        self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
     ) -> None:
         """Read the markets of `pairs` and add each result to `results` as it arrives."""
         markets = {
@@ -88,20 +88,34 @@ class ChainClient:
             for pair in pairs
             if (market := self._chain.find_market(self.source.find_market(pair).fill("{pair}")))
         }
-        if not markets:
-            return
+        for attempt in count(1):
+            sent_ms = self._clock.now().mono_ms
+            if markets:
+                await self._query_once(markets, results)
+            markets = {
+                pair: market
+                for pair, market in markets.items()
+                if isinstance(result := results[pair], SourceError) and result.reason in TRANSIENT
+            }
+            if not await retries.wait(markets, attempt, sent_ms, self._throttle.get_pause_s()):
+                return
+
+    async def _query_once(
+        self, markets: Mapping[str, ChainMarket], results: dict[str, QuoteResult]
+    ) -> None:
         start_ms = self._clock.now().mono_ms
         try:
-            block, time_ms = await self._read_head()
+            block, block_s = await self._read_head()
         except SourceError as error:
             results.update(dict.fromkeys(markets, error))
             return
 
         async def read(pair: str, market: ChainMarket) -> None:
             try:
-                price = await self._read_price(market, block)
+                price, time_s = await self._read_price(market, block, block_s)
+                price = adjust(price, self.source.scale, is_inverted=self.source.inverted)
                 to_units(price)
-                results[pair] = Quote(price, time_ms)
+                results[pair] = Quote(price, time_s * 1_000)
             except SourceError as error:
                 results[pair] = error
 
@@ -109,7 +123,7 @@ class ChainClient:
         self.latency_ms = self._clock.now().mono_ms - start_ms
 
     async def _read_head(self) -> tuple[str, int]:
-        """Return the latest block's number and time in Unix ms, after checking chain id and age."""
+        """Return the latest block's number and Unix time, after checking the chain id and age."""
         chain_id = _read_quantity(await self._request("eth_chainId"), "result")
         if chain_id != self._chain.id:
             detail = f"the endpoint serves chain {chain_id}, not {self._chain.id}; correct the url"
@@ -122,20 +136,39 @@ class ChainClient:
             raise SourceError("stale", detail)
         if age_s < -limit_s:
             raise SourceError("ahead", f"the latest block is dated {-age_s} s in the future")
-        return hex(number), time_s * 1_000
+        return hex(number), time_s
 
-    async def _read_price(self, market: ChainMarket, block: str) -> Decimal:
+    async def _read_price(
+        self, market: ChainMarket, block: str, block_s: int
+    ) -> tuple[Decimal, int]:
+        """Return a market's price and its Unix time."""
         if market.uniswap_v3 is not None:
-            return await self._read_twap(market.uniswap_v3, block)
+            return await self._read_twap(market.uniswap_v3, block), block_s
         assert market.call is not None  # noqa: S101  # the model requires one of the two
-        return await self._read_rate(market.call, block)
+        return await self._read_rate(market.call, block, block_s)
 
-    async def _read_rate(self, rate: ContractRate, block: str) -> Decimal:
+    async def _read_rate(self, rate: ContractRate, block: str, block_s: int) -> tuple[Decimal, int]:
         arguments = map(parse_word, rate.arguments)
-        value, *_ = await self._call(block, rate.address, rate.function, *arguments)
+        words = await self._call(block, rate.address, rate.function, *arguments)
+        if max(rate.result or 0, rate.time_result or 0) >= len(words):
+            detail = f"{rate.function} has only {len(words)} results; check result and timeResult"
+            raise SourceError("rpc", detail)
+        value = words[rate.result or 0]
         if not value:
             raise SourceError("zero", f"{rate.function} returned 0")
-        return ARITHMETIC.scaleb(Decimal(value), -rate.decimals)
+        if value >> 255:
+            raise SourceError("negative", f"{rate.function} returned {value - 2**256}")
+        price = ARITHMETIC.scaleb(Decimal(value), -rate.decimals)
+        if rate.time_result is None:
+            return price, block_s
+        time_s = words[rate.time_result]
+        if time_s > block_s:
+            detail = f"{rate.function} returned a time after the block's; check timeResult"
+            raise SourceError("ahead", detail)
+        if (age_s := self._clock.now().wall_ms // 1_000 - time_s) > self._max_age_s:
+            detail = f"the rate is {age_s} s old; the source's maxAge is {self._max_age_s} s"
+            raise SourceError("stale", detail)
+        return price, time_s
 
     async def _read_twap(self, twap: UniswapV3, block: str) -> Decimal:
         if twap not in self._shifts:

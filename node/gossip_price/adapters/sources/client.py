@@ -9,48 +9,41 @@ from __future__ import annotations
 import asyncio
 import re
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from itertools import count
+from typing import Final
 
 import httpx
 
 from gossip_price.adapters.sources.credentials import Secrets, find_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
-from gossip_price.adapters.sources.frozen import FrozenTickers
+from gossip_price.adapters.sources.frozen import FROZEN_MS, LastChanges
 from gossip_price.adapters.sources.response import (
     ParsedResponse,
     Quote,
+    QuoteResult,
     SourceError,
     check_range,
     show,
 )
-from gossip_price.adapters.sources.stream_request import StreamRequest
+from gossip_price.adapters.sources.retries import TRANSIENT, Retries
+from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.core.types import Now
+from gossip_price.network.durations import format_duration
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Request, Source
 from gossip_price.ports import Clock
 
-if TYPE_CHECKING:
-    from gossip_price.adapters.sources.stream import StreamClient
-
-#: Attempts per request in one observation. Two retries cover a dropped connection without flooding
-#: the source.
-ATTEMPTS_MAX: Final = 3
-#: Delay before the first retry. It doubles for each retry and is jittered by ±50%.
-RETRY_S: Final = 0.25
 #: Maximum concurrent requests to one source, which matters when each pair has its own URL.
 REQUESTS_MAX: Final = 16
-#: If the source asks for a longer pause, the request is not retried in the same observation.
-RETRY_AFTER_S_MAX: Final = 3
 #: How long to remember that a source does not list a pair before checking again.
 UNLISTED_MS: Final = 3_600_000
 #: If a source also rejects the request for all its markets, it is overloaded or blocking this node.
 #: That request is then not repeated for this long.
 ALL_MARKETS_PAUSE_MS: Final = 60_000
-#: Outcomes that are worth a retry. A complete response with an invalid price is not retried.
-_TRANSIENT: Final = frozenset({"timeout", "connection", "protocol", "http_429", "http_5xx", "busy"})
 #: Failure reasons that may mean that the source does not list one of the requested pairs.
 _POSSIBLY_UNLISTED: Final = frozenset({"http_4xx", "missing_path", "not_a_number"})
 #: Number of bytes at the start of a body that are searched for a known error.
@@ -58,16 +51,13 @@ _ERROR_BYTES: Final = 512
 
 GOOD: Final = "ok"
 
-QuoteResult = Quote | SourceError
-"""A source's result for one pair: a quote in the source's currency, or the failure."""
-
 
 class SourceClient:
     """Queries one price source. `requests` counts the requests by outcome.
 
-    A quote's timestamp may be at most `max_age_s` in the past or future. Each attempt takes at most
-    `timeout_s`. `jitter` returns random numbers in [0, 1) for retry jitter, and `sleep` waits
-    between attempts. Pairs for which `stream` has a current price need no request.
+    A quote's timestamp may be at most `max_age_s` in the future, and as far in the past unless the
+    source has its own limit. Each attempt takes at most `timeout_s`, and `sleep` waits for the rate
+    limit. Pairs for which `stream` has a current price need no request.
     """
 
     def __init__(
@@ -76,10 +66,10 @@ class SourceClient:
         client: httpx.AsyncClient,
         stream: StreamClient | None,
         *,
+        bounds: Mapping[str, PriceBounds],
         max_age_s: float,
         timeout_s: float,
         clock: Clock,
-        jitter: Callable[[], float],
         sleep: Callable[[float], Awaitable[None]],
     ) -> None:
         self.source = source
@@ -90,20 +80,22 @@ class SourceClient:
         self.streamed: set[str] = set()
         self._client = client
         self._stream = stream
-        self._max_age_ms = int((max_age_s + source.delay_s) * 1_000)
+        self._bounds = bounds
+        self._max_age_ms = source.get_max_age_ms(max_age_s)
+        self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
         self._timeout_s = timeout_s
         self._clock = clock
-        self._jitter = jitter
         self._sleep = sleep
         #: For each pair that the source does not list, the error and its expiry time (monotonic).
         self._unlisted: dict[str, tuple[SourceError, int]] = {}
         #: Earliest time (monotonic) for the next fallback request for all markets.
         self._all_markets_from_ms = 0
-        #: URLs that returned an error body with status 200 on the last attempt. They are not
-        #: retried until they return something else.
+        #: URLs that returned an error body with status 200 on the last attempt. In later
+        #: observations they are not retried until they return something else.
         self._busy_urls: set[str] = set()
         self._throttle = Throttle(source.limit, clock)
-        self._frozen = FrozenTickers()
+        #: When each pair's ticker changed, and each table, under the first pair of its request.
+        self._tickers, self._table_prices = LastChanges(), LastChanges()
         #: Each pair's result from the last response, and that response's origin time (monotonic).
         self._recent: dict[str, tuple[QuoteResult, int]] = {}
         #: The table of each request for the current pairs, by URL.
@@ -112,15 +104,9 @@ class SourceClient:
         self._pairs: tuple[str, ...] = ()
 
     async def query(
-        self,
-        pairs: Sequence[str],
-        results: dict[str, QuoteResult],
-        is_enough: Callable[[Collection[str]], bool],
+        self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
     ) -> None:
-        """Query the source for `pairs` and add each result to `results` as it arrives.
-
-        A failed request is not retried once `is_enough` returns true for its pairs.
-        """
+        """Query the source for `pairs` and add each result to `results` as it arrives."""
         now_ms = self._clock.now().mono_ms
         self._unlisted = {
             pair: (result, until_ms)
@@ -130,7 +116,8 @@ class SourceClient:
         if tuple(pairs) != self._pairs:
             self._pairs = tuple(pairs)
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
-            self._frozen.keep(pairs)
+            self._tickers.keep(pairs)
+            self._table_prices.keep(pairs)
             self._tables.clear()
         if unlisted := self._unlisted:
             results.update({pair: unlisted[pair][0] for pair in pairs if pair in unlisted})
@@ -141,7 +128,7 @@ class SourceClient:
             results.update({pair: error for pair in pairs if pair not in self._unlisted})
             return
         secrets = Secrets([*headers.values(), *query.values(), *find_keys(self.source.url)])
-        context = _QueryContext(headers, query, secrets, results, is_enough)
+        context = _QueryContext(headers, query, secrets, results, retries)
         self._record_streamed(pairs, context)
         self.streamed = context.streamed
         if not self.source.is_narrowed(pairs):
@@ -214,40 +201,40 @@ class SourceClient:
             context.results[pair] = result
 
     async def _send_all(self, requests: Sequence[Request], context: _QueryContext) -> None:
-        slots = asyncio.Semaphore(REQUESTS_MAX)
-
-        async def send(request: Request) -> None:
-            async with slots:
-                await self._send(request, context)
-
-        await asyncio.gather(*(send(request) for request in requests))
+        await asyncio.gather(*(self._send(request, context) for request in requests))
 
     async def _send(self, request: Request, context: _QueryContext) -> None:
-        """Send a request and retry transient failures, unless there are enough quotes already."""
+        """Send a request and retry transient failures for as long as that is useful."""
         pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
         if context.streamed and all(pair in self._unlisted for pair in pairs):
             return
-        if not self._throttle.get_pause_s() and self._reuse(pairs, context):
-            return
-        for attempt in range(1, ATTEMPTS_MAX + 1):
-            if refusal := await self._await_budget():
-                if attempt == 1:  # otherwise the previous attempt's error is the cause
-                    self._record(context, dict.fromkeys(pairs, refusal))
-                return
-            results, outcome = await self._send_once(request, context)
+        was_busy = request.url in self._busy_urls
+        for attempt in count(1):
+            # A request that waits for its retry holds no slot, so it delays no other pair.
+            async with context.slots:
+                if (
+                    attempt == 1
+                    and not self._throttle.get_pause_s()
+                    and self._reuse(pairs, context)
+                ):
+                    return
+                if refusal := await self._await_budget():
+                    if attempt == 1:  # otherwise the previous attempt's error is the cause
+                        self._record(context, dict.fromkeys(pairs, refusal))
+                    return
+                sent_ms = self._clock.now().mono_ms
+                results, outcome = await self._send_once(request, context)
             self._record(context, results)
-            retry_after_s = self._throttle.get_pause_s()
-            if outcome != "busy":
-                self._busy_urls.discard(request.url)
-            elif attempt == ATTEMPTS_MAX:
+            if outcome == "busy":
                 self._busy_urls.add(request.url)
-            is_last = attempt == ATTEMPTS_MAX or request.url in self._busy_urls
-            if is_last or outcome not in _TRANSIENT or retry_after_s > RETRY_AFTER_S_MAX:
+            else:
+                self._busy_urls.discard(request.url)
+            is_transient = not was_busy if outcome == "busy" else outcome in TRANSIENT
+            listed = [pair for pair in pairs if pair not in self._unlisted]
+            if not is_transient or not await context.retries.wait(
+                listed, attempt, sent_ms, self._throttle.get_pause_s()
+            ):
                 return
-            if context.is_enough(pairs):
-                return
-            pause_s = RETRY_S * 2 ** (attempt - 1) * (0.5 + self._jitter())
-            await self._sleep(max(retry_after_s, pause_s))
 
     def _reuse(self, pairs: Sequence[str], context: _QueryContext) -> bool:
         """Record the previous response's results if they are recent and the budget is scarce."""
@@ -316,6 +303,7 @@ class SourceClient:
         if is_all_missing:
             # An overloaded server may return an error body with status 200.
             return by_pair, outcome if self._is_unknown_market(excerpt) else "busy"
+        by_pair |= self._find_frozen(parsed, request, by_pair)
         if self.source.limit is not None:
             origin_ms = start_ms - age_s * 1_000
             self._recent |= {pair: (result, origin_ms) for pair, result in by_pair.items()}
@@ -351,12 +339,30 @@ class SourceClient:
         for reading in readings:
             if (pair := reading.pair) in results:
                 continue
+            bounds = self._bounds.get(pair, UNBOUNDED)
             try:
-                results[pair] = quote = parsed.read_quote(reading, time_unit)
+                results[pair] = quote = parsed.read_quote(reading, time_unit, bounds)
                 self._check(pair, quote, cached_ms, now)
             except SourceError as error:
                 results[pair] = context.hide_secrets(error)
         return results
+
+    def _find_frozen(
+        self, parsed: ParsedResponse, request: Request, results: Mapping[str, QuoteResult]
+    ) -> dict[str, QuoteResult]:
+        """Return an error for each quote if no price in the response has changed for too long."""
+        limit_s, first = self.source.get_stale_after_s(request), request.readings[0]
+        if limit_s is None or (prices := parsed.hash_prices(first)) is None:
+            return {}
+        age_ms = self._table_prices.measure_age_ms(first.pair, prices, self._clock.now().mono_ms)
+        if age_ms <= limit_s * 1_000:
+            return {}
+        detail = f"no price in the response has changed for {format_duration(age_ms // 1_000)}"
+        return {
+            pair: SourceError("stale", detail, quote=quote)
+            for pair, quote in results.items()
+            if isinstance(quote, Quote)
+        }
 
     def _find_table(self, request: Request) -> Table | None:
         if self.source.is_narrowed(self._pairs):
@@ -385,11 +391,18 @@ class SourceClient:
         if age_ms > self._max_age_ms:
             detail = f"the price's timestamp is {age_ms // 1_000} s old"
             raise SourceError("stale", detail, quote=quote)
-        if age_ms < -self._max_age_ms:
+        if age_ms < -self._ahead_max_ms:
             # The quote is not attached, because its timestamp may be too large to format.
             detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
             raise SourceError("ahead", detail)
-        self._frozen.check(pair, quote, now.mono_ms)
+        if quote.book is not None:
+            ticker = quote.price, quote.volume, quote.book
+            age_ms = self._tickers.measure_age_ms(pair, ticker, now.mono_ms)
+            if age_ms > max(FROZEN_MS, self.source.get_max_age_ms(0)):
+                detail = (
+                    f"the price, book and volume have not changed for {age_ms // 60_000} minutes"
+                )
+                raise SourceError("stale", detail, quote=quote)
 
 
 @dataclass(frozen=True)
@@ -400,9 +413,10 @@ class _QueryContext:
     query: Mapping[str, str] = field(repr=False)
     secrets: Secrets
     results: dict[str, QuoteResult]
-    is_enough: Callable[[Collection[str]], bool]
+    retries: Retries
     #: The pairs for which the stream supplied a quote.
     streamed: set[str] = field(default_factory=set)
+    slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_MAX))
 
     def hide_secrets(self, error: SourceError) -> SourceError:
         """Return the error with credentials redacted, since servers may echo them in errors."""

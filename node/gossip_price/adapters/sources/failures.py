@@ -14,8 +14,8 @@ from functools import lru_cache
 from typing import Final
 
 from gossip_price.adapters.sources.client import GOOD
-from gossip_price.adapters.sources.pricing import QuoteResults
-from gossip_price.adapters.sources.response import SourceError
+from gossip_price.adapters.sources.pricing import Aggregate, QuoteResults
+from gossip_price.adapters.sources.response import SourceError, is_unlisted
 from gossip_price.ports import Clock
 
 #: Log rate limit for a flapping source: the number of failures that may be logged in a burst.
@@ -45,6 +45,8 @@ class _FailureState:
     limited_until_ms: int = 0
     #: Number of observations whose failures the rate limit suppressed.
     suppressed: int = 0
+    #: The observed pairs for which the source has had a valid quote.
+    served: set[str] = field(default_factory=set)
 
 
 class Failures:
@@ -64,6 +66,14 @@ class Failures:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return {name: one.failing_since_ms / 1_000 for name, one in self._states.items()}
 
+    def count_expected(self, outcome: Aggregate) -> int:
+        """Count the sources that list a pair or once did, except those that fail for all pairs."""
+        return sum(
+            (name in outcome.seen.sources or not self._states[name].failing_since_ms)
+            and (not is_unlisted(result) or outcome.seen.pair in self._states[name].served)
+            for name, result in outcome.results.items()
+        )
+
     def record(
         self, results_by_pair: Mapping[str, QuoteResults], flawless: Collection[str] = ()
     ) -> None:
@@ -80,8 +90,10 @@ class Failures:
                     errors[name][pair] = result
                 else:
                     quotes[name] += 1
+                    self._states[name].served.add(pair)
         for name, state in self._states.items():
             failing = errors[name]
+            state.served &= results_by_pair.keys()
             if quotes[name]:
                 self.outcomes[name, GOOD] += quotes[name]
             self.outcomes.update([(name, error.reason) for error in failing.values()])

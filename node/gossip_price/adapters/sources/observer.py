@@ -6,40 +6,44 @@ It queries all sources concurrently and aggregates their quotes into one price p
 from __future__ import annotations
 
 import asyncio
+import logging
 import random
-import ssl
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from itertools import filterfalse
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, NamedTuple
+from typing import Final, NamedTuple
 
 import httpx
 
-from gossip_price.adapters.sources.client import QuoteResult, SourceClient
+from gossip_price.adapters.sources.chain import ChainClient
+from gossip_price.adapters.sources.client import SourceClient
+from gossip_price.adapters.sources.combining import Combination
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client, make_tls
 from gossip_price.adapters.sources.plan import Plan
+from gossip_price.adapters.sources.polling import Poller, Query
 from gossip_price.adapters.sources.pricing import (
     Aggregate,
     aggregate,
     compute_median,
-    convert,
-    derive,
     price_directly,
 )
-from gossip_price.adapters.sources.response import Quote, SourceError, to_units
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.conversions import (
-    ARITHMETIC,
-    Derived,
-    find_factors,
-    multiply,
-    order_derived,
+from gossip_price.adapters.sources.response import (
+    Quote,
+    QuoteResult,
+    SourceError,
+    get_quote,
+    to_units,
 )
+from gossip_price.adapters.sources.retries import Retries
+from gossip_price.adapters.sources.stream import StreamClient
+from gossip_price.core.types import SourcePrice
+from gossip_price.network.conversions import ARITHMETIC, Derived
 from gossip_price.network.coverage import (
+    explain_sole_rate,
     find_coverage_problem,
     list_requested_pairs,
     resolve_derived,
@@ -48,12 +52,17 @@ from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Source
 from gossip_price.ports import Clock
 
-if TYPE_CHECKING:  # these load pydantic and websockets, so only the sources that need them do
-    from gossip_price.adapters.sources.chain import ChainClient
-    from gossip_price.adapters.sources.stream import StreamClient
+#: Attempts per request that take about a second and cover a dropped connection. More are made only
+#: for a pair without a price, so that a source that is down does not delay every round.
+QUICK_ATTEMPTS: Final = 3
+#: While two or more quotes are this close, a missing one cannot move the median enough to put this
+#: member at odds with those that have it.
+AGREEMENT_BP: Final = 25
+#: How often a node that has no price at its deadline checks for one.
+_RECHECK_S: Final = 0.25
 
-_ResultsBySource = dict[str, dict[str, QuoteResult]]
-"""Results by source name and pair, filled in as responses arrive."""
+log = logging.getLogger(__name__)
+log.addHandler(logging.NullHandler())  # commands without logging print `warnings` themselves
 
 
 class Counters(NamedTuple):
@@ -71,8 +80,8 @@ class SourceAnswer(NamedTuple):
     it gave one. `latency_ms` is the request time, or None for a streamed price. `deviation_bp`
     is the deviation from the median in basis points.
 
-    If the result was not used, `reason` is a metric label, `detail` is a readable explanation and
-    `since_ms` is when the failure began, in Unix ms.
+    If something is wrong with the result, `reason` is a metric label, `detail` is a readable
+    explanation and `since_ms` is when the failure began, in Unix ms.
     """
 
     source: str
@@ -90,10 +99,10 @@ class SourceAnswer(NamedTuple):
 class HttpPriceSource:
     """Observes prices by querying several HTTP sources and taking the median.
 
-    A price needs valid quotes from `min_sources` sources. `derived` pairs are computed from other
-    pairs instead of being requested. `pairs` are the pairs known at startup, and are used to
-    validate the configuration. A quote is discarded if it is outside its pair's `bounds` or if its
-    timestamp is more than `max_age_s` in the past or future.
+    A price needs live quotes from `min_sources` sources, and a quote is live for `max_age_s`. These
+    are the defaults for each pair's `bounds` and for each source. `derived` pairs are computed from
+    other pairs instead of being requested. `pairs` are the pairs known at startup, and are used to
+    validate the configuration.
 
     Each attempt takes at most `timeout_s`. `proxy` is a URL, and `ca_file` contains additional CA
     certificates. WebSocket streams are opened only if `may_stream` is true. `jitter` returns random
@@ -138,53 +147,63 @@ class HttpPriceSource:
         if pairs and all(find_coverage_problem((pair,), sources, derived) for pair in pairs):
             raise ValueError(find_coverage_problem(pairs[:1], sources, derived))
         self._sources = tuple(sources)
-        #: The number of valid quotes required for a price.
-        self.min_sources = min_sources
+        self._min_sources = min_sources
         #: When the most recent observation finished (Unix ms), or None before the first.
         self.observed_ms: int | None = None
         #: The most recent observation's price or failure reason for each pair.
         self.seen: tuple[SourcePrice, ...] = ()
-        self._derived = {pair: find_factors(pair, derived[pair]) for pair in order_derived(derived)}
+        #: The ways in which one provider counted as several sources in that observation.
+        self.warnings: tuple[str, ...] = ()
         self._parts = derived
         self._bounds = bounds
         self._is_weighted = is_weighted
         self._clock = clock
-        # Without the CA bundle, which takes 1 MB, the context trusts no server.
-        is_plain = ca_file is None and not _uses_tls(sources, proxy)
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if is_plain else make_tls(ca_file)
+        self._jitter = jitter
+        self._sleep = sleep
+        tls = make_tls(ca_file)
         self._http: httpx.AsyncClient = make_client(proxy, tls)
-        self._streams: dict[str, StreamClient] = {}
+        self._streams = {
+            source.name: StreamClient(
+                source,
+                source.stream,
+                bounds=bounds,
+                max_age_s=source.get_max_age_ms(max_age_s) / 1_000,
+                timeout_s=timeout_s,
+                clock=clock,
+                tls=tls,
+                proxy=proxy,
+            )
+            for source in sources
+            if may_stream and source.stream is not None
+        }
         self._clients: dict[str, SourceClient | ChainClient] = {}
+        self._queries: dict[str, Query] = {}
         for source in sources:
-            if may_stream and source.stream is not None:
-                from gossip_price.adapters.sources import stream  # noqa: PLC0415  # see the imports
-
-                self._streams[source.name] = stream.StreamClient(
+            client: SourceClient | ChainClient
+            if source.chain is not None:
+                client = ChainClient(
                     source,
-                    source.stream,
+                    source.chain,
+                    self._http,
                     max_age_s=max_age_s,
                     timeout_s=timeout_s,
                     clock=clock,
-                    tls=tls,
-                    proxy=proxy,
                 )
-            if source.chain is not None:
-                from gossip_price.adapters.sources import chain  # noqa: PLC0415  # see the imports
-
-                self._clients[source.name] = chain.ChainClient(
-                    source, source.chain, self._http, timeout_s=timeout_s, clock=clock
+            else:
+                client = SourceClient(
+                    source,
+                    self._http,
+                    self._streams.get(source.name),
+                    bounds=bounds,
+                    max_age_s=max_age_s,
+                    timeout_s=timeout_s,
+                    clock=clock,
+                    sleep=sleep,
                 )
-                continue
-            self._clients[source.name] = SourceClient(
-                source,
-                self._http,
-                self._streams.get(source.name),
-                max_age_s=max_age_s,
-                timeout_s=timeout_s,
-                clock=clock,
-                jitter=jitter,
-                sleep=sleep,
-            )
+            self._clients[source.name], self._queries[source.name] = client, client.query
+            if interval_s := source.poll_interval_s:
+                poller = Poller(client.query, interval_s, source.get_max_age_ms(max_age_s), clock)
+                self._queries[source.name] = poller.query
         self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
         #: The most recent observation's pairs, each with its aggregate or its direct quote.
@@ -216,142 +235,109 @@ class HttpPriceSource:
             await stream.aclose()
         await self._http.aclose()
 
-    async def observe(self, pairs: Sequence[str], deadline_s: float) -> tuple[SourcePrice, ...]:
+    def get_min_sources(self, pair: str | None) -> int:
+        """Return the number of live sources that a pair needs, or the default for None."""
+        return self._bounds.get(pair or "", UNBOUNDED).min_sources or self._min_sources
+
+    def list_outcomes(self) -> list[SourcePrice]:
+        """Return the latest outcome of the observed pairs, then of their components and rates."""
+        outcomes = {one.pair: one for one in self.seen}
+        return list((outcomes | {pair: one.seen for pair, one in self._newest.items()}).values())
+
+    def count_expected(self, pair: str) -> int | None:
+        """Return how many sources a pair in `list_outcomes` should have, unless it is derived."""
+        if pair in self._direct:
+            return 1
+        if pair in self._parts:
+            return None
+        return self._failures.count_expected(self._newest[pair])
+
+    async def observe(
+        self, pairs: Sequence[str], deadline_s: float, last_s: float | None = None
+    ) -> tuple[SourcePrice, ...]:
         """Return each pair's median price across the sources, or price 0 with a failure reason.
 
         Returns when all sources have responded, or after `deadline_s` with the quotes received so
-        far. If no pair has enough quotes by then, waits up to another `deadline_s` until one does.
+        far. If no pair has a price by then, it goes on until one does, or until `last_s` (default:
+        twice `deadline_s`). Requests for a pair without a price are retried for as long.
         """
+        return await self._observe(pairs, deadline_s, last_s or 2 * deadline_s, is_probe=False)
+
+    async def probe(self, pairs: Sequence[str], deadline_s: float) -> tuple[SourcePrice, ...]:
+        """Like `observe`, but give up after the quick attempts, as no round is at stake."""
+        return await self._observe(pairs, deadline_s, 2 * deadline_s, is_probe=True)
+
+    async def _observe(
+        self, pairs: Sequence[str], deadline_s: float, last_s: float, *, is_probe: bool
+    ) -> tuple[SourcePrice, ...]:
         if tuple(pairs) != self._plan.pairs:
             self._plan = Plan(pairs, self._sources, self._parts)
         plan = self._plan
-        by_source: _ResultsBySource = {
+        by_source: dict[str, dict[str, QuoteResult]] = {
             name: dict(one.unavailable) for name, one in plan.by_source.items()
         }
 
-        def is_covered(pair: str) -> bool:
-            good = self._list_good(pair, by_source)
-            # A pair that serves only as a conversion rate needs just one quote.
-            if pair not in plan.required:
-                return bool(good)
-            return len(good) >= self._count_needed(plan.on_chain.get(pair, ()), good)
-
-        def is_enough(pairs: Collection[str]) -> bool:
-            return all(map(is_covered, pairs))
-
-        tasks = [
-            asyncio.create_task(
-                client.query(plan.by_source[name].requested, by_source[name], is_enough)
+        def combine() -> Combination:
+            return Combination(
+                plan, by_source, self._min_sources, self._bounds, is_weighted=self._is_weighted
             )
-            for name, client in self._clients.items()
+
+        def count_priced() -> int:
+            return sum(map(combine().has_price, pairs))
+
+        def find_limit_s(failed: Collection[str], attempts: int) -> float:
+            so_far, is_quick = combine(), attempts < QUICK_ATTEMPTS
+            uses = [one.seen for pair in failed for one in so_far.list_uses(pair)]
+            if not all(one.price for one in uses):
+                return last_s if is_quick or not is_probe else 0
+            agree = all(len(one.sources) > 1 and one.spread_bp <= AGREEMENT_BP for one in uses)
+            return deadline_s if is_quick and not agree else 0
+
+        retries = Retries(
+            deadline_s, find_limit_s, clock=self._clock, jitter=self._jitter, sleep=self._sleep
+        )
+        tasks = [
+            asyncio.create_task(query(plan.by_source[name].requested, by_source[name], retries))
+            for name, query in self._queries.items()
         ]
         try:
-            done = await _wait_for_sources(
-                tasks, deadline_s, lambda: any(map(is_covered, plan.required))
-            )
+            _, late = await asyncio.wait(tasks, timeout=deadline_s)
+            if late and not count_priced():
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(last_s - deadline_s):
+                        late = await _wait_until(late, lambda: count_priced() > 0)
+                        # After a shared outage, the other requests succeed on their next attempt.
+                        async with asyncio.timeout(retries.delay_max_s + _RECHECK_S):
+                            await _wait_until(late, lambda: count_priced() == len(pairs))
         finally:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
-        for task in done:
+        for task in filterfalse(asyncio.Task.cancelled, tasks):
             task.result()  # an exception here is a bug, so let it propagate
         too_late = SourceError("timeout", f"no response within {deadline_s:g} s")
         for name, results in by_source.items():
-            results.update(
-                dict.fromkeys(
-                    filterfalse(results.__contains__, plan.by_source[name].requested), too_late
-                )
-            )
+            missing = filterfalse(results.__contains__, plan.by_source[name].requested)
+            results.update(dict.fromkeys(missing, too_late))
+        self._record(plan, combine())
+        return self.seen
+
+    def _record(self, plan: Plan, outcome: Combination) -> None:
+        """Keep a finished observation, and log what has changed."""
         self.observed_ms = self._clock.now().wall_ms
-        self._newest_pairs, self._direct = plan.all_pairs, self._find_direct(plan, by_source)
-        self._newest = newest = self._aggregate_all(plan, by_source)
+        self._newest_pairs, self._direct = plan.all_pairs, outcome.direct
+        self._newest = newest = outcome.aggregated
         self._failures.record({pair: one.results for pair, one in newest.items()}, self._direct)
         seen = price_directly(self._sources[0].name, self._direct)
         seen.update({pair: one.seen for pair, one in newest.items()})
-        self.seen = tuple(map(seen.__getitem__, pairs))
-        return self.seen
-
-    def _count_needed(self, on_chain: Collection[str], good: Collection[str]) -> int:
-        """Return the number of quotes that a pair requires, given the sources with a `good` one.
-
-        A contract's rate may have no other source. For a pair that is only a component of others,
-        it is therefore enough that all its `on_chain` sources have a quote.
-        """
-        if on_chain and all(name in good for name in on_chain):
-            return min(self.min_sources, len(on_chain))
-        return self.min_sources
-
-    def _get_bounds(self, pair: str) -> PriceBounds:
-        return self._bounds.get(pair, UNBOUNDED)
-
-    def _list_good(self, pair: str, by_source: _ResultsBySource) -> list[str]:
-        """List the sources with a usable quote so far. Bounds apply only after conversion."""
-        bounds = self._get_bounds(pair)
-        return [
-            source.name
-            for source in self._sources
-            if isinstance(result := by_source[source.name].get(pair), Quote)
-            and (not bounds.find_violation(result.price) or source.find_rate(pair))
+        self.seen = tuple(map(seen.__getitem__, plan.pairs))
+        listing = {pair: outcome.list_rate_sources(pair) for pair in plan.rate_parts}
+        sole = [
+            explain_sole_rate(names[0], pair) for pair, names in listing.items() if len(names) == 1
         ]
-
-    def _find_direct(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Quote]:
-        """Return the quotes that need no aggregation, because the only source's quote is final."""
-        given = by_source[self._sources[0].name]
-        return {
-            pair: quote
-            for pair in plan.direct
-            if isinstance(quote := given[pair], Quote) and pair not in self._bounds
-        }
-
-    def _compute_rates(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Decimal]:
-        """Return the prices of the conversion rates, from the quotes that need no conversion."""
-        prices: dict[str, Decimal] = {}
-        for pair in plan.rate_parts:
-            unconverted = {
-                name: results[pair]
-                for name, results in by_source.items()
-                if pair in results and pair not in plan.by_source[name].rates
-            }
-            bounds = self._get_bounds(pair)
-            one = aggregate(pair, unconverted, 1, is_weighted=self._is_weighted, bounds=bounds)
-            if one.price:
-                prices[pair] = one.price
-        for pair, factors in self._derived.items():
-            if all(factor.pair in prices for factor in factors):
-                price = multiply(factors, prices)
-                if not self._get_bounds(pair).find_violation(price):
-                    prices[pair] = price
-        return prices
-
-    def _aggregate_all(self, plan: Plan, by_source: _ResultsBySource) -> dict[str, Aggregate]:
-        """Aggregate the conversion rates first, then the requested pairs, then derived pairs.
-
-        The pairs with a direct quote are omitted.
-        """
-        prices = self._compute_rates(plan, by_source)
-        by_pair: dict[str, dict[str, QuoteResult]] = {
-            pair: {} for pair in filterfalse(self._direct.__contains__, plan.all_pairs)
-        }
-        for name, given in by_source.items():
-            for pair, results in by_pair.items():
-                if pair in given:
-                    results[name] = given[pair]
-            for pair, rate in plan.by_source[name].rates.items():
-                by_pair[pair][name] = convert(given[pair], rate, prices)
-        aggregated: dict[str, Aggregate] = {}
-        is_weighted = self._is_weighted
-        for pair, results in by_pair.items():
-            needed, bounds = self.min_sources, self._bounds.get(pair, UNBOUNDED)
-            if pair in plan.on_chain:
-                good = aggregate(pair, results, 1, bounds=bounds).seen.sources
-                needed = self._count_needed(plan.on_chain[pair], good)
-            aggregated[pair] = aggregate(
-                pair, results, needed, is_weighted=is_weighted, bounds=bounds
-            )
-        for pair, factors in self._derived.items():
-            if all(factor.pair in aggregated for factor in factors):
-                aggregated[pair] = derive(pair, factors, aggregated, self._get_bounds(pair))
-        return aggregated
+        known, self.warnings = self.warnings, tuple(dict.fromkeys([*plan.dependences, *sole]))
+        for warning in filterfalse(known.__contains__, self.warnings):
+            log.warning("sources_not_independent", extra={"detail": warning})
 
     def describe(self, pair: str | None = None) -> tuple[SourceAnswer, ...]:
         """Return each source's result for each pair in the most recent observation.
@@ -371,7 +357,7 @@ class HttpPriceSource:
             if found is None:
                 continue
             median, results = found.price, found.results
-            quotes = {name: _get_quote(result) for name, result in results.items()}
+            quotes = {name: get_quote(result) for name, result in results.items()}
             received = sorted(quote.price for quote in quotes.values() if quote is not None)
             if median is None and received:
                 median = compute_median(received)
@@ -402,29 +388,13 @@ class HttpPriceSource:
         return described
 
 
-def _get_quote(result: QuoteResult) -> Quote | None:
-    """Return the quote that the source sent, even if it was rejected."""
-    return result.quote if isinstance(result, SourceError) else result
-
-
-def _uses_tls(sources: Sequence[Source], proxy: str | None) -> bool:
-    """Return whether a connection to the proxy or to any endpoint of the sources may use TLS."""
-    endpoints = [part for one in sources for part in (one, one.single, one.stream) if part]
-    urls = [proxy or "http:", *(endpoint.url for endpoint in endpoints)]
-    return not all(url.lower().startswith(("http:", "ws:")) for url in urls)
-
-
-async def _wait_for_sources(
-    tasks: Collection[asyncio.Task[None]], deadline_s: float, has_price: Callable[[], bool]
+async def _wait_until(
+    tasks: set[asyncio.Task[None]], is_enough: Callable[[], bool]
 ) -> set[asyncio.Task[None]]:
-    """Wait up to `deadline_s` for the source tasks, and return those that finished.
-
-    If `has_price` is still false then, wait up to another `deadline_s` for it to become true.
-    """
-    done, late = await asyncio.wait(tasks, timeout=deadline_s)
-    with suppress(TimeoutError):
-        async with asyncio.timeout(deadline_s):
-            while late and not has_price():
-                more, late = await asyncio.wait(late, return_when=asyncio.FIRST_COMPLETED)
-                done |= more
-    return done
+    """Wait until the tasks finish or `is_enough` is true, and return those that still run."""
+    while tasks and not is_enough():
+        # A task may have some results long before it finishes.
+        _, tasks = await asyncio.wait(
+            tasks, timeout=_RECHECK_S, return_when=asyncio.FIRST_COMPLETED
+        )
+    return tasks

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from gossip_price.adapters.sources.response import SourceError
-from gossip_price.network.conversions import Derived
-from gossip_price.network.coverage import list_requested_pairs
+from gossip_price.network.conversions import Derived, find_factors, order_derived
+from gossip_price.network.coverage import list_dependences, list_requested_pairs
 from gossip_price.network.sources import Source
 
 
@@ -32,7 +32,9 @@ class Plan:
         self.required = dict.fromkeys(list_requested_pairs(pairs, (), derived))
         #: The required pairs and their conversion rates.
         self.all_pairs = list_requested_pairs(pairs, sources, derived)
-        self.by_source = {source.name: self._plan_source(source) for source in sources}
+        #: The factors of each derived pair, in dependency order.
+        self.factors = {pair: find_factors(pair, derived[pair]) for pair in order_derived(derived)}
+        self.by_source = {source.name: self._plan_source(source, derived) for source in sources}
         rates = {rate for one in self.by_source.values() for rate in one.rates.values()}
         #: The pairs from which the conversion rates are computed.
         self.rate_parts = list_requested_pairs(rates, (), derived)
@@ -42,6 +44,8 @@ class Plan:
             (only,) = self.by_source.values()
             others = {*only.rates, *(part for parts in derived.values() for part in parts)}
             self.direct = tuple(pair for pair in only.requested if pair not in others)
+        #: A warning for each way in which one provider counts as several sources.
+        self.dependences = list_dependences(pairs, sources, derived)
         #: The on-chain sources of each required pair that is only a component of derived pairs.
         self.on_chain = {
             pair: names
@@ -49,9 +53,9 @@ class Plan:
             if (names := [one.name for one in sources if _has_on_chain(one, pair)])
         }
 
-    def _plan_source(self, source: Source) -> SourcePlan:
+    def _plan_source(self, source: Source, derived: Derived) -> SourcePlan:
         required = tuple(self.required)
-        unavailable = _find_unavailable(source, required)
+        unavailable = _find_unavailable(source, required, derived)
         # Do not request conversion rates from a source with a fixed base currency: it would return
         # its one price as the rate.
         requested = tuple(
@@ -69,12 +73,18 @@ def _has_on_chain(source: Source, pair: str) -> bool:
     return source.chain is not None and not source.find_exclusion(pair)
 
 
-def _find_unavailable(source: Source, required: Sequence[str]) -> dict[str, SourceError]:
+def _find_unavailable(
+    source: Source, required: Sequence[str], derived: Derived
+) -> dict[str, SourceError]:
     unavailable = {}
     is_ambiguous = source.is_ambiguous(required)
     for pair in required:
         if exclusion := source.find_exclusion(pair):
             unavailable[pair] = SourceError("unlisted", exclusion)
+        elif (rate := source.find_rate(pair)) and pair in list_requested_pairs([rate], (), derived):
+            # Converting would turn this source's quote into a copy of the other sources' price.
+            detail = f"its conversion rate {rate} is derived from {pair} itself"
+            unavailable[pair] = SourceError("unlisted", detail)
         elif is_ambiguous:
             detail = "the source's url and path do not distinguish between the configured pairs"
             unavailable[pair] = SourceError("wrong_pair", detail)

@@ -1,9 +1,9 @@
 """Aggregate several sources' quotes for a pair into one price or a failure reason.
 
-Quotes are converted to the pair's quote currency, and those that are out of bounds or outliers are
-rejected. The price is the median of the rest, optionally weighted by volume. Outliers are always
-measured against the unweighted median, because otherwise a venue with most of the volume could make
-all others outliers.
+Three or more live sources give their median, however far apart they are, because exchanges diverge
+in a crash and an honest majority still encloses the median. Fewer cannot outvote a wrong quote, so
+they must agree. Outliers are always measured against the unweighted median, because otherwise a
+venue with most of the volume could make all others outliers.
 """
 
 from __future__ import annotations
@@ -15,17 +15,24 @@ from typing import Final
 
 from msgspec import Struct
 
-from gossip_price.adapters.sources.response import Quote, SourceError, check_range, to_units
+from gossip_price.adapters.sources.response import (
+    Quote,
+    QuoteResult,
+    SourceError,
+    check_range,
+    to_units,
+)
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.conversions import ARITHMETIC, Factor, multiply
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.network.price_policy import OUTLIER_LIMIT_BP, UNBOUNDED, PriceBounds
 
-#: A quote that deviates from the median by more than this fraction is an outlier. A fixed fraction
-#: is used instead of standard deviations, because one bad quote among three inflates the standard
-#: deviation enough to pass.
-OUTLIER_SHARE: Final = Decimal("0.05")
+#: The smallest number of sources in which the others outvote a wrong quote.
+OUTVOTING: Final = 3
+#: If the two middle quotes differ by more than this factor, the sources form two camps, such as two
+#: assets under one symbol, and the mean is the price of neither.
+MIDDLE_RATIO_MAX: Final = 2
 
-QuoteResults = Mapping[str, Quote | SourceError]
+QuoteResults = Mapping[str, QuoteResult]
 """The results for one pair, by source name."""
 
 
@@ -33,8 +40,8 @@ class Aggregate(Struct, frozen=True, gc=False):
     """The outcome of aggregating one pair's quotes.
 
     `price` is unrounded, or None if there is no price. `seen` is the same outcome in the form that
-    the state machine takes. `results` has each source's converted quote or the reason for rejecting
-    it.
+    the state machine takes. `results` has each source's converted quote or what is wrong with it.
+    A quote can be reported there and still count, if `seen.sources` names its source.
     """
 
     price: Decimal | None
@@ -42,22 +49,21 @@ class Aggregate(Struct, frozen=True, gc=False):
     results: QuoteResults
 
 
-def convert(
-    result: Quote | SourceError, rate: str, prices: Mapping[str, Decimal]
-) -> Quote | SourceError:
+def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteResult:
     """Convert a source's quote to the pair's quote currency, at the price of the pair `rate`.
 
-    `prices` has the known rates. A quote whose rate is unknown fails with `no_rate`; a rate is
-    never assumed to be 1.
+    Without a price in the rate's `outcome`, the quote fails with `no_rate`; a rate is never assumed
+    to be 1.
     """
     if isinstance(result, SourceError):
         # A rejected quote is still displayed, but only if it can be converted.
-        shown = result.quote and convert(result.quote, rate, prices)
+        shown = result.quote and convert(result.quote, rate, outcome)
         quote = shown if isinstance(shown, Quote) else None
         return SourceError(result.reason, result.detail, quote=quote)
-    if rate not in prices:
-        return SourceError("no_rate", f"the conversion rate {rate} is unavailable")
-    price = ARITHMETIC.multiply(result.price, prices[rate])
+    if outcome is None or outcome.price is None:
+        cause = f": {outcome.seen.detail}" if outcome else ""
+        return SourceError("no_rate", f"the conversion rate {rate} is unavailable{cause}")
+    price = ARITHMETIC.multiply(result.price, outcome.price)
     try:
         check_range(price)
     except SourceError as error:
@@ -73,21 +79,43 @@ def aggregate(
     is_weighted: bool = False,
     bounds: PriceBounds = UNBOUNDED,
 ) -> Aggregate:
-    """Return the median of the valid quotes, or a failure if there are fewer than `min_sources`."""
-    # Bounds come first, so that an out-of-bounds price cannot make a valid one an outlier.
+    """Return the median of the live quotes, or a failure if there are fewer than `min_sources`."""
+    live = {name: one for name, one in results.items() if isinstance(one, Quote)}
     if bounds is not UNBOUNDED:
-        results = {name: _apply_bounds(one, bounds) for name, one in results.items()}
-    good = {name: one for name, one in results.items() if isinstance(one, Quote)}
-    prices = sorted([one.price for one in good.values()])
-    if len(prices) > 1 and (outliers := _find_outliers(good, prices)):
-        results = {**results, **outliers}
-        good = {name: one for name, one in good.items() if name not in outliers}
-        prices = sorted([one.price for one in good.values()])
-    if len(good) < min_sources:
-        return Aggregate(None, _explain(pair, len(good), min_sources, results), results)
-    median = _compute_weighted_median(good.values()) if is_weighted else compute_median(prices)
+        thin = _find_thin(live, bounds.min_volume)
+        live = _omit(live, thin)
+        outside = _find_outside(live, bounds)
+        results = {**results, **thin, **outside}
+        # Among more sources, this would leave a halted market as the price when the others fall
+        # through a bound.
+        if len(live) < OUTVOTING:
+            live = _omit(live, outside)
+    if not live:
+        return _explain(pair, live, min_sources, results)
+    prices = sorted([one.price for one in live.values()])
+    median = compute_median(prices)
     spread_bp = round(ARITHMETIC.divide((prices[-1] - prices[0]) * 10_000, median))
-    seen = SourcePrice(pair, to_units(median), spread_bp, tuple(sorted(good)))
+    near = live
+    if outliers := _find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP):
+        near = _omit(live, outliers)
+        errors = {name: one for name, one in results.items() if isinstance(one, SourceError)}
+        results = {**results, **outliers, **errors}
+    counted = near if bounds.drop_outliers or len(live) < OUTVOTING else live
+    if violation := bounds.find_violation(median):
+        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
+    if len(counted) < min_sources:
+        return _explain(pair, counted, min_sources, results, spread_bp)
+    low, high = prices[(len(prices) - 1) // 2], prices[len(prices) // 2]
+    if high > ARITHMETIC.multiply(low, MIDDLE_RATIO_MAX):
+        detail = f"the middle quotes {low:f} and {high:f} differ by more than a factor of two"
+        return _fail(pair, "outlier", detail, results, spread_bp)
+    if is_weighted and near:
+        median = _compute_weighted_median(near.values())
+    elif counted is not live:
+        median = compute_median(sorted([one.price for one in counted.values()]))
+    if violation := bounds.find_violation(median):
+        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
+    seen = SourcePrice(pair, to_units(median), spread_bp, tuple(sorted(counted)))
     return Aggregate(median, seen, results)
 
 
@@ -105,25 +133,23 @@ def derive(
 ) -> Aggregate:
     """Compute a derived pair's price from its components.
 
-    It fails if any component has no price.
+    It fails if any component has no price. Its sources are those of the component with the fewest,
+    because they alone can move it.
     """
     prices: dict[str, Decimal] = {}
-    names: set[str] = set()
     for part, _ in factors:
         price, seen = parts[part].price, parts[part].seen
         if price is None:
-            detail = f"component {part} has no price: {seen.detail}"
-            return Aggregate(None, SourcePrice(pair, 0, reason=seen.reason, detail=detail), {})
+            return _fail(pair, seen.reason, f"component {part} has no price: {seen.detail}", {})
         prices[part] = price
-        names.update(seen.sources)
     price = multiply(factors, prices)
     if violation := bounds.find_violation(price):
-        return Aggregate(None, SourcePrice(pair, 0, reason="out_of_range", detail=violation), {})
+        return _fail(pair, "out_of_range", violation, {})
+    names = min((parts[part].seen.sources for part in prices), key=len)
     try:
-        seen = SourcePrice(pair, to_units(price), sources=tuple(sorted(names)))
+        return Aggregate(price, SourcePrice(pair, to_units(price), sources=names), {})
     except SourceError as error:
-        return Aggregate(None, SourcePrice(pair, 0, reason=error.reason, detail=error.detail), {})
-    return Aggregate(price, seen, {})
+        return _fail(pair, error.reason, error.detail, {})
 
 
 def compute_median(ordered: Sequence[Decimal]) -> Decimal:
@@ -154,35 +180,62 @@ def _average(one: Decimal, other: Decimal) -> Decimal:
     return ARITHMETIC.divide(ARITHMETIC.add(one, other), 2)
 
 
-def _apply_bounds(result: Quote | SourceError, bounds: PriceBounds) -> Quote | SourceError:
-    if isinstance(result, Quote) and (violation := bounds.find_violation(result.price)):
-        return SourceError("out_of_range", violation, quote=result)
-    return result
+def _omit(quotes: Mapping[str, Quote], names: Collection[str]) -> dict[str, Quote]:
+    return {name: one for name, one in quotes.items() if name not in names}
+
+
+def _find_thin(quotes: Mapping[str, Quote], least: Decimal | None) -> dict[str, SourceError]:
+    """Return an error for each quote that has a volume, if it is below `least`."""
+    return {
+        name: SourceError(
+            "illiquid", f"the daily volume {one.volume:f} is below minVolume {least:f}", quote=one
+        )
+        for name, one in quotes.items()
+        if least and one.volume and one.volume < least
+    }
+
+
+def _find_outside(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
+    return {
+        name: SourceError("out_of_range", violation, quote=one)
+        for name, one in quotes.items()
+        if (violation := bounds.find_violation(one.price))
+    }
 
 
 def _find_outliers(
-    quotes: Mapping[str, Quote], ordered: Sequence[Decimal]
+    quotes: Mapping[str, Quote], ordered: Sequence[Decimal], median: Decimal, limit_bp: int
 ) -> dict[str, SourceError]:
     """Return an error for each quote that is too far from the median of their sorted prices."""
-    median = compute_median(ordered)
-    allowed = ARITHMETIC.multiply(median, OUTLIER_SHARE)
-    if abs(ARITHMETIC.subtract(ordered[-1], ordered[0])) <= allowed:
+    allowed = ARITHMETIC.scaleb(ARITHMETIC.multiply(median, limit_bp), -4)
+    if ARITHMETIC.subtract(ordered[-1], ordered[0]) <= allowed:
         return {}
     return {
         name: SourceError(
             "outlier", f"{one.price:f} is too far from the median {median:f}", quote=one
         )
         for name, one in quotes.items()
-        if abs(ARITHMETIC.subtract(one.price, median)) > allowed
+        if ARITHMETIC.abs(ARITHMETIC.subtract(one.price, median)) > allowed
     }
 
 
-def _explain(pair: str, good: int, needed: int, results: QuoteResults) -> SourcePrice:
-    """Return a failed price with the sources' common reason, or else `too_few_sources`."""
-    failures = {name: one for name, one in results.items() if isinstance(one, SourceError)}
+def _explain(
+    pair: str, counted: Collection[str], needed: int, results: QuoteResults, spread_bp: int = 0
+) -> Aggregate:
+    """Return a failure with the other sources' common reason, or else `too_few_sources`."""
+    failures = {
+        name: one
+        for name, one in results.items()
+        if isinstance(one, SourceError) and name not in counted
+    }
     reasons = {error.reason for error in failures.values()}
     reason = reasons.pop() if len(reasons) == 1 else "too_few_sources"
     details = "; ".join(f"{name}: {error}" for name, error in sorted(failures.items()))
-    return SourcePrice(
-        pair, 0, reason=reason, detail=f"{good} of {needed} required sources ({details})"
-    )
+    detail = f"{len(counted)} of {needed} required sources" + (f" ({details})" if details else "")
+    return _fail(pair, reason, detail, results, spread_bp)
+
+
+def _fail(
+    pair: str, reason: str, detail: str, results: QuoteResults, spread_bp: int = 0
+) -> Aggregate:
+    return Aggregate(None, SourcePrice(pair, 0, spread_bp, reason=reason, detail=detail), results)

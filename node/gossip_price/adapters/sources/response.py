@@ -18,6 +18,7 @@ from msgspec import Struct
 from gossip_price.adapters.sources.table import Table
 from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX
 from gossip_price.network.conversions import ARITHMETIC
+from gossip_price.network.price_policy import SPREAD_MAX_BP, UNBOUNDED, PriceBounds
 from gossip_price.network.sources import ONLY, Reading
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
@@ -42,8 +43,8 @@ CUT: Final = "…"
 #: With 13 digits, an inverted rate has a relative error below 10^-12. More digits would only expose
 #: the rate's rounding: 0.0003407122231277 inverts to exactly 2935.02825.
 _INVERSION: Final = Context(prec=13)
-#: Maximum distance between bid and ask, as a fraction of their midpoint.
-SPREAD_MAX: Final = Decimal("0.05")
+#: Exchanges use a larger tick only for prices at which it is a negligible part of the spread.
+_TICK_MAX: Final = Decimal("0.01")
 #: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
 _PEG_TOLERANCE: Final = Decimal("0.005")
 #: Limit on a price's decimal exponent. It is far beyond real prices but keeps arithmetic safe.
@@ -79,13 +80,28 @@ class Quote(Struct, frozen=True, gc=False):
     """A price from one source, in whole units of the quote currency.
 
     `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
-    currency. `book` is the best bid and ask. Each is None if the source does not report it.
+    currency. `book` is the best bid and ask as the source wrote them. Each is None if the source
+    does not report it.
     """
 
     price: Decimal
     time_ms: int | None = None
     volume: Decimal | None = None
     book: tuple[Decimal, Decimal] | None = None
+
+
+QuoteResult = Quote | SourceError
+"""A source's result for one pair: a quote, or the failure."""
+
+
+def get_quote(result: QuoteResult) -> Quote | None:
+    """Return the quote that the source sent, even if it was rejected."""
+    return result.quote if isinstance(result, SourceError) else result
+
+
+def is_unlisted(result: QuoteResult | None) -> bool:
+    """Return whether a result says that the source does not list the pair."""
+    return isinstance(result, SourceError) and result.reason == "unlisted"
 
 
 class _Number(str):
@@ -119,7 +135,9 @@ class ParsedResponse:
         #: Cached indexes by (list id, key), because many pairs are looked up in the same list.
         self._indexes: dict[tuple[int, str], dict[str, object]] = {}
 
-    def read_quote(self, reading: Reading, time_unit: str) -> Quote:
+    def read_quote(
+        self, reading: Reading, time_unit: str, bounds: PriceBounds = UNBOUNDED
+    ) -> Quote:
         """Return the price, timestamp and volume at the JSON paths in `reading`.
 
         The returned price is finite, positive, of bounded magnitude and within the book. Raises
@@ -132,8 +150,7 @@ class ParsedResponse:
         if book is not None and all(book):
             # A last trade outside the book is older than the orders, so the nearer order counts.
             price = min(max(price, book[0]), book[1])
-        if reading.is_inverted:
-            price = invert_rate(price)
+        market_price, price = price, adjust(price, reading.scale, is_inverted=reading.is_inverted)
         time_ms = None
         if reading.time_path:
             time_ms = _read_time(self._follow(reading.time_path), time_unit)
@@ -142,13 +159,17 @@ class ParsedResponse:
             # A missing or invalid volume does not invalidate the price, but a zero volume does.
             try:
                 volume = _read_price(self._follow(reading.volume_path))
+                if reading.is_inverted:
+                    volume *= market_price
+                if reading.scale:
+                    volume /= reading.scale
             except SourceError as error:
                 if error.reason == "zero":
                     detail = "the 24-hour volume is zero, so the price is at least a day old"
                     raise SourceError("stale", detail, quote=Quote(price, time_ms)) from None
         quote = Quote(price, time_ms, volume, book)
         if book is not None:
-            _check_book(quote, *book)
+            _check_book(quote, *book, bounds.max_spread or SPREAD_MAX_BP)
         is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
         if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:
             raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
@@ -175,6 +196,26 @@ class ParsedResponse:
                 if _LOWEST <= price <= _HIGHEST:
                     quotes[pair] = Quote(price)
         return quotes
+
+    def hash_prices(self, reading: Reading) -> int | None:
+        """Return a hash of the prices of all markets that are listed like that of `reading`.
+
+        Other fields are left out, because a timestamp may advance while the prices are frozen.
+        Returns None if the response has no such prices.
+        """
+        path, own = reading.path, reading.pair_elements
+        depth = next((at for at, element in enumerate(path) if element in own), len(path))
+        try:
+            table = self._follow(path[:depth])
+        except SourceError:
+            return None
+        prices = table if isinstance(table, list) else [table]
+        if isinstance(table, dict):
+            prices = list(table.values())
+        for element in path[depth + 1 :]:
+            prices = [self._search(entry, element)[0] for entry in prices]
+        texts = frozenset(one for one in prices if isinstance(one, str))
+        return hash(texts) if texts else None
 
     def _check_echoes(self, reading: Reading) -> None:
         for path, expected in reading.echoes:
@@ -278,20 +319,43 @@ class ParsedResponse:
         return index
 
 
-def _check_book(quote: Quote, low: Decimal, high: Decimal) -> None:
+def _check_book(quote: Quote, low: Decimal, high: Decimal, limit_bp: int) -> None:
     """Raise `SourceError` if the quote's book does not determine a price."""
     if not low:
         raise SourceError("illiquid", "the order book has an empty side", quote=quote)
-    spread = (high - low) / ((high + low) / 2)
-    if spread > SPREAD_MAX:
+    middle = (high + low) / 2
+    excess = high - low - middle * limit_bp / 10_000
+    if excess > 0 and excess > _find_tick(low, high):
         detail = (
-            f"bid and ask ({low:f}, {high:f}) are {spread:.1%} apart; the limit is {SPREAD_MAX:.0%}"
+            f"bid and ask ({low:f}, {high:f}) are {(high - low) / middle:.1%} apart; the limit is"
+            f" {limit_bp / 100:g}% plus one tick"
         )
         raise SourceError("illiquid", detail, quote=quote)
 
 
+def _find_tick(low: Decimal, high: Decimal) -> Decimal:
+    """Infer the smallest price step from the last digits of a bid and an ask.
+
+    Some exchanges pad prices with zeros, but round orders also end in zeros. Trailing zeros are
+    therefore ignored only as far as the step stays within a tenth of the ask.
+    """
+
+    def find_step(*prices: Decimal) -> Decimal:
+        return _ONE.scaleb(min(int(price.as_tuple().exponent) for price in prices))
+
+    unpadded = find_step(low.normalize(ARITHMETIC), high.normalize(ARITHMETIC))
+    return min(unpadded, max(find_step(low, high), high / 10), _TICK_MAX)
+
+
 def _is_zero(text: str) -> bool:
     return len(text) <= _NUMBER_LENGTH_MAX and bool(_NUMBER.fullmatch(text)) and not Decimal(text)
+
+
+def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:
+    """Return a pair's price, given the price of the source's market for it."""
+    if is_inverted:
+        price = invert_rate(price)
+    return ARITHMETIC.multiply(price, scale) if scale else price
 
 
 def invert_rate(rate: Decimal) -> Decimal:

@@ -14,9 +14,10 @@ def describe_sources(source: HttpPriceSource, pair: str | None = None) -> Mappin
     """Return each source's latest results as JSON values, optionally for one pair only."""
     return {
         "askedAt": _format_time(source.observed_ms),
-        "needed": source.min_sources,
+        "needed": source.get_min_sources(pair),
         "answers": [_describe(answer) for answer in source.describe(pair)],
         "counted": {one.pair: len(one.sources) for one in source.seen if pair in (None, one.pair)},
+        "warnings": source.warnings,
     }
 
 

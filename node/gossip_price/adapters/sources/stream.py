@@ -11,6 +11,7 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
@@ -22,7 +23,7 @@ from websockets.protocol import Event
 from gossip_price.adapters.sources.credentials import Secrets, find_keys
 from gossip_price.adapters.sources.fetch import USER_AGENT, explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, show
-from gossip_price.adapters.sources.stream_request import StreamRequest
+from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Reading, Source, Stream
 from gossip_price.ports import Clock
 
@@ -60,6 +61,15 @@ _PIECE_BYTES: Final = 4 * 1024
 log = logging.getLogger(__name__)
 #: A disabled logger for websockets, whose log lines would expose secret headers and query values.
 _DISABLED_LOGGER: Final = logging.Logger("websockets", logging.CRITICAL + 1)
+
+
+@dataclass(frozen=True)
+class StreamRequest:
+    """The pairs and credentials of a connection. Changing either requires a new connection."""
+
+    pairs: tuple[str, ...]
+    headers: Mapping[str, str] = field(repr=False)
+    query: Mapping[str, str] = field(repr=False)
 
 
 class _Connect(connect):
@@ -119,6 +129,7 @@ class StreamClient:
         source: Source,
         stream: Stream,
         *,
+        bounds: Mapping[str, PriceBounds],
         max_age_s: float,
         timeout_s: float,
         clock: Clock,
@@ -127,6 +138,7 @@ class StreamClient:
     ) -> None:
         self._source = source
         self._stream = stream
+        self._bounds = bounds
         self._max_age_ms = int(max_age_s * 1_000)
         self._clock = clock
         self._connect_options: dict[str, Any] = {
@@ -291,7 +303,8 @@ class StreamClient:
             self._last_message = message
         for reading in found:
             try:
-                quote = parsed.read_quote(reading, self._source.time_unit)
+                bounds = self._bounds.get(reading.pair, UNBOUNDED)
+                quote = parsed.read_quote(reading, self._source.time_unit, bounds)
             except SourceError:
                 self._last_message = message
                 self._quotes.pop(reading.pair, None)

@@ -29,7 +29,7 @@ def find_table(readings: Sequence[Reading]) -> Table | None:
 
 def _is_bare(reading: Reading) -> bool:
     others = (reading.time_path, reading.volume_path, reading.bid_path, reading.change_path)
-    return not any(others) and "|" not in reading.path[-1]
+    return not any(others) and not reading.scale and "|" not in reading.path[-1]
 
 
 def _get_shape(reading: Reading) -> object:

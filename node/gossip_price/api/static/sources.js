@@ -21,7 +21,8 @@ export function drawSources(state) {
     find("sources-aside"),
     `${basis}${healthy} of ${shown.length} healthy${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
   );
-  const hasTooFewSources = direct.length > 0 && healthy < sources.needed;
+  // An outlier is not healthy, but may still count towards the price.
+  const hasTooFewSources = direct.length > 0 && !counted && healthy < sources.needed;
   setText(find("sources-verdict"), hasTooFewSources ? `This node has too few healthy sources to observe ${pair}.` : "");
   const maxRatio = (network?.maxDeviation ?? 10_000) / 10_000;
   drawIfChanged(find("sources-list"), [shown, pair], () =>

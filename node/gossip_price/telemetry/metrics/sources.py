@@ -33,10 +33,32 @@ _FAILING_SINCE = Family(
 _OBSERVED_SOURCES = Family(
     "gauge",
     "gossip_price_observed_sources",
-    "Number of sources in this node's latest price of the pair, or 0 if it has none.",
+    "Number of sources in this node's latest price of the pair, component or conversion rate, or 0"
+    " if it has none. For a derived pair, the fewest of any component.",
     ("pair",),
 )
-SOURCE_FAMILIES: Final = (_REQUESTS, _ANSWERS, _FAILING_SINCE, _OBSERVED_SOURCES)
+_EXPECTED_SOURCES = Family(
+    "gauge",
+    "gossip_price_expected_sources",
+    "Number of sources that list the pair or have since this node started, except those that fail"
+    " for all pairs.",
+    ("pair",),
+)
+_SPREAD = Family(
+    "gauge",
+    "gossip_price_source_spread_ratio",
+    "Highest minus lowest live quote in this node's latest observation of the pair, as a fraction"
+    " of their median. It includes outliers.",
+    ("pair",),
+)
+SOURCE_FAMILIES: Final = (
+    _REQUESTS,
+    _ANSWERS,
+    _FAILING_SINCE,
+    _OBSERVED_SOURCES,
+    _EXPECTED_SOURCES,
+    _SPREAD,
+)
 
 Outcomes = Mapping[tuple[str, str], int]
 """Counts keyed by (source, outcome)."""
@@ -50,7 +72,9 @@ class SourceCollector(Collector):
         get_counters: Callable[[], tuple[Outcomes, Outcomes]],
         get_failing_since: Callable[[], Mapping[str, float]],
         get_seen: Callable[[], Sequence[SourcePrice]] = tuple,
+        count_expected: Callable[[str], int | None] = lambda _pair: None,
     ) -> None:
+        self._count_expected = count_expected
         self._get_seen = get_seen
         self._get_counters = get_counters
         self._get_failing_since = get_failing_since
@@ -65,3 +89,6 @@ class SourceCollector(Collector):
         yield _FAILING_SINCE.show_all({(name,): since_s for name, since_s in failing.items()})
         seen = self._get_seen()[:PAIRS_SHOWN_MAX]
         yield _OBSERVED_SOURCES.show_all({(one.pair,): len(one.sources) for one in seen})
+        fetched = [(one, n) for one in seen if (n := self._count_expected(one.pair)) is not None]
+        yield _EXPECTED_SOURCES.show_all({(one.pair,): count for one, count in fetched})
+        yield _SPREAD.show_all({(one.pair,): one.spread_bp / 10_000 for one, _ in fetched})

@@ -1,0 +1,109 @@
+"""Outages at the start of a round, with the deadlines of the default interval."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from support.sources.exchanges import Exchanges
+from support.sources.price_observer import ONE
+
+DEADLINES = 5, 18
+KRAKEN = {"result": {"ETHUSD": {"c": ["3000"]}}}
+
+
+@pytest.fixture
+def exchanges(monkeypatch: pytest.MonkeyPatch) -> Exchanges:
+    return Exchanges(monkeypatch)
+
+
+def make_source(name: str) -> dict:
+    return {"name": name, "url": f"https://{name}.example/{{base}}", "path": ["p"]}
+
+
+def count_requests(exchanges: Exchanges, name: str) -> int:
+    return sum(url.host == f"{name}.example" for url in exchanges.urls)
+
+
+@pytest.mark.parametrize("jitter", [0, 0.3, 0.999])
+@pytest.mark.parametrize("outage_s", [2, 15])
+@pytest.mark.parametrize(
+    "failure", [(503, ""), (429, ""), {"error": ["EService:Unavailable"]}], ids=str
+)
+async def test_outage_of_the_only_source_is_survived_within_its_rate_limit(
+    exchanges: Exchanges, failure: object, outage_s: int, jitter: float
+) -> None:
+    end_ms = exchanges.clock.mono_ms + outage_s * 1_000
+    exchanges.reply = lambda _url: failure if exchanges.clock.mono_ms < end_ms else KRAKEN
+    node = exchanges.start_node("kraken", jitter=lambda: jitter)
+    (seen,) = await node.observe(["ETH-USD"], *DEADLINES)
+    # Throttling pauses requests for 10 s and then for 20 s, which ends too late.
+    is_paused = failure == (429, "") and outage_s > 10
+    assert seen.price == (0 if is_paused else 3_000 * ONE)
+    assert len(exchanges.urls) <= (2 if failure == (429, "") else 15)
+
+
+async def test_retries_end_at_the_last_deadline_and_a_probe_gives_up_early(exchanges) -> None:
+    start_ms, node = exchanges.clock.mono_ms, exchanges.start_node(make_source("a"))
+    assert (await node.observe(["ETH-USD"], *DEADLINES))[0].reason == "http_5xx"
+    assert 16_000 <= exchanges.clock.mono_ms - start_ms < 18_000
+    exchanges.urls.clear()
+    assert (await node.probe(["ETH-USD"], 5))[0].reason == "http_5xx"
+    assert len(exchanges.urls) == 3
+
+
+async def test_retries_stay_within_a_small_budget(exchanges: Exchanges) -> None:
+    await exchanges.start_node("bitfinex").observe(["ETH-USD"], *DEADLINES)
+    assert len(exchanges.urls) == 30 // 4
+
+
+@pytest.mark.parametrize(
+    ("others", "attempts"),
+    [
+        pytest.param([3_000, 3_001], 1, id="the missing quote cannot matter"),
+        pytest.param([3_000, 3_200], 3, id="it would move the median"),
+        pytest.param([3_000], 3, id="a lone quote shows no agreement"),
+        pytest.param([3_000, 4_000], 12, id="there is no price without it"),
+    ],
+)
+async def test_failing_source_is_retried_as_far_as_it_matters(exchanges, others, attempts) -> None:
+    prices = {f"s{place}.example": {"p": price} for place, price in enumerate(others)}
+    exchanges.reply = lambda url: prices.get(url.host, (503, ""))
+    sources = [make_source(f"s{place}") for place in range(len(others))]
+    await exchanges.start_node(*sources, make_source("down")).observe(["ETH-USD"], *DEADLINES)
+    assert count_requests(exchanges, "down") == attempts
+
+
+async def test_source_of_a_conversion_rate_is_retried_until_two_agree(exchanges) -> None:
+    def reply(url) -> object:
+        if url.host == "late.example" and count_requests(exchanges, "late") < 12:
+            return 503, ""
+        return {"p": 1} if url.path == "/USDT" else {"p": 3_000}
+
+    exchanges.reply, only_rate = reply, {"exclude": ["ETH"]}
+    tether = [make_source(name) | {"quotes": {"USD": "USDT"}} for name in "ab"]
+    rates = [make_source(name) | only_rate for name in ("usd", "late")]
+    node = exchanges.start_node(*tether, *rates, min_sources=2)
+    assert (await node.observe(["ETH-USD"], 20))[0].price == 3_000 * ONE
+
+
+async def test_failing_pairs_do_not_hold_back_the_requests_for_others(exchanges) -> None:
+    exchanges.reply = lambda url: {"p": 3_000} if url.path == "/ETH" else (503, "")
+    pairs = [*(f"C{number}-USD" for number in range(40)), "ETH-USD"]
+    node = exchanges.start_node(make_source("a"), sleep=lambda _: asyncio.Event().wait())
+    async with asyncio.timeout(20):
+        seen = await node.observe(pairs, 0.3, 600)
+    assert [one.pair for one in seen if one.price] == ["ETH-USD"]
+
+
+async def test_after_a_shared_outage_the_other_source_gets_its_next_attempt(exchanges) -> None:
+    is_over = {"a.example": asyncio.Event(), "b.example": asyncio.Event()}
+    exchanges.reply = lambda url: {"p": 3} if is_over[url.host].is_set() else (503, "")
+
+    sources = [make_source("a") | {"exclude": ["BTC"]}, make_source("b") | {"exclude": ["ETH"]}]
+    node = exchanges.start_node(*sources, sleep=lambda _: asyncio.sleep(0.01))
+    loop = asyncio.get_running_loop()
+    loop.call_later(0.4, is_over["a.example"].set)
+    loop.call_later(0.6, is_over["b.example"].set)
+    assert all(one.price for one in await node.observe(["ETH-USD", "BTC-USD"], 0.3, 600))

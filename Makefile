@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-events bench-latency bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-crash bench-events bench-latency bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -91,6 +91,9 @@ bench-catchup: .venv/.ready ## measure the requests and bytes needed to recover 
 
 bench-sources: .venv/.ready ## compare the latency and CPU use of streamed and polled price sources
 	@exec .venv/bin/python benchmarks/sources.py
+
+bench-crash: .venv/.ready ## replay a generated market crash, or the trades file in ARGS, and count lost prices
+	@exec .venv/bin/python benchmarks/crash.py $(ARGS)
 
 bench-page: .venv/.ready ## measure the dashboard's size and load time
 	@scripts/check-browser >/dev/null

@@ -122,7 +122,7 @@ class History:
         return replace(unsigned, signature=_sign(self._keys[member], digest))
 
     def _walk(self, unpriced: str | None, *, is_precise: bool) -> Iterator[_Prices]:
-        rng, pairs = random.Random(1), self.document.pairs  # noqa: S311  # must be reproducible
+        rng, pairs = random.Random(1), self.document.pairs  # must be reproducible
         # Prices range from 0.02 to 80,000.
         units = [0 if pair == unpriced else 10 ** rng.randint(9, 15) for pair in pairs]
         digits = [rng.randint(20_000_000, 80_000_000) for _ in pairs]

@@ -83,7 +83,7 @@ def run(space: Workspace) -> Days:
 
 
 def _look_up(history: History, database: Database, rounds: list[int]) -> tuple[Cost, Cost, Cost]:
-    document, rng = history.document, random.Random(1)  # noqa: S311  # must be reproducible
+    document, rng = history.document, random.Random(1)  # must be reproducible
     rows = [
         rng.choice(make_rows(report, document, document.addresses[0]))
         for report in history.sign(rng.choices(rounds, k=_LOOKUPS), is_observed=False)

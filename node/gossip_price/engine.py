@@ -408,7 +408,8 @@ class Engine:
             self.offer(ev.AuditFailed(token, str(error), is_refusal=True))
 
     async def _fetch(self, effect: ev.Fetch) -> None:
-        prices = await self._source.observe(effect.pairs, effect.deadline_ms / 1000)
+        deadline_s, last_s = effect.deadline_ms / 1000, effect.last_ms / 1000
+        prices = await self._source.observe(effect.pairs, deadline_s, last_s)
         self.offer(ev.Observed(effect.epoch, effect.round, prices))
 
     async def _request(self, effect: ev.SendRequest) -> None:

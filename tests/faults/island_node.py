@@ -190,7 +190,9 @@ class FormulaSource:
         self._clock = clock
         self._index = index
 
-    async def observe(self, pairs: Sequence[str], deadline_s: float) -> tuple[SourcePrice, ...]:
+    async def observe(
+        self, pairs: Sequence[str], deadline_s: float, last_s: float
+    ) -> tuple[SourcePrice, ...]:
         unix_s = self._clock.now().wall_ms // 1000
         price = 3_000 * 10**18 + unix_s % 9_973 * 10**14 + self._index
         return tuple(SourcePrice(pair, price, 0, ("formula",)) for pair in pairs)

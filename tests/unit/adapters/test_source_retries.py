@@ -97,13 +97,14 @@ async def test_failing_pairs_do_not_hold_back_the_requests_for_others(exchanges)
     assert [one.pair for one in seen if one.price] == ["ETH-USD"]
 
 
-async def test_after_a_shared_outage_the_other_source_gets_its_next_attempt(exchanges) -> None:
+@pytest.mark.parametrize("first_s", [0.35, 0.6], ids=["before the deadline", "after it"])
+async def test_after_an_outage_the_other_pairs_get_their_next_attempt(exchanges, first_s) -> None:
     is_over = {"a.example": asyncio.Event(), "b.example": asyncio.Event()}
     exchanges.reply = lambda url: {"p": 3} if is_over[url.host].is_set() else (503, "")
 
     sources = [make_source("a") | {"exclude": ["BTC"]}, make_source("b") | {"exclude": ["ETH"]}]
     node = exchanges.start_node(*sources, sleep=lambda _: asyncio.sleep(0.01))
     loop = asyncio.get_running_loop()
-    loop.call_later(0.4, is_over["a.example"].set)
-    loop.call_later(0.6, is_over["b.example"].set)
-    assert all(one.price for one in await node.observe(["ETH-USD", "BTC-USD"], 0.3, 600))
+    loop.call_later(first_s, is_over["a.example"].set)
+    loop.call_later(first_s + 0.2, is_over["b.example"].set)
+    assert all(one.price for one in await node.observe(["ETH-USD", "BTC-USD"], 0.5, 600))

@@ -58,7 +58,7 @@ QUICK_ATTEMPTS: Final = 3
 #: While two or more quotes are this close, a missing one cannot move the median enough to put this
 #: member at odds with those that have it.
 AGREEMENT_BP: Final = 25
-#: How often a node that has no price at its deadline checks for one.
+#: How often a node that is waiting for a price checks for one.
 _RECHECK_S: Final = 0.25
 
 log = logging.getLogger(__name__)
@@ -282,9 +282,6 @@ class HttpPriceSource:
                 plan, by_source, self._min_sources, self._bounds, is_weighted=self._is_weighted
             )
 
-        def count_priced() -> int:
-            return sum(map(combine().has_price, pairs))
-
         def find_limit_s(failed: Collection[str], attempts: int) -> float:
             so_far, is_quick = combine(), attempts < QUICK_ATTEMPTS
             uses = [one.seen for pair in failed for one in so_far.list_uses(pair)]
@@ -301,14 +298,13 @@ class HttpPriceSource:
             for name, query in self._queries.items()
         ]
         try:
-            _, late = await asyncio.wait(tasks, timeout=deadline_s)
-            if late and not count_priced():
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(last_s - deadline_s):
-                        late = await _wait_until(late, lambda: count_priced() > 0)
-                        # After a shared outage, the other requests succeed on their next attempt.
-                        async with asyncio.timeout(retries.delay_max_s + _RECHECK_S):
-                            await _wait_until(late, lambda: count_priced() == len(pairs))
+            await _wait_for_sources(
+                set(tasks),
+                lambda: list(map(combine().has_price, pairs)),
+                deadline_s,
+                last_s,
+                retries.delay_max_s,
+            )
         finally:
             for task in tasks:
                 task.cancel()
@@ -386,6 +382,31 @@ class HttpPriceSource:
                 reason=result.reason, detail=result.detail, since_ms=since_ms
             )
         return described
+
+
+async def _wait_for_sources(
+    tasks: set[asyncio.Task[None]],
+    list_priced: Callable[[], list[bool]],
+    deadline_s: float,
+    last_s: float,
+    retry_s: float,
+) -> None:
+    """Wait for the source tasks until `deadline_s`, or at most until `last_s` after an outage.
+
+    When an outage ends, the requests succeed up to `retry_s` apart. Stopping among them would leave
+    each member with different pairs, so a late first price gives the other pairs that long.
+    """
+    now_s = asyncio.get_running_loop().time
+    start_s = now_s()
+    _, tasks = await asyncio.wait(tasks, timeout=max(deadline_s - retry_s, deadline_s / 2))
+    if tasks and not any(list_priced()):
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(start_s + last_s):
+                tasks = await _wait_until(tasks, lambda: any(list_priced()))
+                async with asyncio.timeout(retry_s + _RECHECK_S):
+                    await _wait_until(tasks, lambda: all(list_priced()))
+    if tasks and (left_s := start_s + deadline_s - now_s()) > 0:
+        await asyncio.wait(tasks, timeout=left_s)
 
 
 async def _wait_until(

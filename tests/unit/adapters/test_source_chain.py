@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.source_mapping import format_source, parse_source
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S
@@ -132,3 +133,22 @@ async def test_failed_chain_does_not_lower_the_minimum_for_exchanges(
     node = exchanges.start_node(make_source(), *others, min_sources=3, derived=derived)
     (seen,) = await node.observe(["STETH-WSTETH"], 20)
     assert (bool(seen.price), seen.sources) == (is_up, sources)
+
+
+@pytest.mark.parametrize(
+    ("rate", "limits", "has_price"), [(1, {}, True), (2, {}, False), (1, {"minSources": 4}, False)]
+)
+async def test_contract_lowers_the_minimum_unless_it_is_an_outlier_or_the_pair_has_its_own(
+    monkeypatch: pytest.MonkeyPatch, rate: int, limits: dict, *, has_price: bool
+) -> None:
+    exchanges, rpc = Exchanges(monkeypatch), iter([*HEAD, {"result": f"0x{rate * 10**18:064x}"}])
+    replies = {"c.example": lambda: (404, ""), "rpc.example": lambda: next(rpc)}
+    exchanges.reply = lambda url: replies.get(url.host, lambda: {"p": 1})()
+    node = exchanges.start_node(
+        make_source(),
+        *({"name": one, "url": f"https://{one}.example/", "path": ["p"]} for one in "abc"),
+        min_sources=4,
+        derived={"STETH-WSTETH": ["WSTETH-STETH"]},
+        bounds=parse_bounds({"WSTETH-STETH": limits}),
+    )
+    assert bool((await node.observe(["STETH-WSTETH"], 20))[0].price) is has_price

@@ -139,6 +139,15 @@ async def test_one_source_cannot_set_a_conversion_rate(
     )
 
 
+async def test_converted_source_does_not_confirm_another_rate(server: CannedServer) -> None:
+    down = Source("down", server.serve("/down", make_response("", status="404 No")), ("{pair}",))
+    dollars = quote(server, "dollars", {"USDT-USD": 0.85, "USDC-USD": 1})
+    circle = quote(server, "circle", {"USDT-USDC": 0.85}, quotes={"USD": "USDC"})
+    sources = [down, dollars, circle, *quote_tether(server, 1, "a", "b")]
+    prices, _, _ = await observe_all(*sources, pairs=["ETH-USD"], min_sources=2)
+    assert prices["ETH-USD"].price == 0
+
+
 async def test_rate_that_is_derived_from_the_pair_adds_no_source(server: CannedServer) -> None:
     dollars = quote(server, "dollars", {"ETH-USD": 2_550, "ETH-USDT": 3_000})
     sources = [dollars, *quote_tether(server, 1, "a", "b")]

@@ -71,6 +71,7 @@ DUST = [("0.06", 5_000_000), ("0.00001", 2), ("0.00001", 2)]
         ([("0.099", 1)] * 2 + [("0.101", 99)], {"minPrice": "0.1"}, WEIGHTED, "out_of_range"),
         ([("0.101", 1)] * 2 + [("0.099", 99)], {"minPrice": "0.1"}, WEIGHTED, "out_of_range"),
         ([("0.01", 9), ("0.11", 9), ("0.12", 9)], {"minPrice": "0.1"}, {"minSources": 3}, "0.11"),
+        ([("0.13", 99), *CRASH[1:]], {}, WEIGHTED, "0.15"),
         (DUST[:2], {"minVolume": 1_000}, {"weights": "Volume"}, "0.06"),
         (DUST, {"minVolume": 1_000}, {"weights": "Volume"}, "0.06"),
         (DUST, {"minVolume": 1_000}, {"minSources": 2}, "illiquid"),
@@ -158,6 +159,25 @@ async def test_failed_poll_is_repeated_while_the_last_price_lasts(exchanges, fai
         prices.append((await node.observe(["EUR-USD"], 1))[0].price // ONE)
         exchanges.advance(1_900)
     assert prices == [1, 1, 1, 1, 0, 6]
+
+
+async def test_poll_is_repeated_if_one_of_its_requests_failed(exchanges) -> None:
+    source = make_source(url="https://a.example/{base}", path=["p"], pollInterval="1h", **SLOW)
+    node, good = start_node(exchanges, ["EUR-USD"], [source]), {"p": 1, "t": NOW_S}
+    exchanges.reply = lambda url: good if url.path == "/EUR" else (503, "")
+    assert [one.price for one in await node.observe(["EUR-USD", "GBP-USD"], 1)] == [ONE, 0]
+    exchanges.reply = lambda _url: good
+    assert [one.price for one in await node.observe(["EUR-USD", "GBP-USD"], 1)] == [ONE, ONE]
+
+
+async def test_book_of_a_slow_source_may_stay_unchanged_for_its_max_age(exchanges) -> None:
+    exchanges.reply = lambda _url: {"EUR": {"p": 1}, "t": exchanges.clock.wall_ms // 1_000}
+    book = dict.fromkeys(("bidPath", "askPath"), ("{base}", "p"))
+    node, reasons = start_node(exchanges, ["EUR-USD"], [make_source(**book, **SLOW)]), []
+    for _ in range(3):
+        reasons += [one.reason for one in await node.observe(["EUR-USD"], 20)]
+        exchanges.advance(7_000)
+    assert reasons == ["", "", "stale"]
 
 
 async def test_metrics_show_a_pair_that_lost_a_source_and_the_spread(exchanges) -> None:

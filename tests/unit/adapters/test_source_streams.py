@@ -17,6 +17,7 @@ from websockets.asyncio.server import ServerConnection, serve
 from websockets.exceptions import ConnectionClosed
 
 from gossip_price.adapters.sources import stream
+from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.source_syntax import Credential
 from gossip_price.network.sources import Source, Stream
 from support.sources.canned_server import CannedServer, ManualClock, make_response
@@ -451,3 +452,14 @@ async def test_falling_volume_is_no_sign_of_a_trade(volume: int, price: int) -> 
         for one in (10, volume):
             await venue.send(json.dumps({"s": "ETH-USD", "p": STREAMED, "v": one}))
         assert await venue.observe(["ETH-USD"]) == [price]
+
+
+async def test_spread_limit_of_a_pair_applies_to_its_stream() -> None:
+    async with open_venue() as venue:
+        venue.stream = venue.stream._replace(time_path=None, bid_path=("b",), ask_path=("a",))
+        venue.start(bounds=parse_bounds({"ETH-USD": {"maxSpread": "1%"}}))
+        await venue.connect()
+        for pair in PAIRS:
+            book = {"b": STREAMED, "a": STREAMED * 1.02}
+            await venue.send(json.dumps({"s": pair, "p": STREAMED, **book}))
+        assert await venue.observe() == [REQUESTED, STREAMED]

@@ -103,12 +103,17 @@ class ContractRate(Part):
         " limits: 3 for `latestRoundData`. By default, the rate is as recent as the block.",
     )
 
+    @property
+    def is_round_data(self) -> bool:
+        """Whether the function is that of a Chainlink feed."""
+        return self.function.startswith(_ROUND_DATA)
+
     @model_validator(mode="after")
     def _check_arguments(self) -> Self:
         expected = len(re.findall(r"\w+", self.function)) - 1
         if len(self.arguments) != expected:
             raise ValueError(f"one argument for each parameter of {self.function}")
-        if self.result is None and self.function.startswith(_ROUND_DATA):
+        if self.result is None and self.is_round_data:
             raise make_hidden_error(
                 f"the first result of {self.function} is a round id, not a price; set result: 1"
                 " and timeResult: 3",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from itertools import combinations
 from typing import Final
+from urllib.parse import urlsplit
 
 from gossip_price.network.conversions import Derived, find_factors, order_derived
 from gossip_price.network.presets import PRESETS
@@ -12,6 +13,9 @@ from gossip_price.network.sources import Source
 
 #: A warning quotes the reasons of at most this many sources.
 _REASONS_MAX: Final = 3
+_EXCHANGE_BY_HOST: Final = {
+    urlsplit(source.url).hostname: name.partition("-")[0] for name, source in PRESETS.items()
+}
 
 
 def resolve_derived(derived: Derived, sources: Iterable[Source]) -> Derived:
@@ -152,9 +156,9 @@ def _get_provider(source: Source) -> object:
     """Return a value that is equal for two sources if they are known to share their prices."""
     if source.chain is not None:
         return source.chain.id, source.chain.markets
-    if source.name in PRESETS and source.url == PRESETS[source.name].url:
-        return source.name.partition("-")[0]
-    return source.url, source.path, source.aliases, source.quotes, source.exclude
+    exchange = _EXCHANGE_BY_HOST.get(urlsplit(source.url).hostname)
+    # One endpoint may be split between two sources by `exclude`, for assets in different units.
+    return exchange or (source.url, source.path, source.aliases, source.quotes, source.scale)
 
 
 def list_excluded(pairs: Iterable[str], sources: Sequence[Source], derived: Derived) -> list[str]:

@@ -502,14 +502,18 @@ def find_problems(source: Source) -> list[str]:
 
 
 def _find_age_problems(source: Source) -> Iterator[str]:
-    max_age_s = source.max_age_s or MAX_AGE_S
     is_dated = source.time_path and (source.stream is None or source.stream.time_path)
-    if max_age_s > UNDATED_AGE_S_MAX and not is_dated and source.chain is None:
+    if source.chain is not None:
+        calls = (market.call for market in source.chain.markets if market.call)
+        if source.max_age_s and any(one.is_round_data and one.time_result is None for one in calls):
+            yield "maxAge: has no effect on a feed without timeResult; set timeResult: 3"
+    elif (source.max_age_s or 0) > UNDATED_AGE_S_MAX and not is_dated:
         yield (
-            f"maxAge: more than {UNDATED_AGE_S_MAX // 60}m needs prices with a timestamp, also in a"
-            " stream, or a source that has stopped would go unnoticed; set timePath or lower maxAge"
+            f"maxAge: more than {UNDATED_AGE_S_MAX // 60}m needs prices with a timestamp, or a"
+            " source that has stopped would go unnoticed; lower maxAge, or set timePath on a custom"
+            " source and its stream"
         )
-    if (source.poll_interval_s or 0) > max_age_s:
+    if (source.poll_interval_s or 0) * 1_000 > source.get_max_age_ms(MAX_AGE_S):
         yield (
             "pollInterval: prices would expire between requests; set maxAge to at least"
             " pollInterval plus the age of a new price"

@@ -24,7 +24,7 @@ def make_source(call: dict = CALL, **fields: object) -> dict:
 
 async def observe(monkeypatch: pytest.MonkeyPatch, replies: list, rounds: int = 1, **fields):
     exchanges = Exchanges(monkeypatch)
-    exchanges.reply = lambda _url: replies[len(exchanges.urls) - 1]
+    exchanges.reply = lambda _url: replies[min(len(exchanges.urls), len(replies)) - 1]
     node = exchanges.start_node(make_source(**fields))
     return [(await node.observe(["WSTETH-STETH"], 5))[0] for _ in range(rounds)][-1]
 
@@ -49,6 +49,7 @@ def test_configuration_round_trips() -> None:
         (make_source(CALL | {"function": "getRoundData(uint80)", "arguments": ["7"]}), "round id"),
         (make_source(FEED | {"timeResult": 1}), "different positions"),
         (make_source(FEED | {"result": -1}), "result"),
+        (make_source(FEED | {"timeResult": None}, maxAge="1h"), "set timeResult: 3"),
         (make_source(staleAfter="1h"), "staleAfter cannot be set for an on-chain source"),
         (make_source(None), "exactly one of uniswapV3 and call"),
         (make_source(path=["p"]), "path cannot be set for an on-chain source"),
@@ -108,7 +109,12 @@ async def test_call_selects_its_price_and_time(monkeypatch, reply, fields, price
 
 
 async def test_outage_of_the_endpoint_is_retried(monkeypatch) -> None:
-    replies = [(503, "")] * 4 + [*HEAD, (502, ""), *HEAD, {"result": f"0x{10**18:064x}"}]
+    replies = [(503, ""), {"error": {"code": -32603}}] * 2 + [
+        *HEAD,
+        (502, ""),
+        *HEAD,
+        {"result": f"0x{10**18:064x}"},
+    ]
     assert (await observe(monkeypatch, replies)).price == 10**18
 
 

@@ -139,6 +139,17 @@ async def test_one_source_cannot_set_a_conversion_rate(
     )
 
 
+async def test_source_that_delists_the_rate_does_not_leave_it_to_the_other(server) -> None:
+    bad = quote(server, "bad", {"USDT-USD": 0.85})
+    good = quote(server, "good", TRUTH | {"USDT-USD": 1})
+    observer = make_observer(bad, good, *quote_tether(server, 1, "a", "b", "c"), min_sources=3)
+    for _ in range(2):
+        assert (await observer.observe(["ETH-USD"], 20))[0].price == 0
+        assert [(one.pair, one.sources) for one in observer.list_outcomes()][1] == ("USDT-USD", ())
+        quote(server, "good", TRUTH)
+    await observer.aclose()
+
+
 async def test_converted_source_does_not_confirm_another_rate(server: CannedServer) -> None:
     down = Source("down", server.serve("/down", make_response("", status="404 No")), ("{pair}",))
     dollars = quote(server, "dollars", {"USDT-USD": 0.85, "USDC-USD": 1})
@@ -173,6 +184,8 @@ OWN = {"name": "a", "url": "https://own.example/{pair}", "path": ["p"]}
     [
         (["coinbase", "coinbase-exchange"], "coinbase and coinbase-exchange have the same provid"),
         ([OWN, OWN | {"name": "b", "volumePath": ["v"]}], "a and b have the same provider"),
+        ([OWN, OWN | {"name": "b", "exclude": ["JUP"]}], "a and b have the same provider"),
+        (["kraken", OWN | {"url": "https://api.kraken.com/{pair}"}], "kraken and a have the same"),
         ([OWN, OWN | {"name": "b", "path": ["q"]}], None),
         (["kraken", "binance"], "only kraken lists the conversion rate USDT-USD"),
         (["kraken", "bitstamp", "binance"], None),

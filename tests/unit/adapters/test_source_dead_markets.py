@@ -96,7 +96,7 @@ async def test_recorded_wide_book_gives_no_price(exchanges: Exchanges) -> None:
         ("0.00011", "0.00012", {}, True),
         ("0.00011000", "0.00012000", {}, True),
         ("1.1e-4", "1.2e-4", {}, True),
-        ("0.00009000", "0.00010000", {}, True),
+        ("0.00005000", "0.00006000", {}, True),
         ("0.00000002", "0.00000003", {}, True),
         ("0.00011", "0.00013", {}, False),
         ("0.000111", "0.000121", {}, False),
@@ -165,6 +165,15 @@ def make_gemini_table(other: int, now_s: int) -> object:
     return [{"pair": f"{base}USD", "price": price, "time": now_s} for base, price in rows.items()]
 
 
+def make_flat_table(other: int, now_s: int) -> object:
+    return {"USDC": 1, "BTC": other, "served": now_s}
+
+
+def make_lower_table(other: int, now_s: int) -> object:
+    return {"usdc": 1, "btc": other, "served": now_s}
+
+
+FLAT = {"name": "own", "url": "https://own.example/", "path": ["{base}"], "staleAfter": "15m"}
 CUSTOM = {"name": "own", "url": "https://own.example/", "path": ["pair={base}USD", "price"]}
 
 
@@ -175,6 +184,13 @@ CUSTOM = {"name": "own", "url": "https://own.example/", "path": ["pair={base}USD
         ({"name": "coinbase", "staleAfter": "5m"}, make_coinbase_table, ["USDC-USD"], 1),
         ("gemini", make_gemini_table, ["USDC-USD", "GUSD-USD"], 2),
         (CUSTOM | {"staleAfter": "30m"}, make_gemini_table, ["USDC-USD"], 4),
+        (FLAT, make_flat_table, ["USDC-USD"], 2),
+        (
+            FLAT | {"path": ["{base_lower}"], "timePath": ["served"]},
+            make_lower_table,
+            ["USDC-USD"],
+            2,
+        ),
         (CUSTOM, make_gemini_table, ["USDC-USD"], 6),
     ],
 )

@@ -53,6 +53,32 @@ async def test_retries_end_at_the_last_deadline_and_a_probe_gives_up_early(excha
     assert len(exchanges.urls) == 3
 
 
+async def test_retry_waits_for_a_budget_that_returns_in_time(exchanges: Exchanges) -> None:
+    end_ms, ticker = exchanges.clock.mono_ms + 2_000, {"symbol": "ETHUSDT", "lastPrice": 3}
+    ticker["closeTime"] = exchanges.clock.wall_ms
+    exchanges.reply = lambda _url: (503, "") if exchanges.clock.mono_ms < end_ms else ticker
+    assert (await exchanges.start_node("mexc").observe(["ETH-USDT"], *DEADLINES))[0].price
+    assert len(exchanges.urls) == 4
+
+
+async def test_error_body_of_an_earlier_long_round_does_not_stop_retries(exchanges) -> None:
+    replies, node = iter([{"error": "busy"}] * 4), exchanges.start_node(make_source("a"))
+    exchanges.reply = lambda _url: next(replies, {"p": 3})
+    assert not (await node.probe(["ETH-USD"], 5))[0].price
+    exchanges.advance(600)
+    assert (await node.observe(["ETH-USD"], *DEADLINES))[0].price
+
+
+async def test_missing_rate_does_not_delay_pairs_that_have_a_price(exchanges) -> None:
+    def reply(url) -> object:
+        return (503, "") if (url.host, url.path) == ("b.example", "/USDT") else {"p": 1}
+
+    exchanges.reply, tether = reply, make_source("c") | {"quotes": {"USD": "USDT"}}
+    node = exchanges.start_node(make_source("a"), make_source("b"), tether, min_sources=2)
+    assert (await node.observe(["ETH-USD"], *DEADLINES))[0].sources == ("a", "b")
+    assert count_requests(exchanges, "b") == 1 + 3
+
+
 async def test_retries_stay_within_a_small_budget(exchanges: Exchanges) -> None:
     await exchanges.start_node("bitfinex").observe(["ETH-USD"], *DEADLINES)
     assert len(exchanges.urls) == 30 // 4
@@ -97,14 +123,22 @@ async def test_failing_pairs_do_not_hold_back_the_requests_for_others(exchanges)
     assert [one.pair for one in seen if one.price] == ["ETH-USD"]
 
 
-@pytest.mark.parametrize("first_s", [0.35, 0.6], ids=["before the deadline", "after it"])
-async def test_after_an_outage_the_other_pairs_get_their_next_attempt(exchanges, first_s) -> None:
-    is_over = {"a.example": asyncio.Event(), "b.example": asyncio.Event()}
-    exchanges.reply = lambda url: {"p": 3} if is_over[url.host].is_set() else (503, "")
+@pytest.mark.parametrize("first_s", [0.35, 0.8], ids=["before the deadline", "after it"])
+@pytest.mark.parametrize("has_polled", [False, True])
+async def test_first_source_to_recover_does_not_set_the_price(exchanges, first_s, has_polled):
+    prices = {"wrong.example": 1, "a.example": 3, "b.example": 3, "polled.example": 2}
+    now_s = asyncio.get_running_loop().time
+    end_s = now_s() + first_s
+    exchanges.reply = lambda url: (
+        {"p": prices[url.host]} if now_s() > end_s or url.host == "polled.example" else (503, "")
+    )
+    # The wrong source's next attempt follows the outage at once, and the others' 0.2 s later.
+    delays = [0, 0.2, 0.2]
 
-    sources = [make_source("a") | {"exclude": ["BTC"]}, make_source("b") | {"exclude": ["ETH"]}]
-    node = exchanges.start_node(*sources, sleep=lambda _: asyncio.sleep(0.01))
-    loop = asyncio.get_running_loop()
-    loop.call_later(first_s, is_over["a.example"].set)
-    loop.call_later(first_s + 0.2, is_over["b.example"].set)
-    assert all(one.price for one in await node.observe(["ETH-USD", "BTC-USD"], 0.5, 600))
+    async def sleep(_seconds: float) -> None:
+        await asyncio.sleep(end_s - now_s() + 0.01 + delays.pop(0))
+
+    sources = [make_source(name) | {"exclude": ["EUR"]} for name in ("wrong", "a", "b")]
+    sources += [make_source("polled") | {"exclude": ["ETH"], "pollInterval": 60}] * has_polled
+    node = exchanges.start_node(*sources, sleep=sleep)
+    assert (await node.observe(["ETH-USD", "EUR-USD"], 0.5, 600))[0].price == 3 * ONE

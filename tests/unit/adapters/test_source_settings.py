@@ -161,13 +161,31 @@ async def test_failed_poll_is_repeated_while_the_last_price_lasts(exchanges, fai
     assert prices == [1, 1, 1, 1, 0, 6]
 
 
-async def test_poll_is_repeated_if_one_of_its_requests_failed(exchanges) -> None:
-    source = make_source(url="https://a.example/{base}", path=["p"], pollInterval="1h", **SLOW)
+@pytest.mark.parametrize("failure", [(503, ""), (404, ""), {"p": 0}, {"p": 2, "t": 1}], ids=str)
+async def test_poll_that_fails_for_one_pair_is_repeated_with_backoff(exchanges, failure) -> None:
+    async def observe() -> list[int]:
+        exchanges.advance(60)
+        return [one.price // ONE for one in await node.probe(["EUR-USD", "GBP-USD"], 1)]
+
+    exchanges.advance(-NOW_S % 86_400)
+    slow = {"timePath": ["t"], "maxAge": "3d", "pollInterval": "1d"}
+    source = make_source(url="https://a.example/{base}", path=["p"], **slow)
     node, good = start_node(exchanges, ["EUR-USD"], [source]), {"p": 1, "t": NOW_S}
-    exchanges.reply = lambda url: good if url.path == "/EUR" else (503, "")
-    assert [one.price for one in await node.observe(["EUR-USD", "GBP-USD"], 1)] == [ONE, 0]
+    exchanges.reply = lambda url: good if url.path == "/EUR" else failure
+    assert [await observe() for _ in range(60)] == [[1, 0]] * 60
+    assert 5 < sum(url.path == "/EUR" for url in exchanges.urls) < 15
     exchanges.reply = lambda _url: good
-    assert [one.price for one in await node.observe(["EUR-USD", "GBP-USD"], 1)] == [ONE, ONE]
+    assert [await observe() for _ in range(31)][-1] == [1, 1]
+
+
+async def test_polled_price_that_expires_is_polled_again(exchanges) -> None:
+    exchanges.advance(-NOW_S % 3_600)
+    exchanges.reply = lambda _url: {"EUR": {"p": 1}, "t": exchanges.clock.wall_ms // 1_000 - 6_000}
+    node = start_node(exchanges, ["EUR-USD"], [make_source(pollInterval="1h", **SLOW)])
+    for _ in range(6):
+        assert (await node.observe(["EUR-USD"], 1))[0].price == ONE
+        exchanges.advance(600)
+    assert len(exchanges.urls) == 2
 
 
 async def test_book_of_a_slow_source_may_stay_unchanged_for_its_max_age(exchanges) -> None:
@@ -204,6 +222,17 @@ async def test_metrics_show_a_pair_that_lost_a_source_and_the_spread(exchanges) 
     del tables["b.example"]["KRW"]
     await node.observe(["ETH-USD", "USD-KRW"], 20)
     assert [show("KRW-USD"), show("USD-KRW")] == [[1, 2, 0], [1, None, None]]
+
+
+async def test_market_that_was_never_liquid_is_not_a_lost_source(exchanges) -> None:
+    volumes = {"a.example": 99, "b.example": 99, "c.example": 1}
+    exchanges.reply = lambda url: {"ETH": {"p": 1}, "POL": {"p": 1, "v": volumes[url.host]}}
+    sources = [make_source(name, volumePath=["{base}", "v"]) for name in "abc"]
+    node = start_node(exchanges, ["ETH-USD", {"name": "POL-USD", "minVolume": 9}], sources)
+    for observed in (2, 1):
+        _, seen = await node.observe(["ETH-USD", "POL-USD"], 20)
+        assert (len(seen.sources), node.count_expected("POL-USD")) == (observed, 2)
+        volumes["b.example"] = 1
 
 
 @pytest.mark.parametrize(

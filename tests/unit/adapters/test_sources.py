@@ -357,7 +357,7 @@ async def test_deeply_nested_json_fails_cleanly(server: CannedServer) -> None:
 async def test_timeout_covers_the_whole_response(server: CannedServer, response: object) -> None:
     price, requests, _ = await observe(at(server, "slow", response, priced("3")), timeout_s=0.3)
     assert price.price == 3 * ONE
-    assert requests == {("slow", "timeout"): 1, ("slow", "ok"): 1}
+    assert list(requests) == [("slow", "timeout"), ("slow", "ok")]
 
 
 async def test_closed_port_is_a_connection_failure() -> None:

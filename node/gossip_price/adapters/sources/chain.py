@@ -90,25 +90,23 @@ class ChainClient:
         }
         for attempt in count(1):
             sent_ms = self._clock.now().mono_ms
-            if markets:
-                await self._query_once(markets, results)
-            markets = {
-                pair: market
-                for pair, market in markets.items()
-                if isinstance(result := results[pair], SourceError) and result.reason in TRANSIENT
-            }
-            if not await retries.wait(markets, attempt, sent_ms, self._throttle.get_pause_s()):
+            failed = await self._query_once(markets, results) if markets else []
+            if not await retries.wait(failed, attempt, sent_ms, self._throttle.get_pause_s()):
                 return
+            markets = {pair: markets[pair] for pair in failed}
 
     async def _query_once(
         self, markets: Mapping[str, ChainMarket], results: dict[str, QuoteResult]
-    ) -> None:
+    ) -> list[str]:
+        """Read the markets, and return the pairs whose failure is worth a retry."""
         start_ms = self._clock.now().mono_ms
+        failed: list[str] = []
         try:
             block, block_s = await self._read_head()
         except SourceError as error:
             results.update(dict.fromkeys(markets, error))
-            return
+            # Here, unlike in a call, a JSON-RPC error is the endpoint's and not a contract's.
+            return list(markets) if error.reason in (*TRANSIENT, "rpc") else failed
 
         async def read(pair: str, market: ChainMarket) -> None:
             try:
@@ -118,9 +116,12 @@ class ChainClient:
                 results[pair] = Quote(price, time_s * 1_000)
             except SourceError as error:
                 results[pair] = error
+                if error.reason in TRANSIENT:
+                    failed.append(pair)
 
         await asyncio.gather(*(read(pair, market) for pair, market in markets.items()))
         self.latency_ms = self._clock.now().mono_ms - start_ms
+        return failed
 
     async def _read_head(self) -> tuple[str, int]:
         """Return the latest block's number and Unix time, after checking the chain id and age."""

@@ -44,6 +44,9 @@ UNLISTED_MS: Final = 3_600_000
 #: If a source also rejects the request for all its markets, it is overloaded or blocking this node.
 #: That request is then not repeated for this long.
 ALL_MARKETS_PAUSE_MS: Final = 60_000
+#: An error body with status 200 may also be a wrong path, which must not use up the rate limit in
+#: short rounds. It is not retried if the previous observation ended with one this recently.
+BUSY_MS: Final = 30_000
 #: Failure reasons that may mean that the source does not list one of the requested pairs.
 _POSSIBLY_UNLISTED: Final = frozenset({"http_4xx", "missing_path", "not_a_number"})
 #: Number of bytes at the start of a body that are searched for a known error.
@@ -90,9 +93,8 @@ class SourceClient:
         self._unlisted: dict[str, tuple[SourceError, int]] = {}
         #: Earliest time (monotonic) for the next fallback request for all markets.
         self._all_markets_from_ms = 0
-        #: URLs that returned an error body with status 200 on the last attempt. In later
-        #: observations they are not retried until they return something else.
-        self._busy_urls: set[str] = set()
+        #: When each URL's last attempt (monotonic) returned an error body with status 200.
+        self._busy_ms: dict[str, int] = {}
         self._throttle = Throttle(source.limit, clock)
         #: When each pair's ticker changed, and each table, under the first pair of its request.
         self._tickers, self._table_prices = LastChanges(), LastChanges()
@@ -113,6 +115,7 @@ class SourceClient:
             for pair, (result, until_ms) in self._unlisted.items()
             if now_ms < until_ms
         }
+        self._busy_ms = {url: ms for url, ms in self._busy_ms.items() if now_ms - ms < BUSY_MS}
         if tuple(pairs) != self._pairs:
             self._pairs = tuple(pairs)
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
@@ -208,7 +211,7 @@ class SourceClient:
         pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
         if context.streamed and all(pair in self._unlisted for pair in pairs):
             return
-        was_busy = request.url in self._busy_urls
+        was_busy = request.url in self._busy_ms
         for attempt in count(1):
             # A request that waits for its retry holds no slot, so it delays no other pair.
             async with context.slots:
@@ -226,14 +229,13 @@ class SourceClient:
                 results, outcome = await self._send_once(request, context)
             self._record(context, results)
             if outcome == "busy":
-                self._busy_urls.add(request.url)
+                self._busy_ms[request.url] = sent_ms
             else:
-                self._busy_urls.discard(request.url)
+                self._busy_ms.pop(request.url, None)
             is_transient = not was_busy if outcome == "busy" else outcome in TRANSIENT
             listed = [pair for pair in pairs if pair not in self._unlisted]
-            if not is_transient or not await context.retries.wait(
-                listed, attempt, sent_ms, self._throttle.get_pause_s()
-            ):
+            pause_s = max(self._throttle.get_pause_s(), self._throttle.get_delay_s())
+            if not (is_transient and await context.retries.wait(listed, attempt, sent_ms, pause_s)):
                 return
 
     def _reuse(self, pairs: Sequence[str], context: _QueryContext) -> bool:

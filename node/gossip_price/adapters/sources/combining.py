@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cached_property
 from itertools import filterfalse
 from typing import Final
@@ -15,6 +15,10 @@ from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2
 
+#: While two or more quotes are this close, a missing one cannot move the median enough to put this
+#: member at odds with those that have it.
+AGREEMENT_BP: Final = 25
+
 ResultsBySource = Mapping[str, Mapping[str, QuoteResult]]
 """Results by source name and pair. Those that have not arrived yet are missing."""
 
@@ -23,6 +27,7 @@ class Combination:
     """The prices that follow from `by_source`, which must not change while this object is in use.
 
     `bounds` has the limits of the pairs that have any, and `min_sources` is the default of theirs.
+    `has_served` takes a source's name and a pair, and returns whether it has quoted it before.
     """
 
     def __init__(
@@ -33,7 +38,9 @@ class Combination:
         bounds: Mapping[str, PriceBounds],
         *,
         is_weighted: bool,
+        has_served: Callable[[str, str], bool],
     ) -> None:
+        self._has_served = has_served
         self._plan = plan
         self._by_source = by_source
         self._min_sources = min_sources
@@ -55,29 +62,45 @@ class Combination:
     def aggregated(self) -> dict[str, Aggregate]:
         """The outcome of each requested and derived pair, except for those in `direct`."""
         pairs = filterfalse(self.direct.__contains__, self._plan.all_pairs)
-        return self._add_derived({pair: self._aggregate(pair) for pair in pairs})
+        return self._add_derived({pair: self._list_uses(pair)[0] for pair in pairs})
 
     def has_price(self, pair: str) -> bool:
         """Return whether one of the observed pairs has a price."""
         return pair in self.direct or self.aggregated[pair].price is not None
 
-    def list_uses(self, pair: str) -> list[Aggregate]:
-        """Return a requested pair's outcome as a price, as a conversion rate, or as both."""
-        uses = [self._aggregate(pair)] if pair in self._plan.required else []
-        if pair in self._plan.rate_parts:
-            needed = max(map(self._count_rate_sources, self._plan.required))
-            uses.append(self._get_rates(needed)[pair])
-        return uses
+    def is_blocking(self, pair: str) -> bool:
+        """Return whether a price is missing for lack of this requested pair's quotes."""
+        if pair in self._plan.required and self._aggregate(pair).price is None:
+            return True
+        is_rate_missing = pair in self._plan.rate_parts and self._list_uses(pair)[-1].price is None
+        return is_rate_missing and not all(map(self.has_price, self._plan.pairs))
+
+    def is_agreed(self, pair: str) -> bool:
+        """Return whether a further quote for a requested pair could hardly move its price."""
+        uses = [one.seen for one in self._list_uses(pair)]
+        return all(len(one.sources) > 1 and one.spread_bp <= AGREEMENT_BP for one in uses)
 
     def list_rate_sources(self, pair: str) -> list[str]:
-        """Return the sources that offer a rate without conversion, or have not responded."""
+        """Return the sources that offer a rate without conversion, once did, or have not responded.
+
+        An exchange may delist a stablecoin in a depeg, which must not leave the rate to one other.
+        """
         return [
             name
             for name, planned in self._plan.by_source.items()
             if pair in planned.requested
             and pair not in planned.rates
-            and not is_unlisted(self._by_source[name].get(pair))
+            and (not is_unlisted(self._by_source[name].get(pair)) or self._has_served(name, pair))
         ]
+
+    def _list_uses(self, pair: str) -> list[Aggregate]:
+        """Return a requested pair's outcome as a price, as a conversion rate, or as both."""
+        is_rate = pair in self._plan.rate_parts
+        uses = [self._aggregate(pair)] if pair in self._plan.required or not is_rate else []
+        if is_rate:
+            needed = max(map(self._count_rate_sources, self._plan.required))
+            uses.append(self._get_rates(needed)[pair])
+        return uses
 
     def _aggregate(self, pair: str) -> Aggregate:
         results = {}
@@ -88,8 +111,7 @@ class Combination:
                     result = convert(result, rate, rates.get(rate))
                 results[name] = result
         bounds = self._bounds.get(pair, UNBOUNDED)
-        # A pair that serves only as a rate is aggregated here for display.
-        needed = self._get_min_sources(pair) if pair in self._plan.required else 1
+        needed = self._get_min_sources(pair)
         # A contract's rate may have no other source. For a pair that is only a component of others,
         # it is therefore enough that all its on-chain sources have a quote.
         if (on_chain := self._plan.on_chain.get(pair)) and not bounds.min_sources:
@@ -113,10 +135,14 @@ class Combination:
         return self._rates[needed]
 
     def _aggregate_rate(self, pair: str, needed: int) -> Aggregate:
-        names = self.list_rate_sources(pair)
-        given = {name: one for name in names if (one := self._by_source[name].get(pair))}
+        given = {
+            name: results[pair]
+            for name, results in self._by_source.items()
+            if pair in results and pair not in self._plan.by_source[name].rates
+        }
         bounds = self._bounds.get(pair, UNBOUNDED)._replace(drop_outliers=True)
-        needed = max(needed if len(names) > 1 else 1, bounds.min_sources or 1)
+        is_sole = len(self.list_rate_sources(pair)) <= 1
+        needed = max(1 if is_sole else needed, bounds.min_sources or 1)
         return aggregate(pair, given, needed, is_weighted=self._is_weighted, bounds=bounds)
 
     def _add_derived(self, outcomes: dict[str, Aggregate]) -> dict[str, Aggregate]:

@@ -15,7 +15,7 @@ from typing import Final
 
 from gossip_price.adapters.sources.client import GOOD
 from gossip_price.adapters.sources.pricing import Aggregate, QuoteResults
-from gossip_price.adapters.sources.response import SourceError, is_unlisted
+from gossip_price.adapters.sources.response import QuoteResult, SourceError
 from gossip_price.ports import Clock
 
 #: Log rate limit for a flapping source: the number of failures that may be logged in a burst.
@@ -25,6 +25,8 @@ LOG_INTERVAL_MS: Final = 600_000
 #: Matches numbers such as prices, ages and ids, which are ignored when comparing failures. HTTP
 #: status codes are kept, because 401 and 451 need different fixes.
 _NUMBERS: Final = re.compile(r"(?<!status )\b[\w.]*\d[\w.]*")
+#: The reasons that concern the value of a live quote.
+_LIVE: Final = ("outlier", "out_of_range")
 
 log = logging.getLogger(__name__)
 #: Commands that do not configure logging print the results themselves. This handler stops Python
@@ -45,7 +47,7 @@ class _FailureState:
     limited_until_ms: int = 0
     #: Number of observations whose failures the rate limit suppressed.
     suppressed: int = 0
-    #: The observed pairs for which the source has had a valid quote.
+    #: The observed pairs for which the source has had a live quote.
     served: set[str] = field(default_factory=set)
 
 
@@ -66,11 +68,15 @@ class Failures:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return {name: one.failing_since_ms / 1_000 for name, one in self._states.items()}
 
+    def has_served(self, name: str, pair: str) -> bool:
+        """Return whether a source has had a live quote for a pair since this node started."""
+        return pair in self._states[name].served
+
     def count_expected(self, outcome: Aggregate) -> int:
-        """Count the sources that list a pair or once did, except those that fail for all pairs."""
+        """Count the sources that have or had a market for a pair, unless they fail for all."""
         return sum(
             (name in outcome.seen.sources or not self._states[name].failing_since_ms)
-            and (not is_unlisted(result) or outcome.seen.pair in self._states[name].served)
+            and (not _lacks_market(result) or self.has_served(name, outcome.seen.pair))
             for name, result in outcome.results.items()
         )
 
@@ -90,6 +96,7 @@ class Failures:
                     errors[name][pair] = result
                 else:
                     quotes[name] += 1
+                if not isinstance(result, SourceError) or result.reason in _LIVE:
                     self._states[name].served.add(pair)
         for name, state in self._states.items():
             failing = errors[name]
@@ -110,6 +117,10 @@ class Failures:
                 state.failing_since_ms = now.wall_ms
             _log_recovered(name, state, good, now.mono_ms)
             _log_failing(name, state, failing, now.mono_ms)
+
+
+def _lacks_market(result: QuoteResult) -> bool:
+    return isinstance(result, SourceError) and result.reason in ("unlisted", "illiquid")
 
 
 def _log_failing(

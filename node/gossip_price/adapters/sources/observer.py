@@ -9,7 +9,6 @@ import asyncio
 import logging
 import random
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import suppress
 from decimal import Decimal
 from itertools import filterfalse
 from pathlib import Path
@@ -55,9 +54,6 @@ from gossip_price.ports import Clock
 #: Attempts per request that take about a second and cover a dropped connection. More are made only
 #: for a pair without a price, so that a source that is down does not delay every round.
 QUICK_ATTEMPTS: Final = 3
-#: While two or more quotes are this close, a missing one cannot move the median enough to put this
-#: member at odds with those that have it.
-AGREEMENT_BP: Final = 25
 #: How often a node that is waiting for a price checks for one.
 _RECHECK_S: Final = 0.25
 
@@ -279,16 +275,26 @@ class HttpPriceSource:
 
         def combine() -> Combination:
             return Combination(
-                plan, by_source, self._min_sources, self._bounds, is_weighted=self._is_weighted
+                plan,
+                by_source,
+                self._min_sources,
+                self._bounds,
+                is_weighted=self._is_weighted,
+                has_served=self._failures.has_served,
             )
+
+        def is_outage() -> bool:
+            priced = list(map(combine().has_price, pairs))
+            # A polled source's quotes are reused, so they do not show that any source is reachable.
+            queried = (by_source[one.name] for one in self._sources if not one.poll_interval_s)
+            has_new = any(isinstance(one, Quote) for given in queried for one in given.values())
+            return not all(priced) and not (any(priced) and has_new)
 
         def find_limit_s(failed: Collection[str], attempts: int) -> float:
             so_far, is_quick = combine(), attempts < QUICK_ATTEMPTS
-            uses = [one.seen for pair in failed for one in so_far.list_uses(pair)]
-            if not all(one.price for one in uses):
+            if any(map(so_far.is_blocking, failed)):
                 return last_s if is_quick or not is_probe else 0
-            agree = all(len(one.sources) > 1 and one.spread_bp <= AGREEMENT_BP for one in uses)
-            return deadline_s if is_quick and not agree else 0
+            return deadline_s if is_quick and not all(map(so_far.is_agreed, failed)) else 0
 
         retries = Retries(
             deadline_s, find_limit_s, clock=self._clock, jitter=self._jitter, sleep=self._sleep
@@ -298,13 +304,7 @@ class HttpPriceSource:
             for name, query in self._queries.items()
         ]
         try:
-            await _wait_for_sources(
-                set(tasks),
-                lambda: list(map(combine().has_price, pairs)),
-                deadline_s,
-                last_s,
-                retries.delay_max_s,
-            )
+            await _wait_for_sources(set(tasks), is_outage, deadline_s, last_s, retries.delay_max_s)
         finally:
             for task in tasks:
                 task.cancel()
@@ -386,36 +386,22 @@ class HttpPriceSource:
 
 async def _wait_for_sources(
     tasks: set[asyncio.Task[None]],
-    list_priced: Callable[[], list[bool]],
+    is_outage: Callable[[], bool],
     deadline_s: float,
     last_s: float,
     retry_s: float,
 ) -> None:
-    """Wait for the source tasks until `deadline_s`, or at most until `last_s` after an outage.
+    """Wait for the source tasks until `deadline_s`, or at most until `last_s` in an outage.
 
     When an outage ends, the requests succeed up to `retry_s` apart. Stopping among them would leave
-    each member with different pairs, so a late first price gives the other pairs that long.
+    the price to whichever sources came first, so the others get that long.
     """
     now_s = asyncio.get_running_loop().time
-    start_s = now_s()
+    until_s, last_s = now_s() + deadline_s, now_s() + last_s
     _, tasks = await asyncio.wait(tasks, timeout=max(deadline_s - retry_s, deadline_s / 2))
-    if tasks and not any(list_priced()):
-        with suppress(TimeoutError):
-            async with asyncio.timeout_at(start_s + last_s):
-                tasks = await _wait_until(tasks, lambda: any(list_priced()))
-                async with asyncio.timeout(retry_s + _RECHECK_S):
-                    await _wait_until(tasks, lambda: all(list_priced()))
-    if tasks and (left_s := start_s + deadline_s - now_s()) > 0:
-        await asyncio.wait(tasks, timeout=left_s)
-
-
-async def _wait_until(
-    tasks: set[asyncio.Task[None]], is_enough: Callable[[], bool]
-) -> set[asyncio.Task[None]]:
-    """Wait until the tasks finish or `is_enough` is true, and return those that still run."""
-    while tasks and not is_enough():
+    while tasks and now_s() < last_s and is_outage():
         # A task may have some results long before it finishes.
-        _, tasks = await asyncio.wait(
-            tasks, timeout=_RECHECK_S, return_when=asyncio.FIRST_COMPLETED
-        )
-    return tasks
+        _, tasks = await asyncio.wait(tasks, timeout=min(_RECHECK_S, last_s - now_s()))
+        until_s = max(until_s, min(now_s() + retry_s + _RECHECK_S, last_s))
+    if tasks:
+        await asyncio.wait(tasks, timeout=max(0, until_s - now_s()))

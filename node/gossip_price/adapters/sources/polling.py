@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Sequence
+from typing import Final
 
-from gossip_price.adapters.sources.response import Quote, QuoteResult, SourceError, get_quote
-from gossip_price.adapters.sources.retries import TRANSIENT, Retries
+from gossip_price.adapters.sources.response import Quote, QuoteResult, get_quote, is_unlisted
+from gossip_price.adapters.sources.retries import Retries
 from gossip_price.core.types import Now
 from gossip_price.ports import Clock
+
+#: The longest delay before a failed poll is repeated.
+REPEAT_MS_MAX: Final = 3_600_000
 
 Query = Callable[[Sequence[str], dict[str, QuoteResult], Retries], Coroutine[None, None, None]]
 """Queries a source for pairs, and adds each result to the dictionary as it arrives."""
 
 
 class Poller:
-    """Calls `query` in the first round of each interval, and in every round until it has succeeded.
+    """Calls `query` in the first round of each interval, when a quote expires and after a failure.
 
     Intervals are counted from the Unix epoch, so that all members read the source in the same round
     and agree on its price. A quote is reused until it is `max_age_ms` old, also while polls fail.
@@ -25,43 +29,52 @@ class Poller:
         self._interval_ms = interval_s * 1_000
         self._max_age_ms = max_age_ms
         self._clock = clock
-        #: The interval and the pairs of the last poll, if it succeeded.
+        #: The interval and the pairs of the last poll, and its results.
         self._polled: tuple[int, tuple[str, ...]] | None = None
-        #: Each pair's last result from a readable response, and when it was requested (monotonic).
-        self._kept: dict[str, tuple[QuoteResult, int]] = {}
+        self._results: dict[str, QuoteResult] = {}
+        #: Each pair's last quote. This and all other times are monotonic.
+        self._quotes: dict[str, tuple[Quote, int]] = {}
+        #: The pairs that the last poll failed for, since when, and when to repeat it.
+        self._failed: set[str] = set()
+        self._failed_ms = self._repeat_ms = 0
 
     async def query(
         self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
     ) -> None:
         """Add the kept results to `results`, and replace them by new ones if a poll is due."""
         now = self._clock.now()
-        self._kept = {pair: self._kept[pair] for pair in pairs if pair in self._kept}
-        results.update({pair: self._check_age(*kept, now) for pair, kept in self._kept.items()})
         poll = now.wall_ms // self._interval_ms, tuple(pairs)
-        if poll == self._polled:
+        kept = {pair: self._quotes[pair] for pair in pairs if pair in self._quotes}
+        self._quotes = {pair: one for pair, one in kept.items() if self._is_current(*one, now)}
+        is_expired = len(self._quotes) < len(kept)
+        is_repeat = self._failed and now.mono_ms >= self._repeat_ms
+        results.update({pair: quote for pair, (quote, _) in self._quotes.items()})
+        if poll == self._polled and not is_expired and not is_repeat:
+            results.update(self._results | results)
             return
         new: dict[str, QuoteResult] = {}
         try:
             await self._query(pairs, new, retries)
         finally:  # also when the observation's deadline cancels the query
-            is_readable = any(map(get_quote, new.values()))
-            final = {pair: one for pair, one in new.items() if is_readable and _is_final(one)}
-            self._kept |= {pair: (one, now.mono_ms) for pair, one in final.items()}
-            self._polled = poll if len(final) == len(pairs) else None
-            for pair, one in new.items():
-                if pair in final or not isinstance(results.get(pair), Quote):
-                    results[pair] = one
+            self._polled, self._results = poll, new
+            self._keep(pairs, now.mono_ms)
+            results.update(new | {pair: quote for pair, (quote, _) in self._quotes.items()})
 
-    def _check_age(self, result: QuoteResult, polled_ms: int, now: Now) -> QuoteResult:
-        if isinstance(result, SourceError):
-            return result
-        age_ms = now.mono_ms - polled_ms if result.time_ms is None else now.wall_ms - result.time_ms
-        if age_ms <= self._max_age_ms:
-            return result
-        return SourceError(
-            "stale", f"the last polled price is {age_ms // 1_000} s old", quote=result
-        )
+    def _is_current(self, quote: Quote, polled_ms: int, now: Now) -> bool:
+        age_ms = now.mono_ms - polled_ms if quote.time_ms is None else now.wall_ms - quote.time_ms
+        return age_ms <= self._max_age_ms
 
-
-def _is_final(result: QuoteResult) -> bool:
-    return isinstance(result, Quote) or result.reason not in (*TRANSIENT, "rate_limit")
+    def _keep(self, pairs: Sequence[str], mono_ms: int) -> None:
+        """Keep a poll's quotes, and schedule its repetition if it failed for any pair."""
+        failed = set(pairs)
+        for pair, result in self._results.items():
+            if isinstance(result, Quote):
+                self._quotes[pair] = result, mono_ms
+            elif is_unlisted(result) or get_quote(result):
+                self._quotes.pop(pair, None)  # the market itself is gone or dead
+            if isinstance(result, Quote) or is_unlisted(result):
+                failed.discard(pair)
+        if failed != self._failed:
+            self._failed, self._failed_ms = failed, mono_ms
+        # A brief failure is repeated in the next round, and a lasting one spends little quota.
+        self._repeat_ms = mono_ms + min((mono_ms - self._failed_ms) // 2, REPEAT_MS_MAX)

@@ -211,7 +211,13 @@ class ParsedResponse:
             return None
         prices = table if isinstance(table, list) else [table]
         if isinstance(table, dict):
-            prices = list(table.values())
+            # A flat table may have fields such as `timestamp` among its upper-case symbols.
+            is_upper = path[depth:] and path[depth].isupper()
+            prices = [
+                entry
+                for key, entry in table.items()
+                if (key.isupper() or not is_upper) and (*path[:depth], key) != reading.time_path
+            ]
         for element in path[depth + 1 :]:
             prices = [self._search(entry, element)[0] for entry in prices]
         texts = frozenset(one for one in prices if isinstance(one, str))
@@ -337,14 +343,14 @@ def _find_tick(low: Decimal, high: Decimal) -> Decimal:
     """Infer the smallest price step from the last digits of a bid and an ask.
 
     Some exchanges pad prices with zeros, but round orders also end in zeros. Trailing zeros are
-    therefore ignored only as far as the step stays within a tenth of the ask.
+    therefore ignored only as far as the step stays within a fifth of the ask.
     """
 
     def find_step(*prices: Decimal) -> Decimal:
         return _ONE.scaleb(min(int(price.as_tuple().exponent) for price in prices))
 
     unpadded = find_step(low.normalize(ARITHMETIC), high.normalize(ARITHMETIC))
-    return min(unpadded, max(find_step(low, high), high / 10), _TICK_MAX)
+    return min(unpadded, max(find_step(low, high), high / 5), _TICK_MAX)
 
 
 def _is_zero(text: str) -> bool:

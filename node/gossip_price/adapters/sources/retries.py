@@ -46,7 +46,7 @@ class Retries:
     ) -> bool:
         """Return whether a request should be repeated, after waiting until it should.
 
-        Its last attempt began at `sent_ms` (monotonic), and the source has asked for `pause_s`.
+        Its last attempt began at `sent_ms` (monotonic), and the rate limit requires `pause_s`.
         """
         backoff_s = RETRY_S * 2 ** min(attempts - 1, 8) * (0.5 + self._jitter())
         # An attempt that timed out has already waited.

@@ -40,8 +40,8 @@ _OBSERVED_SOURCES = Family(
 _EXPECTED_SOURCES = Family(
     "gauge",
     "gossip_price_expected_sources",
-    "Number of sources that list the pair or have since this node started, except those that fail"
-    " for all pairs.",
+    "Number of sources that have a liquid market for the pair or had one since this node started,"
+    " except those that fail for all pairs.",
     ("pair",),
 )
 _SPREAD = Family(

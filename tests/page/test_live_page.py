@@ -135,6 +135,10 @@ async def test_shows_source_errors_and_highlights_outlier_sources(
     await expect(page.locator("#sources-verdict")).to_have_text(
         "This node has too few healthy sources to observe ETH-USD."
     )
+    node.add_source_result("okx", "3500", ratio=0.19, reason="outlier", detail="too far")
+    node.observe(node.begin_round(node.round_index + 1), 0)
+    await expect_text(page, "#sources-aside", "ETH-USD from 2 sources: 2 of 3 live, 2 required")
+    await expect(page.locator("#sources-verdict")).to_have_text("")
 
 
 async def test_marks_price_jump_in_banner_and_table(node: FakeNode, open_page: OpenPage) -> None:

@@ -348,7 +348,7 @@ class FakeNode:
 
     def describe_sources(self) -> Json:
         """Return the response body for /api/v1/sources."""
-        healthy = sum(one["reason"] is None for one in self.sources)
+        healthy = sum(one["reason"] in (None, "outlier") for one in self.sources)
         counted = {self.pairs[0]: healthy if healthy >= 2 else 0}
         return {
             "askedAt": format_ms(self.now_ms()),

@@ -17,12 +17,13 @@ export function drawSources(state) {
   const healthy = shown.filter(({ reason }) => reason === null).length;
   const counted = sources.counted?.[pair];
   const basis = counted ? `${pair} from ${counted} ${counted === 1 ? "source" : "sources"}: ` : "";
+  // An outlier is not healthy, but may still count towards the price.
+  const [usable, word] = direct.length > 0 && counted > healthy ? [counted, "live"] : [healthy, "healthy"];
   setText(
     find("sources-aside"),
-    `${basis}${healthy} of ${shown.length} healthy${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
+    `${basis}${usable} of ${shown.length} ${word}${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
   );
-  // An outlier is not healthy, but may still count towards the price.
-  const hasTooFewSources = direct.length > 0 && !counted && healthy < sources.needed;
+  const hasTooFewSources = direct.length > 0 && usable < sources.needed;
   setText(find("sources-verdict"), hasTooFewSources ? `This node has too few healthy sources to observe ${pair}.` : "");
   const maxRatio = (network?.maxDeviation ?? 10_000) / 10_000;
   drawIfChanged(find("sources-list"), [shown, pair], () =>

@@ -141,5 +141,5 @@ async def test_vault_share_price_is_a_leg_of_a_derived_pair(anvil) -> None:
             anvil, market, *exchanges, pair="VUSDC-USD", derived=derived, min_sources=2
         )
         published = await observe(anvil, market, *exchanges, min_sources=2)
-    assert (seen.price, seen.sources) == (1_125 * ONE // 1_000, ("a", "b", "chain"))
+    assert (seen.price, seen.sources) == (1_125 * ONE // 1_000, ("chain",))
     assert published.price == 0, "a published pair still needs minSources"

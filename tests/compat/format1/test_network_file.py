@@ -14,6 +14,7 @@ from gossip_price.legacy.documents import find_price_bounds, parse_network_file
 from gossip_price.legacy.trust import MixedEpochBook
 from gossip_price.network.document import DocumentError
 from gossip_price.network.planner import make_next
+from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.spec_parts import ConsensusPart
 from support.api.reserialised import rewrite
 
@@ -43,7 +44,7 @@ def test_only_an_unsafe_threshold_is_raised(given, derived):
 
 
 def test_explicit_bounds_are_kept():
-    assert find_price_bounds(FILE) == {"ETH-USD": (Decimal("100.5"), Decimal(100_000))}
+    assert find_price_bounds(FILE) == {"ETH-USD": PriceBounds(Decimal("100.5"), Decimal(100_000))}
 
 
 def test_network_next_keeps_the_format_1_epochs(data):

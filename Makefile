@@ -19,6 +19,8 @@ VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' pyproject.toml)
 TAG ?= $(VERSION)
 # Tests marked `long` run only in test-long, or when ARGS selects tests by name.
 MARKERS ?= $(if $(filter -k%,$(ARGS)),,not long)
+# Runs in test-interop instead of test, which has a time budget.
+HOSTILE := tests/integration/test_libp2p_hostile.py
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -36,7 +38,7 @@ test: .venv/.ready ## run the unit, property, integration and browser tests (no 
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
 	@# Use one more worker than there are cores, because many tests spend their time waiting.
-	@exec .venv/bin/python -m pytest -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) --dist worksteal --deselect=tests/sim/ $(ARGS)
+	@exec .venv/bin/python -m pytest -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) --dist worksteal --deselect=tests/sim/ --deselect=$(HOSTILE) $(ARGS)
 
 test-sim: .venv/.ready ## run the simulator on a fixed set of seeds, and each mutant on its recorded seed
 	@exec .venv/bin/python -m pytest -n auto --dist worksteal tests/sim $(ARGS)
@@ -47,10 +49,10 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
 	@exec .venv/bin/python -m pytest tests/compat/live -m '$(MARKERS)' $(ARGS)
 
-test-interop: .venv/.ready ## test both transports against go-libp2p (installs Go if needed)
+test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers (installs Go if needed)
 	@scripts/build-go-peers
 	@# The tests mostly wait.
-	@exec .venv/bin/python -m pytest -n 3 --dist worksteal tests/interop $(ARGS)
+	@exec .venv/bin/python -m pytest -n 3 --dist worksteal tests/interop $(HOSTILE) $(ARGS)
 
 test-explore: .venv/.ready ## run the property tests with random instead of seeded inputs
 	@HYPOTHESIS_PROFILE=explore exec .venv/bin/python -m pytest -m hypothesis -n auto $(ARGS)

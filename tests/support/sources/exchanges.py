@@ -26,7 +26,6 @@ class Exchanges:
         self.urls: list[httpx.URL] = []
         self.clock = ManualClock(NOW_S * 1_000, 1_000_000)
         transport = httpx.MockTransport(self._handle)
-        monkeypatch.setattr(observer, "make_tls", lambda _: None)
         monkeypatch.setattr(
             observer, "make_client", lambda *_: httpx.AsyncClient(transport=transport)
         )

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 from typing import Any
+from unittest.mock import patch
 
 from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.adapters.sources import observer as observer_module
+from gossip_price.adapters.sources.fetch import make_tls
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.sources import Source
 from support.sources.canned_server import CannedServer, ManualClock, make_response
@@ -13,6 +17,9 @@ from support.sources.canned_server import CannedServer, ManualClock, make_respon
 NOW_S = 1_700_000_000
 PAIR = "ETH-USD"
 ONE = 10**18
+
+#: Loading the CA bundle would take most of the time of these tests.
+_make_tls = cache(make_tls)
 
 Outcomes = dict[tuple[str, str], int]
 
@@ -37,7 +44,8 @@ def make_observer(*sources: Source, min_sources: int = 1, **options: Any) -> Htt
         "jitter": lambda: 0.5,
         "sleep": Pauses(clock),
     }
-    return HttpPriceSource(sources, min_sources=min_sources, **given | options)
+    with patch.object(observer_module, "make_tls", _make_tls):
+        return HttpPriceSource(sources, min_sources=min_sources, **given | options)
 
 
 async def observe_all(

@@ -12,7 +12,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from gossip_price.network.deprecations import find_deprecations
-from gossip_price.network.spec import SpecError, find_dependences, find_unpriced, parse_network
+from gossip_price.network.spec import (
+    SpecError,
+    find_provider_warnings,
+    find_unpriced,
+    parse_network,
+)
 from gossip_price_operator import names
 from gossip_price_operator.backup_status import BACKUP_SUCCEEDED
 from gossip_price_operator.postgres_status import WARNING
@@ -148,7 +153,7 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
     for reason, warnings in (
         ("PairExcluded", find_unpriced(spec)),
-        ("SourcesNotIndependent", find_dependences(spec)),
+        ("SourcesNotIndependent", find_provider_warnings(spec)),
     ):
         if warnings:
             more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""

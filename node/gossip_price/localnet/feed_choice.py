@@ -93,9 +93,7 @@ async def choose_prices(
     host_variables = {name: environ[name] for name in _HOST_VARIABLES if environ.get(name)}
     variables = make_price_variables(price) | host_variables
     # A price outside its bounds is still a live price.
-    quote_limits = {
-        pair: one._replace(min_price=None, max_price=None) for pair, one in bounds.items()
-    }
+    quote_limits = {pair: one.quotes_only for pair, one in bounds.items()}
     try:
         responses = await _probe(variables | make_bounds_variables(quote_limits), pairs)
         missing = [response for response in responses if not response.price]

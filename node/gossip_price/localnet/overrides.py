@@ -26,7 +26,7 @@ from gossip_price.network.pairs import format_pairs, make_sample_pairs
 from gossip_price.network.problems import Problem, collect_problems
 from gossip_price.network.spec import (
     SpecError,
-    find_dependences,
+    find_provider_warnings,
     find_unpriced,
     load_yaml,
     merge_overrides,
@@ -230,7 +230,7 @@ class Overrides:
 
     def _warn(self, spec: NetworkSpec) -> None:
         local = warn_of_local_pushers(spec.pushers)
-        sources = (*find_unpriced(spec), *find_dependences(spec))
+        sources = (*find_unpriced(spec), *find_provider_warnings(spec))
         for warning in (*find_deprecations(spec), *sources, *local):
             print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 

@@ -118,7 +118,7 @@ def find_coverage_problem(
     return None
 
 
-def list_dependences(
+def list_provider_warnings(
     pairs: Iterable[str], sources: Sequence[Source], derived: Derived
 ) -> list[str]:
     """Return a warning for each way in which one provider counts as several sources.

@@ -114,7 +114,7 @@ def find_bounds_problems(
 
 def list_quote_limits(bounds: PriceBounds) -> list[str]:
     """Return the names of the limits that are set, other than minPrice and maxPrice."""
-    return list(_format_limits(bounds._replace(min_price=None, max_price=None)))
+    return list(_format_limits(bounds.quotes_only))
 
 
 def format_bounds(bounds: Mapping[str, PriceBounds]) -> str:

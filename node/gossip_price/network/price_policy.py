@@ -35,6 +35,11 @@ class PriceBounds(NamedTuple):
         """The limits that do not depend on which sources are used."""
         return PriceBounds(self.min_price, self.max_price)
 
+    @property
+    def quotes_only(self) -> PriceBounds:
+        """The limits other than those of `price_only`."""
+        return self._replace(min_price=None, max_price=None)
+
     def find_violation(self, price: Decimal) -> str | None:
         """Return a message that names the limit that `price` violates, if any."""
         if self.min_price is not None and price < self.min_price:

@@ -16,8 +16,8 @@ from pydantic import ValidationError
 
 from gossip_price.network.coverage import (
     find_coverage_problem,
-    list_dependences,
     list_excluded,
+    list_provider_warnings,
     resolve_derived,
 )
 from gossip_price.network.document import (
@@ -86,10 +86,10 @@ def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 
-def find_dependences(spec: NetworkSpec) -> list[Problem]:
+def find_provider_warnings(spec: NetworkSpec) -> list[Problem]:
     """Return a warning for each way in which one provider of a valid spec counts as several."""
     pairs, sources = spec.pairs if spec.document_ref is None else (), spec.price.sources
-    messages = list_dependences(pairs, sources, resolve_derived(spec.price.derived, sources))
+    messages = list_provider_warnings(pairs, sources, resolve_derived(spec.price.derived, sources))
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 

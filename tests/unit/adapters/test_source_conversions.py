@@ -14,7 +14,7 @@ from gossip_price.network.coverage import find_coverage_problem
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.sources import Source
-from gossip_price.network.spec import find_dependences, make_resource, parse_network
+from gossip_price.network.spec import find_provider_warnings, make_resource, parse_network
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.price_observer import NOW_S, ONE, at, make_observer, observe_all
 
@@ -193,7 +193,7 @@ OWN = {"name": "a", "url": "https://own.example/{pair}", "path": ["p"]}
 )
 def test_spec_warns_if_one_provider_counts_as_several(sources: list, warning: str | None) -> None:
     spec = parse_network(make_resource({"price": {"sources": sources}})).spec
-    assert [warning in str(one) for one in find_dependences(spec)] == [True] * bool(warning)
+    assert [warning in str(one) for one in find_provider_warnings(spec)] == [True] * bool(warning)
 
 
 async def test_one_rate_quote_is_enough_to_skip_retrying_a_slow_source(

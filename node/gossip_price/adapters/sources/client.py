@@ -86,6 +86,7 @@ class SourceClient:
         self._bounds = bounds
         self._max_age_ms = source.get_max_age_ms(max_age_s)
         self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
+        self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
         self._timeout_s = timeout_s
         self._clock = clock
         self._sleep = sleep
@@ -400,7 +401,7 @@ class SourceClient:
         if quote.book is not None:
             ticker = quote.price, quote.volume, quote.book
             age_ms = self._tickers.measure_age_ms(pair, ticker, now.mono_ms)
-            if age_ms > max(FROZEN_MS, self.source.get_max_age_ms(0)):
+            if age_ms > self._frozen_ms:
                 detail = (
                     f"the price, book and volume have not changed for {age_ms // 60_000} minutes"
                 )

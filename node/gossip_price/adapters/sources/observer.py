@@ -331,7 +331,7 @@ class HttpPriceSource:
         sole = [
             explain_sole_rate(names[0], pair) for pair, names in listing.items() if len(names) == 1
         ]
-        known, self.warnings = self.warnings, tuple(dict.fromkeys([*plan.dependences, *sole]))
+        known, self.warnings = self.warnings, tuple(dict.fromkeys([*plan.provider_warnings, *sole]))
         for warning in filterfalse(known.__contains__, self.warnings):
             log.warning("sources_not_independent", extra={"detail": warning})
 

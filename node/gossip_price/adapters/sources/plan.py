@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from gossip_price.adapters.sources.response import SourceError
 from gossip_price.network.conversions import Derived, find_factors, order_derived
-from gossip_price.network.coverage import list_dependences, list_requested_pairs
+from gossip_price.network.coverage import list_provider_warnings, list_requested_pairs
 from gossip_price.network.sources import Source
 
 
@@ -45,7 +45,7 @@ class Plan:
             others = {*only.rates, *(part for parts in derived.values() for part in parts)}
             self.direct = tuple(pair for pair in only.requested if pair not in others)
         #: A warning for each way in which one provider counts as several sources.
-        self.dependences = list_dependences(pairs, sources, derived)
+        self.provider_warnings = list_provider_warnings(pairs, sources, derived)
         #: The on-chain sources of each required pair that is only a component of derived pairs.
         self.on_chain = {
             pair: names

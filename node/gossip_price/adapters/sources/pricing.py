@@ -1,7 +1,7 @@
 """Aggregate several sources' quotes for a pair into one price or a failure reason.
 
-Three or more live sources give their median, however far apart they are, because exchanges diverge
-in a crash and an honest majority still encloses the median. Fewer cannot outvote a wrong quote, so
+Three or more live sources give their median even if some are outliers, because exchanges diverge in
+a crash and an honest majority still encloses the median. Fewer cannot outvote a wrong quote, so
 they must agree. Outliers are always measured against the unweighted median, because otherwise a
 venue with most of the volume could make all others outliers.
 """

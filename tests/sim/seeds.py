@@ -18,6 +18,9 @@ FAILED: Final[dict[str, str]] = {
     "--seed 954700": "one signature of a member that signs three reports does not count",
     "--seed 2943": "all nodes with the newest network file are rolled back (simulator bug)",
     "--seed 1006": "unsigned rows that name a retired epoch are quarantined",
+    "--seed 126 --faults sources,slowsource,blind,kill,stop,clock": (
+        "prices that were fetched before a step back are not signed for a future round"
+    ),
 }
 
 #: The first seed to try for each mutant, if not 0. `gossip-price simulate --mutants` prints how

@@ -24,8 +24,8 @@ Stateful components, from the top layer down. No component depends on its caller
     storing        stores settled reports, handles receipts and restores state at startup
     reqresp        sends requests to peers and responds to theirs
     consensus      runs rounds: observe, propose, validate, vote, merge, settle, expire
-    audit          schedules the receipt checks (audit_receipts) and scans (audit_scan,
-                   audit_sweep), which read and correct the database through audit_inspection
+    audit          schedules the receipt checks (audit_receipts), scans (audit_scan, audit_sweep)
+                   and reads ahead (audit_rounds), which use the database through audit_inspection
     audit_cache    remembers the digests that the audit has confirmed
     repair         schedules requests for reports and signatures that gossip lost
     catchup        schedules requests for reports missed during a longer outage
@@ -60,6 +60,7 @@ Data types:
     merkle         the Merkle tree over a report's prices
     packed         the form in which compaction stores a report
     pruned_votes   the rounds whose votes a journal has deleted
+    proven_rounds  the rounds that are known to have a proven report
     key_list       a compact list of report keys
     days           hourly and daily hashes of the proven reports
     events         the inputs and outputs of the state machine

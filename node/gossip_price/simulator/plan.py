@@ -42,7 +42,7 @@ _TERMS_PERMILLE: Final = 400
 _STORAGE: Final = ("compact", "packed", "flood", "backlog")
 _STORAGE_PERMILLE: Final = 300
 #: Faults that follow a script. They occur only when they are selected by name, and then alone.
-SCRIPTED: Final = ("pages", "crawl", "expire", "rewind", "outage")
+SCRIPTED: Final = ("pages", "crawl", "expire", "rewind", "relive", "amnesia", "outage")
 #: The longest `outage`, and the most by which the members' recoveries from one differ.
 _OUTAGE_MS: Final = 25_000
 _STAGGER_MS: Final = 3_000
@@ -227,6 +227,10 @@ def _make_scripted_plan(seed: int, kind: str, options: Options) -> Plan:
         start_s, end_s = 230, JOURNAL_AGE_S - 5
     elif kind == "rewind":
         interval, rounds, start_s, end_s = 15, 24, 0, 305
+    elif kind == "relive":
+        interval, rounds, start_s, end_s = 15, 48, 0, 660
+    elif kind == "amnesia":
+        interval, rounds, start_s, end_s = 15, 20, 0, 230
     elif kind == "crawl":
         interval, rounds, start_s, end_s = 15, 24, 0, 270
     else:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import partial
 from typing import Final
 
+from gossip_price.core.events import Tick
 from gossip_price.simulator.rng import Rng
 from gossip_price.simulator.tampering import invent
 from gossip_price.simulator.world import World
@@ -58,6 +60,40 @@ def rewind(world: World) -> None:
 
     for after_s, error_s, restart in _REWIND_STEPS:
         world.schedule(after_s * 1000, partial(set_clocks, error_s * 1000, restart=restart))
+
+
+def repeat_journaled(world: World) -> None:
+    """Return to rounds that a quorum has no vote for, but has fetched from the fourth member."""
+    world.server.stop()
+    world.kill(3)
+    world.schedule(60_000, partial(world.begin, 3))
+    world.schedule(60_000, partial(_lose_journals, world, (0, 1)))
+    world.schedule(600_000, partial(_set_clocks, world, -595_000))
+    world.schedule(650_000, partial(_set_clocks, world, 0))
+    world.schedule(650_000, world.server.start)
+
+
+def repeat_stored(world: World) -> None:
+    """Return to rounds that only the database has, before any scan has read them."""
+    everyone = range(len(world.nodes))
+    # The sources pause, so that every proven report is stored before the journals are lost.
+    world.schedule(80_000, partial(world.market.failing.update, everyone))
+    world.schedule(132_000, partial(_lose_journals, world, everyone))
+    world.schedule(132_000, world.market.failing.clear)
+    world.schedule(136_000, partial(_set_clocks, world, -138_000))
+    world.schedule(220_000, partial(_set_clocks, world, 0))
+
+
+def _lose_journals(world: World, indexes: Iterable[int]) -> None:
+    for index in indexes:
+        world.kill(index)
+        world.begin(index, lost_volume=True)
+
+
+def _set_clocks(world: World, error_ms: int) -> None:
+    for node in world.nodes:
+        node.clock.error_ms = error_ms
+        world.give(node.index, Tick())
 
 
 def halt(world: World) -> None:

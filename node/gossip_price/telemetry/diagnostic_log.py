@@ -29,6 +29,7 @@ _LEVELS: Final[Mapping[DiagnosticKind, int]] = {
     DiagnosticKind.COSIGNED: logging.DEBUG,
     DiagnosticKind.RECEIPT: logging.DEBUG,
     DiagnosticKind.ROUND_LOST: logging.WARNING,
+    DiagnosticKind.ROUND_REPEATED: logging.WARNING,
     DiagnosticKind.UNPRICED: logging.WARNING,
     DiagnosticKind.DEVIATION: logging.WARNING,
     DiagnosticKind.EQUIVOCATION: logging.ERROR,

@@ -188,9 +188,10 @@ def test_deferred_vote_is_kept_when_another_proposal_arrives() -> None:
     node.journal.full = False
     world.run_until(START + 14)
     (vote,) = [vote for vote in node.journal.votes.values() if vote.round == START]
-    assert [diagnostic.id for diagnostic in node.get_diagnostics(DiagnosticKind.PROPOSED)] == [
-        vote.id
-    ]
+    # The other report is proven by now, so this one is never signed (VOTE-12).
+    (proven,) = node.get_diagnostics(DiagnosticKind.PROVEN)
+    assert vote.id != proven.id
+    assert {vote.id, proven.id}.isdisjoint(node.signer.signed)
     world.run_until(START + 60)
     check_invariants(world)
 

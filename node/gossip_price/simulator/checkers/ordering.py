@@ -113,7 +113,7 @@ class ScanOrderChecker(Checker):
     def read_requested(self, at: Moment, node: int, read: AuditRead) -> None:
         if read.scope == "receipts":
             self._unchecked.pop(node, None)
-        elif read.scope:
+        elif read.scope not in ("", "ahead"):
             self._check_turn(at, node, read)
             if read.kind == "compare":
                 self._check_page(at, node, read)

@@ -6,9 +6,12 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from gossip_price.core import reachability
+from gossip_price.core.audit import Audit
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.heartbeats import Heartbeats
+from gossip_price.core.proven_rounds import ProvenRounds
 from gossip_price.core.pruned_votes import PrunedVotes
+from gossip_price.core.reports import Reports
 from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.types import Now
 from gossip_price.core.votes import Votes
@@ -55,6 +58,18 @@ def prune_by_one_bound() -> AbstractContextManager[None]:
         self.pruned = PrunedVotes(0, ((0, max(before, self.pruned.end - 1)),))
 
     return changed(SimulatedJournal, "_forget", forget)
+
+
+def ignore_journaled_rounds() -> AbstractContextManager[None]:
+    return changed(Reports, "index_proven", lambda self, *key: self.days.add(*key))
+
+
+def ignore_stored_rounds() -> AbstractContextManager[None]:
+    return changed(ProvenRounds, "add_stored", lambda *given: None)
+
+
+def never_read_ahead() -> AbstractContextManager[None]:
+    return changed(Audit, "restart_read_ahead", lambda *given: None)
 
 
 def never_backdate() -> AbstractContextManager[None]:

@@ -129,9 +129,11 @@ export class TrustedChain {
       this.#epochs.push(readEntry(byHash.get(this.trust)));
     }
     for (;;) {
-      const entry = byHash.get((this.#earlier[0] ?? this.#epochs[0]).document.previous);
-      if (!entry) return;
-      this.#earlier.unshift(readEntry(entry));
+      const oldest = (this.#earlier[0] ?? this.#epochs[0]).document;
+      if (!byHash.has(oldest.previous)) return;
+      const before = readEntry(byHash.get(oldest.previous));
+      if (!isLink(before.document, oldest)) return;
+      this.#earlier.unshift(before);
     }
   }
 

@@ -9,10 +9,10 @@ from typing import Annotated, Final
 import msgspec
 
 from gossip_price.client.errors import ClientError, NodeError
-from gossip_price.core.epoch_book import EpochBook
-from gossip_price.core.handovers import count_handover_signers
-from gossip_price.network.document import MEMBERS_MAX, Document, DocumentError
-from gossip_price.network.epochs import EpochChain
+from gossip_price.core.epoch_book import EpochBook, find_conflict
+from gossip_price.core.handovers import is_handed_over
+from gossip_price.network.document import MEMBERS_MAX, Document
+from gossip_price.network.epochs import is_link
 from gossip_price.verifier import UnprovenError
 
 EPOCHS_MAX: Final = 10_000
@@ -57,7 +57,7 @@ class TrustedChain:
         self.documents: list[Document] = []
         self._earlier: list[Document] = []
         self._pinned = 0
-        #: The position of the earliest epoch whose handovers conflict, and what was signed.
+        #: The position of the earliest epoch whose handovers conflict, and the conflict.
         self._fork: tuple[int, str] | None = None
         self._book: EpochBook | None = None
 
@@ -83,11 +83,10 @@ class TrustedChain:
     def check_conflict(self) -> None:
         """Raise ClientError if a quorum signed two successors of an epoch, or an invalid one."""
         if self._fork is not None:
-            position, signed = self._fork
             raise ClientError(
                 "epoch_conflict",
-                f"a quorum of epoch {self.documents[position].epoch} signed a handover to {signed};"
-                " obtain the hash of the active epoch from the members and trust that",
+                f"{self._fork[1]}; obtain the hash of the active epoch from the members and trust"
+                " that",
             )
 
     def pin(self) -> None:
@@ -102,7 +101,7 @@ class TrustedChain:
         """Pin the epochs that were saved, possibly by another process."""
         for position, (ours, theirs) in enumerate(zip(self.list_pinned(), saved, strict=False)):
             if ours.hash != theirs.hash:
-                self._note_fork(position - 1, ours, theirs)
+                self._note_conflict(position - 1, [ours, theirs])
                 return
         if len(saved) <= len(self.list_pinned()):
             return
@@ -131,8 +130,10 @@ class TrustedChain:
             if self.trust not in by_hash:
                 return
             self.documents.append(_read_document(by_hash[self.trust]))
-        while entry := by_hash.get((self._earlier or self.documents)[0].previous):
-            self._earlier.insert(0, _read_document(entry))
+        while entry := by_hash.get((oldest := (self._earlier or self.documents)[0]).previous):
+            if not is_link(before := _read_document(entry), oldest):
+                return
+            self._earlier.insert(0, before)
             self._book = None
 
     def _extend_forward(self, entries: Sequence[_Entry]) -> None:
@@ -155,20 +156,17 @@ class TrustedChain:
                 following = _read_document(candidate)
                 if not _is_handed_over(document, following, handover):
                     continue
-                if known:
-                    self._note_fork(position, known[0], following)
-                    return
-                try:
-                    EpochChain((document, following))
-                except DocumentError:
-                    self._fork = (position, f"{candidate.hash}, which cannot follow it")
+                if self._note_conflict(position, [*known, following]):
                     return
                 self.documents.append(following)
                 self._book = None
             position += 1
 
-    def _note_fork(self, position: int, first: Document, second: Document) -> None:
-        self._fork = (position, f"both {format_hash(first)} and {format_hash(second)}")
+    def _note_conflict(self, position: int, signed: Sequence[Document]) -> bool:
+        """Return whether an epoch's signed successors conflict, and record it if so."""
+        if conflict := find_conflict(self.documents[position], signed):
+            self._fork = (position, conflict)
+        return bool(conflict)
 
 
 def format_hash(document: Document) -> str:
@@ -185,4 +183,4 @@ def _read_document(entry: _Entry) -> Document:
 
 def _is_handed_over(document: Document, following: Document, handover: set[SignatureJson]) -> bool:
     signed = {(bytes.fromhex(one.signer[2:]), bytes.fromhex(one.signature[2:])) for one in handover}
-    return count_handover_signers(document, following, signed) >= document.minimum_signers
+    return is_handed_over(document, following, signed)

@@ -12,12 +12,12 @@ import math
 from collections.abc import Collection, Mapping, MutableMapping
 from typing import Final, NoReturn, TypeVar
 
-from gossip_price.core.handovers import Handover, count_handover_signers
+from gossip_price.core.handovers import Handover, count_handover_signers, is_handed_over
 from gossip_price.core.notation import parse_hash
 from gossip_price.core.proof_errors import UndecidedError, UnprovenError
 from gossip_price.core.types import ClaimedRow
-from gossip_price.network.document import ZERO_HASH, Document, DocumentError
-from gossip_price.network.epochs import EpochChain
+from gossip_price.network.document import ZERO_HASH, Document
+from gossip_price.network.epochs import is_link
 from gossip_price.network.protocols import PROTOCOLS_KNOWN
 
 #: How far a current price's round may be ahead of the verifier's clock.
@@ -56,8 +56,8 @@ class EpochBook:
         for epoch in self._anchors:
             self._trust_backward(epoch)
         self._approved = dict(self._trusted)
-        #: The signed successors of each trusted epoch whose quorum violated HAND-1.
-        self._conflicts: dict[bytes, list[Document]] = {}
+        #: The result of `find_conflict` for each trusted epoch that has one.
+        self._conflicts: dict[bytes, str] = {}
         self._follow_handovers()
         self._left_from: dict[bytes, float] = {}
 
@@ -167,7 +167,7 @@ class EpochBook:
         """Trust an epoch and its predecessors, stopping at the first missing or invalid link."""
         after: Document | None = None
         while epoch not in self._trusted and (document := self._documents.get(epoch)) is not None:
-            if after is not None and not _is_link(document, after):
+            if after is not None and not is_link(document, after):
                 return
             self._trusted[epoch] = document
             after, epoch = document, _get_previous(document)
@@ -189,19 +189,16 @@ class EpochBook:
             signed = [
                 after
                 for after in successors.get(document.hash, ())
-                if self._count_signers(document, after) >= document.minimum_signers
+                if is_handed_over(document, after, self._handovers[document.hash] or ())
             ]
-            linked = [after for after in signed if _is_link(document, after)]
+            linked = [after for after in signed if is_link(document, after)]
             self._approved |= {after.hash: after for after in linked}
             pending += linked
             if signed and document.hash in self._trusted:
-                if len(signed) == len(linked) == 1:
-                    self._trusted[linked[0].hash] = linked[0]
+                if conflict := find_conflict(document, signed):
+                    self._conflicts[document.hash] = conflict
                 else:
-                    self._conflicts[document.hash] = sorted(signed, key=_order)
-
-    def _count_signers(self, document: Document, after: Document) -> int:
-        return count_handover_signers(document, after, self._handovers[document.hash] or ())
+                    self._trusted[signed[0].hash] = signed[0]
 
     def _find_start_after(self, document: Document, steps: int) -> float:
         """Return the earliest start of an approved epoch at least `steps` later, or infinity."""
@@ -215,13 +212,10 @@ class EpochBook:
         )
 
     def _raise_conflict(self, epoch: bytes) -> NoReturn:
-        first, *others = (f"0x{one.hash.hex()}" for one in self._conflicts[epoch])
-        what = f"both {first} and {others[0]}" if others else f"{first}, which cannot follow it"
         raise UnprovenError(
             "epoch_conflict",
-            f"a quorum of epoch {self._documents[epoch].epoch} signed a handover to {what}, so its"
-            " keys are compromised; obtain the hash of the active epoch from the members and trust"
-            " that",
+            f"{self._conflicts[epoch]}, so its keys are compromised; obtain the hash of the active"
+            " epoch from the members and trust that",
         )
 
     def _raise_untrusted(self, document: Document) -> NoReturn:
@@ -258,7 +252,7 @@ class EpochBook:
             self._raise_conflict(before.hash)
         if before.epoch + 1 in numbers:
             raise foreign
-        signers = self._count_signers(before, document)
+        signers = count_handover_signers(before, document, self._handovers[before.hash] or ())
         if signers >= before.minimum_signers:
             raise undecided(gap)
         kind = UndecidedError if self._handovers[before.hash] is None else UnprovenError
@@ -267,6 +261,21 @@ class EpochBook:
             f"{signers} members of epoch {before.epoch} signed the handover to epoch"
             f" {document.epoch} (0x{document.hash.hex()}), but {before.minimum_signers} are needed",
         )
+
+
+def find_conflict(document: Document, signed: Collection[Document]) -> str | None:
+    """Return why the successors that a quorum of `document` has `signed` are refused, or None.
+
+    A successor is followed only if it is the only one and its link is valid (VERIFY-1). The
+    verifier, the client and the pusher all decide by this function.
+    """
+    names = [f"0x{one.hash.hex()}" for one in sorted(signed, key=_order)]
+    opening = f"a quorum of epoch {document.epoch} signed a handover to"
+    if len(names) > 1:
+        return f"{opening} both {names[0]} and {names[1]}"
+    if not all(is_link(document, one) for one in signed):
+        return f"{opening} {names[0]}, which cannot follow it"
+    return None
 
 
 def merge_epochs(
@@ -311,11 +320,3 @@ def _order(document: Document) -> tuple[int, int, bytes]:
 
 def _get_previous(document: Document) -> bytes:
     return bytes.fromhex(document.previous[2:])
-
-
-def _is_link(before: Document, after: Document) -> bool:
-    try:
-        EpochChain((before, after))
-    except DocumentError:
-        return False
-    return True

@@ -67,6 +67,13 @@ def count_handover_signers(
     return len(signers)
 
 
+def is_handed_over(
+    document: Document, following: Document, handover: Iterable[tuple[bytes, bytes]]
+) -> bool:
+    """Return whether a quorum of `document` signed the handover to `following`."""
+    return count_handover_signers(document, following, handover) >= document.minimum_signers
+
+
 def _is_signed(digest: bytes, address: bytes, signature: bytes) -> bool:
     try:
         return recover(digest, signature) == address

@@ -147,12 +147,11 @@ def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
 
 def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:
     last = lineage.documents[-1]
-    if lineage.rivals:
-        hashes = " and ".join(sorted(f"0x{one.hash.hex()}" for one in lineage.rivals))
+    if conflict := lineage.conflict:
         status.add(
             "epoch_conflict",
-            f"a quorum of epoch {last.epoch} signed two successors, {hashes}, so neither is"
-            " followed; treat its keys as compromised and deploy a new contract",
+            f"{conflict}, so the pusher submits no handover from that epoch; treat its keys as"
+            " compromised and deploy a new contract",
         )
     elif lineage.unsigned is not None and lineage.unsigned.start <= now_s:
         status.add(
@@ -199,5 +198,6 @@ def _check_prices(situation: Situation, active: Document, status: Status) -> Non
         status.add(
             "future_round",
             f"the contract's price of {list_names(future)} is dated in the future and blocks"
-            " updates until then; check this host's clock, or suspect stolen keys",
+            " updates until then; check the clocks of this host and the members, or suspect stolen"
+            " keys",
         )

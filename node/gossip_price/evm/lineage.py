@@ -2,6 +2,7 @@
 
 The contract identifies its newest epoch by a hash. Earlier epochs are authentic because each
 document contains its predecessor's hash, and later ones because a quorum signed their handover.
+The result is what a verifier would trust if it were given the contract's epoch (VERIFY-1).
 """
 
 from __future__ import annotations
@@ -12,9 +13,11 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final
 
+from gossip_price.core.epoch_book import find_conflict
 from gossip_price.core.handovers import Handover, count_handover_signers
 from gossip_price.evm.calldata import Signatures, hash_terms
 from gossip_price.network.document import Document
+from gossip_price.network.epochs import is_link
 
 #: Two signed successors are enough to show a conflict.
 _SUCCESSORS_MAX: Final = 2
@@ -39,9 +42,10 @@ class NodeEpochs:
 class Lineage:
     """Authentic epochs, oldest first. The contract's newest is `documents[position]`.
 
-    `handover` approves the epoch after it, if there is one. `rivals` are conflicting successors of
-    the last document that a quorum signed. `unsigned` is a successor of the last document that
-    every responding node reports, but without a quorum's handover.
+    `handover` approves the epoch after it, if there is one. `rivals` are successors of the last
+    document that a quorum signed, but that are refused because of `conflict`. `unsigned` is a
+    successor of the last document that every responding node reports, but without a quorum's
+    handover.
     """
 
     documents: tuple[Document, ...]
@@ -49,6 +53,11 @@ class Lineage:
     handover: Signatures
     rivals: tuple[Document, ...]
     unsigned: Document | None
+
+    @property
+    def conflict(self) -> str | None:
+        """Why no successor of the last document is followed, although a quorum signed one."""
+        return find_conflict(self.documents[-1], self.rivals)
 
     def list_ends(self) -> list[tuple[Document, int]]:
         """Return each epoch with the time at which a successor starts."""
@@ -72,11 +81,13 @@ class LineageTracker:
         if newest is None:
             return None
         documents = [newest]
-        while before := _find(_get_previous(documents[-1]), views):
+        while before := _find_predecessor(documents[-1], views):
             documents.append(before)
         documents.reverse()
         position = len(documents) - 1
-        while len(approved := self._approve(documents[-1], views)) == 1:
+        while approved := self._approve(documents[-1], views):
+            if find_conflict(documents[-1], approved):
+                break
             documents += approved
         self._by_terms |= {hash_terms(one): one for one in documents[position:]}
         reported = [set(view.successors.get(documents[-1].hash, ())) for view in views]
@@ -105,8 +116,10 @@ def _verify(document: Document, following: Document, handover: Handover) -> dict
     return dict(one for one in handover if count_handover_signers(document, following, [one]))
 
 
-def _find(epoch: bytes, views: Sequence[NodeEpochs]) -> Document | None:
-    return next((view.by_hash[epoch] for view in views if epoch in view.by_hash), None)
+def _find_predecessor(document: Document, views: Sequence[NodeEpochs]) -> Document | None:
+    epoch = _get_previous(document)
+    before = next((view.by_hash[epoch] for view in views if epoch in view.by_hash), None)
+    return before if before and is_link(before, document) else None
 
 
 def _get_previous(document: Document) -> bytes:

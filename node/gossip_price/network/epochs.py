@@ -169,6 +169,15 @@ def get_end(document: Document, successor_start: int) -> int:
     return successor_start + document.skew + document.settle
 
 
+def is_link(before: Document, after: Document) -> bool:
+    """Return whether `after` may directly follow `before` in an EpochChain."""
+    try:
+        _check_link(before, after)
+    except DocumentError:
+        return False
+    return True
+
+
 def _check_link(before: Document, after: Document) -> None:
     name = f"epoch {after.epoch}"
     if after.network_id != before.network_id:

@@ -7,7 +7,6 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 import httpx
-from msgspec.structs import replace
 from web3 import Web3
 
 from gossip_price.core.handovers import Handover
@@ -23,6 +22,7 @@ from support.evm.model_chain import CONTRACT, ModelChain
 from support.evm.model_contract import NO_ANSWER, ModelContract
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PAIR, START, SampleNetwork, make_network
+from support.verification.rotation import make_rival
 
 E18 = 10**18
 FEE_MAX = 100 * GWEI
@@ -42,6 +42,8 @@ class PushWorld:
 
     def __init__(self, pairs: tuple[str, ...] = (PAIR,), version: int = 2, **terms: Any) -> None:
         self.now = START
+        #: How far the clocks of the members and the pushers are ahead of the chain's.
+        self.ahead_s = 0
         self.networks = [make_network(4, pairs=pairs, **terms)]
         first = self.networks[0].document
         self.epochs: dict[Document, Handover | None] = {first: ()}
@@ -82,7 +84,7 @@ class PushWorld:
             pairs=pairs,
             client=httpx.AsyncClient(transport=httpx.MockTransport(self.respond)),
             mono_s=lambda: self.now,
-            wall_s=lambda: self.now,
+            wall_s=lambda: self.now + self.ahead_s,
         )
         self._pushers.append(pusher)
         return pusher
@@ -99,7 +101,7 @@ class PushWorld:
         network = network or self.active
         document = network.document
         prices = tuple(one * E18 for one in dollars) * (len(document.pairs) // len(dollars))
-        index = (self.now + ahead_s - document.start) // document.interval
+        index = (self.now + self.ahead_s + ahead_s - document.start) // document.interval
         rows = network.rows(network.signed(index, prices=prices, observers=()))
         shared = make_price(rows[0], document)
         for row in rows:
@@ -112,11 +114,10 @@ class PushWorld:
         return encode_update(document, rows, dict(rows[0].signatures))
 
     def hand_over(self, in_s: int = 0, *, signers: int = 4, **changes: Any) -> SampleNetwork:
-        """Append an epoch with new keys that starts about `in_s` from now."""
+        """Append an epoch that starts about `in_s` from now."""
         last = self.networks[-1]
         index = max(1, -(-(self.now + in_s - last.document.start) // last.document.interval))
-        made = last.follow(start_index=index, seed=f"keys {len(self.networks)}")
-        following = SampleNetwork(replace(made.document, **changes), made.signing_secrets, ())
+        following = make_rival(last, index, **changes)
         self.epochs[last.document] = hand_over(last, following, range(signers))
         self.epochs[following.document] = ()
         self.networks.append(following)

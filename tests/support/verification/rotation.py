@@ -37,6 +37,23 @@ def make_rival(before: SampleNetwork, rounds: int, **changes: Any) -> SampleNetw
     return SampleNetwork(document, before.signing_secrets, ())
 
 
+def list_invalid_successors(
+    before: SampleNetwork, others: SampleNetwork
+) -> dict[str, SampleNetwork]:
+    """Return a successor that breaks each rule of a link. `others` has other members."""
+    replaced = make_rival(before, 1, members=others.document.members).document
+    invalid = {
+        "members": SampleNetwork(replaced, others.signing_secrets, ()),
+        "number": make_rival(before, 1, epoch=99),
+        "network": make_rival(before, 1, network_id=hash_of(before)),
+        "start": make_rival(before, 0),
+    }
+    if before.document.interval > 1:
+        early = replace(make_rival(before, 1).document, interval=1, start=before.round(1) - 1)
+        invalid["alignment"] = SampleNetwork(early, before.signing_secrets, ())
+    return invalid
+
+
 def list_link(before: SampleNetwork, after: SampleNetwork) -> list[Json]:
     """Return the entries of an epoch list for a quorum-signed handover."""
     handover = hand_over(before, after, range(before.document.minimum_signers))

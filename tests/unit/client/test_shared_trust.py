@@ -14,6 +14,7 @@ from support.client.scripted_nodes import (
     list_epochs,
     sign_prices,
 )
+from support.verification.rotation import list_invalid_successors
 
 
 @pytest.fixture
@@ -49,10 +50,20 @@ def test_repeated_entry_does_not_hide_a_handover(connect, rival, honest):
         connect(rival).latest("ETH-USD")
 
 
-def test_signed_successor_that_cannot_follow_is_a_conflict(connect, honest, way):
-    honest.epochs = list_epochs(*way, follow(way[-1], way[-1].document.start))
+@pytest.mark.parametrize("field", ["members", "number", "network", "start"])
+def test_signed_successor_that_cannot_follow_is_a_conflict(connect, honest, way, field):
+    honest.epochs = list_epochs(*way, list_invalid_successors(way[-1], way[0])[field])
     with pytest.raises(ClientError, match="cannot follow"):
         connect(honest).latest("ETH-USD")
+
+
+def test_trust_does_not_extend_back_through_an_invalid_link(connect, honest, way, now):
+    chain = [way[-1]]
+    for start in (now + 3600, now + 3601, now + 3601):
+        chain.append(follow(chain[-1], start))
+    honest.epochs = list_epochs(*chain)
+    with pytest.raises(ClientError, match="epoch_untrusted"):
+        connect(honest, trust=get_hash(chain[-1])).latest("ETH-USD")
 
 
 def test_successor_without_a_quorum_is_ignored(connect, rival, honest, way):

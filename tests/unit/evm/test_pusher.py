@@ -15,7 +15,7 @@ from gossip_price.formats.price_json import make_epochs
 from support.evm.evm_chain import RevertedError
 from support.evm.push_world import PushWorld, name_pairs
 from support.protocol.crafted import hand_over
-from support.protocol.networks import PAIR
+from support.protocol.networks import PAIR, make_network
 
 MakeWorld = Callable[..., PushWorld]
 
@@ -170,6 +170,18 @@ def test_follows_neither_of_two_signed_successors(world: PushWorld) -> None:
     world.tamper = lambda text: text
     assert world.run(pusher, 2, 60) == {"epoch_conflict"}
     assert world.chain.contract.newest == hash_terms(first.document)
+
+
+def test_reports_a_signed_successor_that_cannot_follow(world: PushWorld) -> None:
+    first, members = world.active, make_network(4, seed="others").document.members
+    following = world.hand_over(60, members=members)
+    pusher = world.start()
+    assert world.run(pusher, 2) == {"epoch_conflict"}
+    assert (
+        f"0x{following.document.hash.hex()}, which cannot follow it, so the pusher submits no"
+        in pusher.status.problems["epoch_conflict"]
+    )
+    assert (world.chain.contract.newest, world.dollars()) == (hash_terms(first.document), 3000)
 
 
 def test_reports_an_epoch_without_a_quorums_handover(world: PushWorld) -> None:

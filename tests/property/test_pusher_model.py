@@ -212,6 +212,12 @@ def test_only_large_moves_exceed_the_normal_limit(seed: int) -> None:
     play(seed, LARGE_FEE_MAX)
 
 
+@pytest.mark.parametrize("seed", SEEDS[::2])
+def test_every_due_price_lands_although_polls_are_idle(seed: int, monkeypatch) -> None:
+    monkeypatch.setattr(pusher, "IDLE_S", 4 * TICK_S)
+    play(seed)
+
+
 def never_resend(patch: pytest.MonkeyPatch) -> None:
     def outbid_or_give_up(before: fees.Offer, market: fees.Offer, limit: int) -> fees.Offer:
         fees.make_offer(None, before.fee * 9 // 8, fees.Limit(limit))  # raises above the limit

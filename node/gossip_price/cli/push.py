@@ -24,7 +24,7 @@ from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
 from gossip_price.evm.provider import BoundedProvider, check_url
 from gossip_price.evm.push_loop import PushLoop
 from gossip_price.evm.push_server import serve_status
-from gossip_price.evm.pusher import Pusher
+from gossip_price.evm.pusher import IDLE_S, Pusher
 from gossip_price.evm.redaction import redact_url
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.signing import TransactionSigner
@@ -220,7 +220,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=parse_duration_option,
         default=5,
         metavar="TIME",
-        help="polling interval; a newly proven price also starts a poll (default: 5s)",
+        help="polling interval; a newly proven price also starts a poll, and while nothing is due,"
+        f" polls read the chain only every {IDLE_S}s (default: 5s)",
     )
     parser.add_argument(
         "--metrics",
@@ -288,6 +289,11 @@ def _check_options(contract: str, nodes: list[str]) -> None:
     """Raise ValueError without quoting the value, which may be a misplaced secret."""
     if not re.fullmatch(r"(0[xX])?[0-9a-fA-F]{40}", contract):
         raise ValueError("--contract: expected an address: 0x and 40 hex digits")
+    check_nodes(nodes)
+
+
+def check_nodes(nodes: list[str]) -> None:
+    """Raise ValueError, without quoting it, if a value of --node is not an HTTP URL."""
     for node in nodes:
         try:
             check_url(node)

@@ -138,4 +138,6 @@ class Attempts:
 
 
 def _applies(hold: Hold, step: Step) -> bool:
-    return step.epoch == hold.step.epoch and step.old <= hold.step.old
+    # An earlier round is due only if the failed one came from clocks that were ahead.
+    failed = hold.step
+    return step.epoch == failed.epoch and step.old <= failed.old and step.new >= failed.new

@@ -16,8 +16,8 @@ from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.wallet import GAS_MARGIN
 from gossip_price.network.keys import parse_address
 
-#: EIP-7825 limits a transaction's gas.
-_GAS_MAX: Final = 2**24
+#: EIP-7825 limits a transaction's gas. Where one call needs more, the chain has no such limit.
+_BATCH_GAS_MAX: Final = 2**24
 #: Limit on a batch's prices and proofs. Arbitrum accepts 95,000 bytes, and geth 131,072.
 _BYTES_MAX: Final = 75_000
 #: Extra gas for a pair without a price, whose cost depends on who fills its storage first.
@@ -94,7 +94,7 @@ class Batcher:
         except RpcError as error:
             self._refuse({HANDOVER: step}, error, status)
         else:
-            limit = min((gas + GAS_MARGIN) * self._gas_factor, head.gas_limit, _GAS_MAX)
+            limit = _fit_margin(gas, (gas + GAS_MARGIN) * self._gas_factor, head)
             yield PlannedCall(
                 data, f"handover to epoch {following.epoch}", gas, limit, {HANDOVER: step}
             )
@@ -106,9 +106,8 @@ class Batcher:
 
         `gas_paid` is the gas that the wallet can afford.
         """
-        chain_max = min(head.gas_limit, _GAS_MAX)
         # A transaction that needs most of a block waits long for one.
-        batch_max = min(head.gas_limit // 2, _GAS_MAX, gas_paid)
+        batch_max = min(head.gas_limit // 2, _BATCH_GAS_MAX, gas_paid)
         waiting, size, failures = list(updates), len(updates), 0
         while waiting and failures < _FAILURES_MAX:
             batch = self._take(waiting, size)
@@ -131,7 +130,7 @@ class Batcher:
                     size = max(1, min(len(batch) - 1, int(0.95 * len(batch) * batch_max / limit)))
                     continue
                 why = list_names([update.why for update in batch], "; ")
-                yield PlannedCall(data, why, gas, min(limit, chain_max), steps)
+                yield PlannedCall(data, why, gas, _fit_margin(gas, limit, head), steps)
             waiting = [update for update in waiting if update.price.pair not in steps]
             size = len(waiting)
 
@@ -164,6 +163,11 @@ class Batcher:
         detail = f"cannot submit {list_names(steps)}: {error}; {fix}"
         self._attempts.fail(steps, reason, detail, self._mono_s())
         status.add(reason, detail)
+
+
+def _fit_margin(gas: int, limit: int, head: Head) -> int:
+    """Return `limit`, lowered to a block's gas only if that still covers the estimate `gas`."""
+    return min(limit, head.gas_limit) if gas <= head.gas_limit else limit
 
 
 def _encode(batch: Sequence[Update]) -> bytes:

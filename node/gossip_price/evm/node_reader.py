@@ -61,8 +61,14 @@ class NodeReader:
         self._wake: Callable[[], None] = lambda: None
         self._wanted = Wanted()
         self._wanted_changed, self._closing = asyncio.Event(), asyncio.Event()
-        #: Prices by epoch hash and pair. Replaced on change, so other threads need no lock.
-        self.prices: Mapping[tuple[bytes, str], Price] = {}
+        #: Replaced on change, so other threads need no lock.
+        self._prices: Mapping[tuple[bytes, str], Price] = {}
+
+    @property
+    def prices(self) -> Mapping[tuple[bytes, str], Price]:
+        """The prices by epoch hash and pair, except those that a clock correction left ahead."""
+        round_max = self._now_s() + AHEAD_MAX_S
+        return {key: one for key, one in self._prices.items() if one.report.round <= round_max}
 
     def refresh_epochs(self) -> None:
         """Fetch every node's epochs, unless the reader is watching."""
@@ -110,7 +116,7 @@ class NodeReader:
     def _accept(self, node: NodeSource, raws: Sequence[msgspec.Raw]) -> None:
         """Verify and keep the prices that are newer than the known ones."""
         documents = {f"0x{one.hash.hex()}": one for one in self._wanted.documents}
-        pairs = set(self._wanted.pairs)
+        pairs, round_max = set(self._wanted.pairs), self._now_s() + AHEAD_MAX_S
         newer: dict[tuple[bytes, str], Price] = {}
         unproven = ""
         for raw in raws:
@@ -120,12 +126,14 @@ class NodeReader:
                 if document is None or claim.pair not in pairs:
                     continue
                 key = document.hash, claim.pair
-                known = newer.get(key) or self.prices.get(key)
-                if known is not None and claim.report.round <= known.report.round:
+                known = newer.get(key) or self._prices.get(key)
+                if known is not None and claim.report.round <= known.report.round <= round_max:
                     continue
                 # Keeping a future round would block the honest ones.
-                if claim.report.round > self._now_s() + AHEAD_MAX_S:
-                    raise ValueError("a round is in the future; check this host's clock")
+                if claim.report.round > round_max:
+                    raise ValueError(
+                        "a round is in the future; check this host's and the members' clocks"
+                    )
                 price = read_price(bytes(raw)).price
                 verify_price(price, document)
                 newer[key] = price
@@ -134,7 +142,8 @@ class NodeReader:
         node.unproven = unproven
         if newer:
             epochs = {document.hash for document in documents.values()}
-            self.prices = {key: one for key, one in self.prices.items() if key[0] in epochs} | newer
+            kept = {key: one for key, one in self._prices.items() if key[0] in epochs}
+            self._prices = kept | newer
             self._wake()
 
     async def _watch(self, every_s: float) -> None:
@@ -185,9 +194,9 @@ class NodeReader:
             with suppress(*NODE_ERRORS):
                 async with aclosing(node.stream(pairs[:PAIRS_MAX])) as events:
                     async for raws in events:
-                        before = self.prices
+                        before = self._prices
                         self._accept(node, raws)
-                        if self.prices is not before:
+                        if self._prices is not before:
                             delay_s = 1
                             if len(pairs) > PAIRS_MAX:
                                 nudge.set()

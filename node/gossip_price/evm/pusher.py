@@ -6,7 +6,8 @@
 
 Nodes are untrusted: a price is used only if a quorum of an authentic epoch signed it. The contract
 and the wallet's nonce are read at the same mined block, so a transaction is planned on a state that
-includes all earlier ones.
+includes all earlier ones. While nothing is due or pending, a poll compares the nodes' prices with
+the state that was last read, and makes no request to the chain.
 """
 
 from __future__ import annotations
@@ -51,6 +52,8 @@ from gossip_price.evm.state import Answer, ContractState
 from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
 from gossip_price.network.durations import format_duration
 
+#: How long an idle pusher relies on the state that it last read.
+IDLE_S: Final = 30
 _CHAIN_CHECK_S: Final = 60
 #: How long a head below an earlier one counts as a lagging backend rather than a reorganisation.
 _LAG_MAX_S: Final = 15
@@ -110,6 +113,9 @@ class Pusher:
         self._head: Head | None = None
         self._head_at = self._chain_checked_at = float("-inf")
         self._behind_since: float | None = None
+        #: The state at `_head`, if nothing could be sent then.
+        self._idle_state: ContractState | None = None
+        self._is_unfunded = False
         self.status = Status({"starting": _STARTING})
         #: The contract's price of each served pair, and the wallet's balance, as last read.
         self.on_chain: Mapping[str, Answer] = {}
@@ -194,13 +200,17 @@ class Pusher:
         self.status = status
 
     def _now_s(self) -> float:
-        return max(self.wall_s(), self._head.time if self._head else 0)
+        head = self._head
+        return max(self.wall_s(), head.time + self._mono_s() - self._head_at if head else 0)
 
     # --- reading ----------------------------------------------------------------------------
 
     def _observe(self, status: Status) -> _Work | None:
-        """Read the chain and the nodes. Return None if the endpoint is briefly behind."""
+        """Read the chain and the nodes. Return None if there is no basis for a transaction."""
         self.reader.refresh_epochs()
+        if self._check_idle(status):
+            return None
+        self._idle_state = None
         head = self._read_head()
         if head is None:
             status.problems |= self.status.problems
@@ -210,7 +220,10 @@ class Pusher:
         self.sender.collect(head)
         now_s = self._now_s()
         state = self._read_state(head.number)
-        lineage = self._trace(state)
+        lineage = self._trace(state, status)
+        if lineage is None:
+            self._idle_state = state
+            return None
         wanted = select_wanted(lineage, self._pairs, now_s)
         if wanted != self._wanted:
             self._wanted = wanted
@@ -225,16 +238,42 @@ class Pusher:
         self.on_chain = {
             pair: state.answers[pair] for pair in wanted.documents[0].pairs if pair in state.answers
         }
-        version, prices = self.contract.version or 1, self.reader.prices
-        situation = Situation(lineage, state, version, prices, self._pairs, now_s, self.wall_s())
+        situation = self._make_situation(lineage, state, now_s)
         updates = find_due(situation, self._policy, status)
         steps = {update.price.pair: make_step(update) for update in updates}
         if (handover := make_handover_step(lineage)) and HANDOVER not in hidden:
             is_urgent = is_handover_urgent(situation, self._policy)
             steps[HANDOVER] = handover._replace(is_large=is_urgent)
         self._has_large_move = any(step.is_large for step in steps.values())
+        self._is_unfunded = not self._can_pay(self.balance, head)
         self._check_readiness(head, status)
+        if not (steps or hidden):
+            self._idle_state = state
         return _Work(head, lineage, updates, steps)
+
+    def _check_idle(self, status: Status) -> bool:
+        """Return whether a recent state shows that nothing is due, and if so, fill in `status`."""
+        head, state, now_s = self._head, self._idle_state, self._now_s()
+        # A stuck transaction that nothing depends on may never be mined.
+        is_pending = self.wallet.sent is not None and not self.wallet.is_stuck
+        if head is None or state is None or is_pending or self._mono_s() - self._head_at >= IDLE_S:
+            return False
+        lineage = self._trace(state, status)
+        if lineage is None:
+            return True
+        if lineage.handover or select_wanted(lineage, self._pairs, now_s) != self._wanted:
+            return False
+        self.reader.refresh_prices(self._wanted)
+        found = Status()
+        if find_due(self._make_situation(lineage, state, now_s), self._policy, found):
+            return False
+        status.problems, status.warnings = found.problems, found.warnings
+        self._check_readiness(head, status)
+        return True
+
+    def _make_situation(self, lineage: Lineage, state: ContractState, now_s: float) -> Situation:
+        version, prices = self.contract.version or 1, self.reader.prices
+        return Situation(lineage, state, version, prices, self._pairs, now_s, self.wall_s())
 
     def _read_head(self) -> Head | None:
         now = self._mono_s()
@@ -258,7 +297,8 @@ class Pusher:
         terms = [hash_terms(document) for document in self._wanted.documents]
         return self.contract.read(terms, self._wanted.pairs, block)
 
-    def _trace(self, state: ContractState) -> Lineage:
+    def _trace(self, state: ContractState, status: Status) -> Lineage | None:
+        """Return the lineage of the contract's epoch, or report why it is unknown."""
         nodes = self.reader.nodes
         responding = [node for node in nodes if not node.epochs_error] or nodes
         views = [node.epochs for node in responding if node.epochs is not None]
@@ -266,14 +306,22 @@ class Pusher:
         if lineage is not None:
             return lineage
         if any(node.epochs_error is None for node in nodes):
-            raise ProblemError("starting", _STARTING)
-        if not views:
-            raise ProblemError("nodes_unavailable", self._describe_failing_nodes())
-        raise ProblemError(
-            "wrong_network",
-            f"no node knows the epoch trusted by contract {self.contract.address}; check that the"
-            " contract and the nodes belong to the same network",
-        )
+            status.add("starting", _STARTING)
+        elif not views:
+            status.add("nodes_unavailable", self._describe_failing_nodes())
+        else:
+            status.add(
+                "wrong_network",
+                f"no node knows the epoch trusted by contract {self.contract.address}; check that"
+                " the contract and the nodes belong to the same network",
+            )
+        return None
+
+    def _can_pay(self, balance: int, head: Head) -> bool:
+        """Return whether `balance` covers the smallest update. Raises RpcError."""
+        if balance >= UPDATE_GAS * self.wallet.fee_max:
+            return True
+        return balance >= UPDATE_GAS * (head.base_fee or self._rpc.read_gas_price())
 
     def _check_readiness(self, head: Head, status: Status) -> None:
         """Report what would keep the next update from being sent, even if none is due."""
@@ -289,11 +337,9 @@ class Pusher:
                 f"the chain's clock is {format_duration(ahead_s)} ahead of this host's, so prices"
                 " may look that much older to consumers; check both clocks",
             )
+        if self._is_unfunded:
+            self._report_funds(status)
         balance = self.balance or 0
-        if balance < UPDATE_GAS * self.wallet.fee_max:
-            fee = head.base_fee or self._rpc.read_gas_price()
-            if balance < UPDATE_GAS * fee:
-                self._report_funds(status)
         if balance < (cost := self.sender.gas * (self._policy.large_move_fee_max or 0)):
             status.add(
                 "low_balance",

@@ -133,7 +133,8 @@ class Sender:
         """Keep the pending transaction alive, and return whether another may be sent now.
 
         `limit` is the higher limit of a large move, which waits for neither a transaction nor a
-        pause that the normal limit has caused.
+        pause that the normal limit has caused. Nothing waits for a transaction with a later round
+        than the due one: that round came from clocks that were ahead, and would block the contract.
         """
         sent, now = self._wallet.sent, self._mono_s()
         if not due:
@@ -142,11 +143,13 @@ class Sender:
         if sent is not None:
             self._check_stuck(sent.hash, now, status)
             is_raised = sent.versions[sent.hash] > self._wallet.fee_max
-            is_outbid = limit is not None and not is_raised and sent.used_at is None
-            if not (self._wallet.is_stuck or is_outbid):
+            steps = self._calls[sent.hash].steps
+            is_ahead = any(name in due and due[name].new < step.new for name, step in steps.items())
+            is_outbid = is_ahead or (limit is not None and not is_raised)
+            if not (self._wallet.is_stuck or (is_outbid and sent.used_at is None)):
                 useful = [  # without any, it would revert
                     due[name]
-                    for name, step in self._calls[sent.hash].steps.items()
+                    for name, step in steps.items()
                     if name in due and due[name].epoch == step.epoch and due[name].old < step.new
                 ]
                 if any(step.is_large or not is_raised for step in useful):

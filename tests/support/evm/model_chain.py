@@ -54,6 +54,8 @@ class ModelChain(BaseProvider):
         #: How many blocks the endpoint is behind, and how old the state of its calls is on top.
         self.lag = self.call_lag = 0
         self.bytes_max = 131_072
+        #: The most gas of a transaction, if it is not the lower of a block's and EIP-7825's.
+        self.transaction_gas_max = 0
         self.has_mempool = True
         #: Transactions that show in the pending block but are not mined before they are evicted.
         self.ignored: set[str] = set()
@@ -204,11 +206,12 @@ class ModelChain(BaseProvider):
         )
         self.received.append(one)
         old = self.pool.get((one.sender, one.nonce))
+        gas_max = self.transaction_gas_max or min(self.gas_limit, 2**24)
         rules = {
             "transaction type not supported": self.base_fee is None and raw.startswith("0x02"),
             "already known": old and old.hash == one.hash,
             "oversized data": len(raw) // 2 > self.bytes_max,
-            "exceeds block gas limit": one.gas > min(self.gas_limit, 2**24),
+            "exceeds block gas limit": one.gas > gas_max,
             "max priority fee per gas higher than max fee per gas": one.tip > one.fee,
             "transaction underpriced": one.tip < self.pool_tip_min,
             "nonce too low": one.nonce < self.blocks[-1].nonces.get(one.sender, 0),

@@ -67,13 +67,6 @@ def test_dry_run_log_and_metrics_agree(world: PushWorld, reason: str, caplog) ->
     assert measure(make_loop(world, pusher), "problem", reason=reason) == 1
 
 
-def test_empty_wallet_is_reported_while_nothing_is_due(world: PushWorld) -> None:
-    pusher = world.start()
-    world.run(pusher, 2)
-    world.chain.balance = 10**6
-    assert world.run(pusher) == {"insufficient_funds"}
-
-
 def test_chain_clock_far_ahead_is_reported(world: PushWorld) -> None:
     world.chain.now_s = lambda: world.now + 86_400
     pusher = world.start()

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.fees import GWEI, Offer, list_offers
+from gossip_price.evm.pusher import IDLE_S
 from gossip_price.evm.wallet import STUCK_S
 from support.evm.evm_rpc import RpcError
-from support.evm.push_world import FEE_MAX, PushWorld
+from support.evm.push_world import FEE_MAX, PushWorld, name_pairs
 
 
 def test_stuck_transaction_is_replaced_with_newest_price_and_higher_fee(world: PushWorld) -> None:
@@ -126,7 +128,7 @@ def test_price_is_resent_after_a_reorganisation(world: PushWorld) -> None:
     world.run(pusher, 2)
     world.chain.reorganise(1, requeue=False)
     assert world.dollars() == 0
-    world.run(pusher)
+    world.run(pusher, seconds=IDLE_S)
     assert world.dollars() == 3000
 
 
@@ -154,6 +156,22 @@ def test_lasting_reverts_back_off_even_with_new_prices(world: PushWorld) -> None
         world.prove(3000 + 100 * minute)
         world.run(pusher, seconds=60)
     assert len(world.chain.list_mined(succeeded=False)) <= 7
+
+
+@pytest.mark.parametrize(
+    ("block_gas", "accepted_gas"), [(10**10, 10**10), (42_005_000, 42_005_000), (30_000_000, 10**9)]
+)
+def test_single_call_gets_its_estimate_whatever_the_caps(
+    make_world, block_gas, accepted_gas
+) -> None:
+    world = make_world(name_pairs(2))
+    chain, following = world.chain, world.hand_over(3600)
+    chain.gas_limit, chain.transaction_gas_max = block_gas, accepted_gas
+    chain.overrides["eth_estimateGas"] = lambda *_: hex(42_000_000)
+    world.prove(3000)
+    assert not world.run(world.start(), 4)
+    assert chain.contract.newest == hash_terms(following.document)
+    assert [one.gas > 42_000_000 for one in chain.received] == 3 * [True], "one call per pair"
 
 
 def test_gas_limit_rises_after_running_out_of_gas(world: PushWorld) -> None:

@@ -5,25 +5,31 @@ from __future__ import annotations
 import argparse
 import sys
 import time
+from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Final
 
 from gossip_price.adapters.network_file import read_network
+from gossip_price.adapters.sources.fetch import make_client
 from gossip_price.cli.push import (
     FAILED,
     REMOTE_ERRORS,
     SUCCESS,
     add_wallet,
+    check_nodes,
     choose_exit_code,
     close_wallet,
     format_error,
     open_wallet,
 )
 from gossip_price.evm.contracts import make_feed_code, make_network_code
+from gossip_price.evm.decimals import DECIMALS_MAX, describe_range, find_loss
 from gossip_price.evm.fees import ETHER
+from gossip_price.evm.node_reader import NodeReader, Wanted
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
-from gossip_price.network.document import DocumentError
+from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
 from gossip_price.ports import SignerError
@@ -57,6 +63,15 @@ def configure(parser: argparse.ArgumentParser) -> None:
         " decimals for a price in ETH or WETH, otherwise 8)",
     )
     parser.add_argument(
+        "--node",
+        action="append",
+        dest="nodes",
+        default=[],
+        metavar="URL",
+        help="HTTP URL of a node, whose prices show whether each feed has enough decimals"
+        " (repeatable; default: print the lowest price that the decimals suit)",
+    )
+    parser.add_argument(
         "--history",
         action="store_true",
         help="keep every price in the contract, at a higher gas cost per update (default: keep each"
@@ -80,11 +95,13 @@ def run(options: argparse.Namespace) -> int:
             raise ValueError(
                 f"--feed: unknown pair {unknown[0]!r}; use one of {', '.join(document.pairs)}"
             )
+        check_nodes(options.nodes)
         web3, wallet = open_wallet(options)
     except (OSError, DocumentError, KeyFormatError, ValueError, SignerError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return choose_exit_code(error)
     try:
+        _check_decimals(options.feed, document, options.nodes)
         code = make_network_code(document, keeps_history=options.history)
         network = _deploy(wallet, code, "PriceNetwork")
         for pair, decimals in options.feed:
@@ -97,6 +114,26 @@ def run(options: argparse.Namespace) -> int:
         close_wallet(web3, wallet)
     print(f"the contract trusts epoch {document.epoch} (0x{document.hash.hex()})", file=sys.stderr)
     return SUCCESS
+
+
+def _check_decimals(
+    feeds: Sequence[tuple[str, int]], document: Document, nodes: Sequence[str]
+) -> None:
+    """Warn about each feed whose decimals are too few for its price, or cannot be checked."""
+    rounded = [(pair, decimals) for pair, decimals in feeds if decimals < DECIMALS_MAX]
+    if not rounded:
+        return
+    with closing(NodeReader(nodes, make_client(), time.time, time.monotonic)) as reader:
+        reader.refresh_prices(Wanted(tuple(dict(rounded)), (document,)))
+    no_price = f"no proven price in epoch {document.epoch}"
+    causes = [f"{one.name}: {one.prices_error or one.unproven or no_price}" for one in reader.nodes]
+    prices, cause = reader.prices, "; ".join(causes) or "no --node is given"
+    for pair, decimals in rounded:
+        if (price := prices.get((document.hash, pair))) is None:
+            advice = describe_range(pair, decimals)
+            print(f"warning: {pair}: cannot check the price ({cause}); {advice}", file=sys.stderr)
+        elif loss := find_loss(pair, decimals, price.price):
+            print(f"warning: {pair}: {loss}", file=sys.stderr)
 
 
 def _deploy(wallet: Wallet, code: bytes, name: str) -> str:
@@ -133,7 +170,9 @@ def _wait(wallet: Wallet, sent: PendingTransaction) -> MinedTransaction:
 def parse_feed(text: str) -> tuple[str, int]:
     """Parse `PAIR[:DECIMALS]` into the pair and its decimals. Raises ArgumentTypeError."""
     pair, _, decimals = text.partition(":")
-    if decimals and not (decimals.isascii() and decimals.isdecimal() and int(decimals) <= 18):
+    if decimals and not (
+        decimals.isascii() and decimals.isdecimal() and int(decimals) <= DECIMALS_MAX
+    ):
         raise argparse.ArgumentTypeError(
             f"invalid feed {text!r}: decimals must be from 0 to 18, as in ETH-USD:8"
         )

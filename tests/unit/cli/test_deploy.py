@@ -1,18 +1,22 @@
-"""`gossip-price deploy` against an endpoint that fails."""
+"""`gossip-price deploy`: failing endpoints, gas limits and the check of decimals."""
 
 from __future__ import annotations
 
 import json
 from pathlib import Path
 
+import httpx
 import pytest
 
 from gossip_price.cli import deploy, run
 from gossip_price.crypto import get_address
-from support.evm.evm_rpc import RpcChain, RpcError, serve
-from support.protocol.networks import make_network
+from gossip_price.evm.decimals import find_loss
+from gossip_price.formats.price_json import make_price
+from support.evm.evm_rpc import RpcChain, RpcError, decode_transaction, serve
+from support.protocol.networks import PAIR, make_network
 
 KEY = 32 * b"\7"
+NETWORK = make_network(4, start=1_500_000_000)
 
 
 class FailingChain(RpcChain):
@@ -33,7 +37,7 @@ class FailingChain(RpcChain):
 @pytest.fixture
 def run_deploy(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(deploy, "_POLL_INTERVAL_S", 0)
-    epochs = {"epochs": [json.loads(make_network(4).document.canonical)]}
+    epochs = {"epochs": [json.loads(NETWORK.document.canonical)]}
     (tmp_path / "network.json").write_text(json.dumps(epochs))
     (tmp_path / "key").write_text(KEY.hex())
     files = ["--key", str(tmp_path / "key"), "--network", str(tmp_path / "network.json")]
@@ -58,3 +62,68 @@ def test_lasting_failure_names_the_transaction(run_deploy, capsys, monkeypatch) 
     assert run_deploy(chain) == 1
     (transaction,) = chain.receipts
     assert f"check whether transaction {transaction} was mined" in capsys.readouterr().err
+
+
+class RefusingChain(FailingChain):
+    """Estimates a billion gas, and records the gas limit of each transaction that it refuses."""
+
+    def __init__(self) -> None:
+        super().__init__(0)
+        self.limits: list[int] = []
+
+    def handle(self, method: str, params: list) -> object:
+        if method == "eth_sendRawTransaction":
+            self.limits.append(decode_transaction(params[0])["gas"])
+            raise RpcError("insufficient funds")
+        return hex(10**9) if method == "eth_estimateGas" else super().handle(method, params)
+
+
+def test_gas_limit_covers_a_large_estimate(run_deploy) -> None:
+    assert run_deploy(chain := RefusingChain()) == 1
+    assert [limit >= 10**9 for limit in chain.limits] == [True]
+
+
+@pytest.mark.parametrize(
+    ("price", "decimals", "effect", "suggested"),
+    [
+        (449 * 10**9, 8, "0.00000044, which is 2.00% low, and moves in steps of 2.23%", 13),
+        (449 * 10**7, 8, "reads as 0, so the feed has no price", 15),
+        (10**14 - 1, 8, "0.00009999, which is 0.01% low", 11),
+        (3000 * 10**18, 0, "3000, which is 0.00% low, and moves in steps of 0.03%", 3),
+        (1, 17, "reads as 0", 18),
+    ],
+)
+def test_suggested_decimals_avoid_the_loss(price, decimals, effect, suggested) -> None:
+    loss = find_loss(PAIR, decimals, price)
+    assert effect in loss
+    assert loss.endswith(f"--feed {PAIR}:{suggested}")
+    assert find_loss(PAIR, suggested, price) is None
+
+
+@pytest.mark.parametrize(
+    ("feed", "served", "warning"),
+    [
+        (PAIR, "0.000000449", f"2.00% low, and moves in steps of 2.23%; use --feed {PAIR}:13"),
+        (f"{PAIR}:11", "0.000000449", None),
+        (PAIR, "3000", "cannot check the price (http://node: "),
+        (PAIR, "", "(http://node: no proven price in epoch 1); 8 decimals suit"),
+        (PAIR, None, "(no --node is given); 8 decimals suit a price of at least 0.0001,"),
+        (f"{PAIR}:18", None, None),
+    ],
+)
+def test_decimals_are_checked_before_paying(run_deploy, capsys, monkeypatch, feed, served, warning):
+    (row,) = NETWORK.rows(NETWORK.signed(0, 449 * 10**9))
+    body = json.dumps({"prices": [make_price(row, NETWORK.document) | {"price": served}]}).encode()
+    transport = httpx.MockTransport(
+        lambda _: httpx.Response(200 if served else 404, stream=httpx.ByteStream(body))
+    )
+    monkeypatch.setattr(deploy, "make_client", lambda: httpx.AsyncClient(transport=transport))
+    nodes = () if served is None else ("--node", "http://node")
+    assert run_deploy(RefusingChain(), "--feed", feed, *nodes) == 1
+    *warnings, _failure = capsys.readouterr().err.splitlines()
+    assert [warning in line for line in warnings] == [True] * bool(warning)
+
+
+def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
+    assert run_deploy(RefusingChain(), "--node", "node:8081") == 2
+    assert "--node: expected one URL" in capsys.readouterr().err

@@ -1,8 +1,12 @@
 """`gossip-price keys` with keystores and remote signers."""
 
 import json
+import re
+import subprocess
+from pathlib import Path
 
 import pytest
+from eth_keyfile import decode_keyfile_json
 
 from gossip_price.adapters.signer import keystore, remote
 from gossip_price.cli import run
@@ -38,6 +42,26 @@ def test_new_keystore_leaves_no_plain_signing_key(keys, tmp_path):
     assert "add --password-file" in keys("show --folder a")
     (tmp_path / "a" / "identity.key").unlink()
     assert "never overwritten" in keys("new --folder a")
+
+
+@pytest.mark.parametrize("own", [None, " pässword \n", "word\r\nsecond line\n"])
+def test_documented_password_files_suit_web3signer(keys, tmp_path, own):
+    page = (Path(__file__).parents[3] / "docs" / "signers.md").read_text()
+    create, copy = re.findall(r"^    (\(umask 077; .*password\))", page, re.MULTILINE)
+    (name,) = re.findall(r"--keystores-password-file (\S+)", page)
+    if own is None:
+        (tmp_path / "password").unlink()
+        subprocess.run(["sh", "-c", create], check=True)
+    else:
+        write_password(tmp_path, own)
+    entry = keys("new --password-file password")
+    subprocess.run(["sh", "-c", copy], check=True)
+    written = json.loads((tmp_path / "signing.json").read_text())
+    for file in (name, "password") if own is None else (name,):
+        # Web3Signer's SecpV3KeystoresBulkLoader uses the whole file.
+        secret = decode_keyfile_json(written, (tmp_path / file).read_bytes())
+        assert format_address(get_address(secret)) == entry["address"]
+        assert keys(f"show --password-file {file}") == entry
 
 
 def test_encrypting_keeps_the_member(keys, tmp_path):

@@ -110,7 +110,7 @@ class _Scan:
         for step in range(steps_max):
             if self._is_done() or time.monotonic() > deadline:
                 break
-            top = await self._find_top()
+            top = self._end if self._end % BUCKET_S else await self._find_top()  # no partial candle
             if self._is_tiered and not self._is_fine:
                 await self._add_stored(self._begin if top is None else top)
             if top is None:

@@ -218,6 +218,8 @@ def recover(digest: bytes, signature: bytes) -> bytes:
         public_key = PublicKey.from_signature_and_message(
             signature[:64] + bytes([v - _ELECTRUM_OFFSET]), digest, hasher=None
         )
+    except (MemoryError, RecursionError):
+        raise  # these say nothing about the signature
     except Exception as error:  # coincurve raises a bare Exception for invalid r and s.
         raise SignatureError("r and s do not recover to a public key") from error
     return compute_address(public_key.format(compressed=False))

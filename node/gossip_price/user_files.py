@@ -72,6 +72,10 @@ class MissingFileError(UserFileError, FileNotFoundError):
     """The file does not exist."""
 
 
+class OversizedFileError(UserFileError):
+    """The file exceeds its size limit."""
+
+
 def read_text(
     path: FilePath,
     *,
@@ -94,7 +98,7 @@ def read_text(
             if not (chunk := file.read(_CHUNK_BYTES)):
                 return decode(bytes(content), path, windows_1252)
             content += chunk
-    raise UserFileError(
+    raise OversizedFileError(
         path, f"larger than the limit of {format_size(limit)}; check that it is the right file"
     )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import importlib
 import re
+import sys
 from collections.abc import Callable, Sequence
 from typing import Final, NoReturn, Protocol
 
@@ -46,6 +47,11 @@ EXTRAS: Final = {
     "simulate": ("local",),
     "feed": ("node",),
 }
+#: What Python raises when it runs out of heap or stack.
+MEMORY_ERRORS: Final = (MemoryError, RecursionError)
+OUT_OF_MEMORY: Final = "out of memory; raise the memory limit, or use a smaller input"
+#: In these commands, exit code 1 means that a price is invalid. Python uses it for any crash.
+_VERIFYING: Final = ("verify", "export")
 
 
 class Command(Protocol):
@@ -84,6 +90,17 @@ def run(arguments: Sequence[str]) -> int:
         is_parquet = (error.name or "").startswith("pyarrow")
         extras = ("parquet",) if is_parquet else EXTRAS.get(chosen, ())
         return report_missing(error, f"gossip-price {chosen}", extras)
+    except Exception as error:
+        # A task group reports its tasks' errors as a group.
+        if ExceptionGroup("", [error]).subgroup(MEMORY_ERRORS) is None:
+            if chosen not in _VERIFYING:
+                raise
+            # A lack of memory also appears as a thread or a library that cannot start.
+            sys.excepthook(type(error), error, error.__traceback__)
+            return 2
+    # Leaving the handler has freed what the command had allocated.
+    print(f"gossip-price {chosen}: {OUT_OF_MEMORY}", file=sys.stderr)
+    return 2
 
 
 def _dispatch(chosen: str, arguments: Sequence[str]) -> int:

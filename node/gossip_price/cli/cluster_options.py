@@ -10,11 +10,12 @@ from collections.abc import Callable
 from typing import Final
 
 from gossip_price.cli.parsers import parse_duration_option
-from gossip_price.recovery.errors import RecoveryError
+from gossip_price.recovery.errors import OversizedError, RecoveryError
 from gossip_price.recovery.kubectl import Kubectl
 
 DONE: Final = 0
 FAILED: Final = 1
+OVERSIZED: Final = 2
 INTERRUPTED: Final = 130
 
 
@@ -68,7 +69,7 @@ def run_reporting(command: str, action: Callable[[], None], interrupted: str) ->
         action()
     except RecoveryError as error:
         say(f"gossip-price {command}: {error}")
-        return FAILED
+        return OVERSIZED if isinstance(error, OversizedError) else FAILED
     except KeyboardInterrupt:
         say(f"gossip-price {command}: interrupted; {interrupted}")
         return INTERRUPTED

@@ -57,7 +57,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.epilog = (
         "Requires kubectl and a running operator. Existing objects are never overwritten, and an"
         " interrupted restore can be repeated. Exit codes: 0 the network is ready; 1 the restore"
-        " was refused or did not finish; 2 invalid options."
+        " was refused or did not finish; 2 invalid options, or a file that exceeds a limit."
     )
 
 

@@ -10,7 +10,7 @@ import signal
 import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
-from concurrent.futures import Future, ProcessPoolExecutor
+from concurrent.futures import Future, ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
 from itertools import islice
@@ -20,6 +20,7 @@ from typing import Final, NoReturn, TypeVar
 JOBS_MAX: Final = 256
 #: The first batches run in this process, because they take about as long as starting a worker.
 INLINE_BATCHES: Final = 8
+_THREAD_CHECK_S: Final = 0.2
 
 _In = TypeVar("_In")
 _Out = TypeVar("_Out")
@@ -113,18 +114,20 @@ def map_in_order(
         yield from map(function, batches)
         return
     try:
+        others = set(threading.enumerate())
         pending = deque([_submit(pool, function, first)])
+        threads = set(threading.enumerate()) - others
         while True:
             try:
                 batch = next(batches)
             except Exception as error:  # includes the end of the input
-                yield from (future.result() for future in pending)
+                yield from (_get_result(future, threads) for future in pending)
                 if isinstance(error, StopIteration):
                     return
                 raise
             pending.append(_submit(pool, function, batch))
             if len(pending) >= 2 * jobs:
-                yield pending.popleft().result()
+                yield _get_result(pending.popleft(), threads)
     except BrokenProcessPool as error:
         raise WorkerError(
             "a worker process ended unexpectedly, possibly for lack of memory; lower --jobs"
@@ -142,6 +145,17 @@ def _submit(pool: ProcessPoolExecutor, function: Callable[[_In], _Out], batch: _
         raise WorkerError(f"cannot start a worker process: {error}; lower --jobs") from error
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
+def _get_result(future: Future[_Out], threads: set[threading.Thread]) -> _Out:
+    """Wait for a result. Python 3.11 would wait forever if the pool's `threads` have crashed."""
+    while any(one.is_alive() for one in threads) and not future.done():
+        wait([future], _THREAD_CHECK_S)
+    if not future.done():
+        for worker in multiprocessing.active_children():
+            worker.kill()
+        raise BrokenProcessPool
+    return future.result()
 
 
 def _exit_with_parent() -> None:

@@ -16,6 +16,7 @@ import msgspec
 from web3.providers import JSONBaseProvider
 from web3.types import RPCEndpoint, RPCResponse
 
+from gossip_price.adapters.http_body import ACCEPT_ENCODING, Body, BodyError
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, USER_AGENT, explain_status
 from gossip_price.evm.redaction import redact_url
 from gossip_price.evm.rpc_errors import Cause, RpcError
@@ -46,7 +47,11 @@ class BoundedProvider(JSONBaseProvider):
         try:
             bundle = os.environ.get("REQUESTS_CA_BUNDLE")
             self._client = httpx.Client(
-                headers={"content-type": "application/json", "user-agent": USER_AGENT},
+                headers={
+                    "content-type": "application/json",
+                    "user-agent": USER_AGENT,
+                    **ACCEPT_ENCODING,
+                },
                 verify=ssl.create_default_context(cafile=bundle) if bundle else True,
                 follow_redirects=True,
                 max_redirects=3,
@@ -71,6 +76,8 @@ class BoundedProvider(JSONBaseProvider):
                 response, body = self._post(request)
             except DISCONNECTS:
                 response, body = self._post(request)
+        except BodyError as error:
+            raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.endpoint_uri)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
             # Only the operating system's message is certain not to quote the peer.
             reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
@@ -93,12 +100,10 @@ class BoundedProvider(JSONBaseProvider):
 
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
         deadline = time.monotonic() + _TIMEOUT_S
-        body = bytearray()
         with self._client.stream("POST", self.endpoint_uri, content=request) as response:
-            for chunk in response.iter_bytes():
-                body += chunk
-                if len(body) > BODY_BYTES_MAX:
-                    raise RpcError(Cause.UNAVAILABLE, f"response exceeds {BODY_BYTES_MAX} bytes")
+            body = Body(response, BODY_BYTES_MAX)
+            for chunk in response.iter_raw():
+                body.add(chunk)
                 if time.monotonic() > deadline:
                     raise RpcError(Cause.UNAVAILABLE, f"no complete response within {_TIMEOUT_S} s")
-        return response, bytes(body)
+        return response, body.finish()

@@ -9,7 +9,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any, BinaryIO, Final
 
-from gossip_price.formats.export_rows import COLUMNS, Cells, find_columns
+from gossip_price.formats.export_rows import COLUMNS, Cells, ExportError, find_columns
+from gossip_price.formats.json_values import ENTRIES_MAX
 from gossip_price.formats.price_json import PriceFormatError
 from gossip_price.user_files import JSON_BYTES_MAX, format_size
 
@@ -17,6 +18,7 @@ from gossip_price.user_files import JSON_BYTES_MAX, format_size
 HEADER_CHARS_MAX: Final = 1 << 16
 #: The `epochs` cell of an export's only row may hold as much as a network file.
 ROW_CHARS_MAX: Final = JSON_BYTES_MAX
+ROW_DELIMITERS_MAX: Final = ENTRIES_MAX
 
 _DELIMITERS: Final = ",;\t|"
 _NAME: Final = re.compile(rf"""[\s"'\ufeff]*({"|".join(COLUMNS)})[\s"']*""", re.IGNORECASE)
@@ -56,9 +58,9 @@ def find_header(start: str) -> tuple[int, str] | None:
 def read_csv(
     chunks: Iterator[str], skipped: int, delimiter: str
 ) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield each row's location and known columns. Raises PriceFormatError."""
+    """Yield each row's location and known columns. Raises ExportError."""
     csv.field_size_limit(ROW_CHARS_MAX)
-    lines = _Lines(chunks)
+    lines = _Lines(chunks, delimiter)
     reader = csv.reader(islice(lines, skipped, None), delimiter=delimiter, skipinitialspace=True)
     line = skipped + 1
     try:
@@ -68,9 +70,10 @@ def read_csv(
         for cells in reader:
             if cells != header and any(map(str.strip, cells)):
                 yield f"line {line}", _to_row(cells, len(header), places, delimiter)
-            lines.row_chars, line = 0, skipped + reader.line_num + 1
+            lines.row_chars = lines.row_delimiters = 0
+            line = skipped + reader.line_num + 1
     except (csv.Error, PriceFormatError) as error:
-        raise PriceFormatError(f"line {line}: {error}") from error
+        raise ExportError(f"line {line}: {error}") from error
 
 
 def _to_row(cells: list[str], width: int, places: dict[str, int], delimiter: str) -> dict[str, Any]:
@@ -104,9 +107,10 @@ def _normalize_number(text: str, delimiter: str) -> str:
 class _Lines:
     """Splits text into lines, and limits the size of the row that they belong to."""
 
-    def __init__(self, chunks: Iterator[str]) -> None:
+    def __init__(self, chunks: Iterator[str], delimiter: str) -> None:
         self._chunks = chunks
-        self.row_chars = 0
+        self._delimiter = delimiter
+        self.row_chars = self.row_delimiters = 0
 
     def __iter__(self) -> Iterator[str]:
         parts: list[str] = []
@@ -127,4 +131,10 @@ class _Lines:
             raise PriceFormatError(
                 f"the row is larger than the limit of {format_size(ROW_CHARS_MAX)}; check for an"
                 " unclosed quote"
+            )
+        self.row_delimiters += part.count(self._delimiter)
+        if self.row_delimiters > ROW_DELIMITERS_MAX:
+            raise PriceFormatError(
+                f"the row exceeds the limit of {ROW_DELIMITERS_MAX:,} delimiters; check that it is"
+                " the right file"
             )

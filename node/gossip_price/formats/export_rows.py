@@ -71,6 +71,10 @@ Cells = tuple[str | int | None, ...]
 """The values of one row in the order of its columns. None is an empty cell."""
 
 
+class ExportError(PriceFormatError):
+    """The input is an export, but its rows cannot be read."""
+
+
 class GivenRow(NamedTuple):
     """An unverified row: its signed content, and the `VALUE_COLUMNS` that a reader sees."""
 

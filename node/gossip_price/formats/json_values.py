@@ -24,6 +24,9 @@ from gossip_price.network.keys import format_address, parse_address
 DECODER: Final = json.JSONDecoder(parse_float=Decimal)
 #: Maximum number of objects, lists and entries in one document. Bounds the memory for decoding.
 ENTRIES_MAX: Final = 5_000_000
+#: Maximum number of objects and lists alone, each of which takes up to 200 bytes. Real documents
+#: have more than 64 bytes of text for each, so they reach the size limit first.
+CONTAINERS_MAX: Final = 1 << 20
 #: Maximum nesting depth. Python's recursion limit does not protect the stack, because importing
 #: web3 raises it to 100,000.
 DEPTH_MAX: Final = 64
@@ -59,14 +62,22 @@ def decode_json(raw: bytes | str) -> Any:
         raise ValueError(describe_json_error(error)) from None
 
 
-def check_limits(text: str) -> None:
-    """Raise ValueError if decoding this JSON would take too much memory or stack."""
+def check_limits(
+    text: str,
+    fix: str = "write a long list of prices as JSON Lines",
+    entries_max: int | None = None,
+) -> None:
+    """Raise ValueError if decoding this JSON would take too much memory or stack.
+
+    `fix` is the advice for a document with too many entries. `entries_max` replaces ENTRIES_MAX.
+    """
     opened = text.count("{") + text.count("[")
-    if opened + text.count(",") > ENTRIES_MAX:
-        raise ValueError(
-            f"exceeds the limit of {ENTRIES_MAX:,} entries in one JSON document; write a long list"
-            " of prices as JSON Lines"
-        )
+    for count, limit, unit in (
+        (opened + text.count(","), entries_max or ENTRIES_MAX, "entries"),
+        (opened, CONTAINERS_MAX, "objects and lists"),
+    ):
+        if count > limit:
+            raise ValueError(f"exceeds the limit of {limit:,} {unit} in one JSON document; {fix}")
     unescaped = text.encode("ascii", "replace").replace(b"\\\\", b"").replace(b'\\"', b"")
     structure = unescaped.translate(None, _NOT_STRUCTURE).replace(b'""', b"")
     brackets = re.sub(rb'(?:"[^"]*"?)++', b"", structure)[: 2 * opened]  # outside strings

@@ -10,16 +10,20 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from itertools import chain
 from pathlib import Path
 from typing import Any, BinaryIO, Final, NamedTuple
 
 from gossip_price.formats.csv_rows import HEADER_CHARS_MAX, find_header, read_csv
-from gossip_price.formats.export_rows import is_row, select_columns
+from gossip_price.formats.export_rows import ExportError, is_row, select_columns
+from gossip_price.formats.parquet_input import read_parquet
 from gossip_price.formats.price_file import list_objects
 from gossip_price.formats.price_json import PriceFormatError
-from gossip_price.user_files import open_stream
+from gossip_price.user_files import format_size, open_stream
+
+#: The limit for each cell of an export except `epochs`. The signatures of 256 members take 45 KB.
+CELL_CHARS_MAX: Final = 128 << 10
 
 _PARQUET_MAGIC: Final = b"PAR1"
 
@@ -41,9 +45,7 @@ def open_records(name: str) -> Iterator[Iterator[Record]]:
     """Open a file, or standard input for `-`. Raises OSError and PriceFormatError."""
     with ExitStack() as stack:
         if file := _open_parquet(name, stack):
-            from gossip_price.formats.parquet_rows import read_parquet  # noqa: PLC0415  # an extra
-
-            yield _to_records(read_parquet(file))
+            yield _to_records(stack.enter_context(closing(read_parquet(file))))
         else:
             yield _read_text(stack.enter_context(open_stream(name)))
 
@@ -56,6 +58,7 @@ def _open_parquet(name: str, stack: ExitStack) -> BinaryIO | None:
             return None
         copy = stack.enter_context(tempfile.TemporaryFile())  # noqa: SIM115  # closed by the stack
         shutil.copyfileobj(sys.stdin.buffer, copy)
+        copy.flush()  # before the decoder's process inherits the buffer
         return copy
     with suppress(OSError):  # `open_stream` explains the error
         if Path(name).is_file():
@@ -80,7 +83,20 @@ def _read_text(chunks: Iterator[str]) -> Iterator[Record]:
 
 def _to_records(rows: Iterator[tuple[str, dict[str, Any]]]) -> Iterator[Record]:
     for place, row in rows:
-        yield Record(place, row, is_row=True, size=sum(map(len, filter(None, row.values()))))
+        size = sum(map(len, filter(None, row.values())))
+        if size > CELL_CHARS_MAX:
+            _check_cells(place, row)
+        yield Record(place, row, is_row=True, size=size)
+
+
+def _check_cells(place: str, row: dict[str, Any]) -> None:
+    """Refuse oversized cells, which would otherwise be copied to workers and stay in caches."""
+    for name, cell in row.items():
+        if name != "epochs" and isinstance(cell, str) and len(cell) > CELL_CHARS_MAX:
+            raise ExportError(
+                f"{place}: {name} is larger than the limit of {format_size(CELL_CHARS_MAX)}; keep"
+                " this cell as it was exported"
+            )
 
 
 def _read_json(chunks: Iterator[str]) -> Iterator[Record]:
@@ -96,5 +112,6 @@ def _read_json(chunks: Iterator[str]) -> Iterator[Record]:
             row = select_columns(value) if is_row(value) else None
         except PriceFormatError as error:
             raise PriceFormatError(f"{place}: {error}") from error
+        _check_cells(place, row or {})
         yield Record(place, row or value, row is not None, size)
         size = 0

@@ -23,6 +23,8 @@ from gossip_price.network.yaml_scalars import ITEM, KEY, correct_type, find_ambi
 VALUES_MAX: Final = 100_000
 CHARACTERS_MAX: Final = 8_000_000
 DEPTH_MAX: Final = 64
+#: YAML 1.1 reads `1:1:1` as a base-60 number, and PyYAML takes quadratic time for a long one.
+COLONS_MAX: Final = 1_000
 
 _LISTED_MAX: Final = 20
 _LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
@@ -33,6 +35,10 @@ _HINTS: Final = {
     r"\xa0": "has a non-breaking space: use an ordinary one",
     r"^```": "is a Markdown fence: remove it",
 }
+
+
+class LimitError(ProblemsError):
+    """The file exceeds a limit."""
 
 
 def load_mapping(text: str) -> dict[str, Any]:
@@ -80,14 +86,18 @@ def _compose(text: str) -> list[Node]:
     if text.lstrip().startswith(("{", "[")):
         # JSON escapes an emoji as a surrogate pair, which libyaml rejects.
         text = _SURROGATE_PAIR.sub(lambda m: json.loads(f'"{m[1]}"') if m[1] else m[0], text)
-    _check_limits(text)
+    check_limits(text)
     documents = [one for one in yaml.compose_all(text, _LOADER) if not one.tag.endswith(":null")]
     if not documents:
         raise _make_error("the file is empty; expected `name: value` lines")
     return documents
 
 
-def _check_limits(text: str) -> None:
+def check_limits(text: str) -> None:
+    """Raise LimitError if loading this YAML would take too much memory, stack or time.
+
+    Raises ProblemsError for an alias without an anchor, and YAMLError for other invalid syntax.
+    """
     values = characters = 0
     # The values, characters and levels that each anchor expands to; None while it is still open.
     anchors: dict[str | None, tuple[int, int, int] | None] = {}
@@ -98,6 +108,8 @@ def _check_limits(text: str) -> None:
         if isinstance(event, yaml.ScalarEvent):
             values, characters = values + 1, characters + len(event.value)
             anchors[event.anchor] = (1, len(event.value), 0)
+            if (event.tag or not event.style) and event.value.count(":") > COLONS_MAX:
+                raise _exceed(f"{COLONS_MAX:,} colons in an unquoted value", event)
         elif isinstance(event, yaml.CollectionStartEvent):
             starts.append((event.anchor, values, characters))
             deepest.append(len(starts))
@@ -125,12 +137,12 @@ def _check_limits(text: str) -> None:
             raise _exceed(f"{DEPTH_MAX} levels of nesting", event)
 
 
-def _exceed(limit: str, event: yaml.Event) -> ProblemsError:
-    return _make_error(
+def _exceed(limit: str, event: yaml.Event) -> LimitError:
+    message = (
         f"exceeds the limit of {limit}, counted with aliases expanded; remove what gossip-price"
-        " does not need from the file",
-        _locate(event),
+        " does not need from the file"
     )
+    return LimitError([Problem(_locate(event), None, message, is_sentence=True)])
 
 
 def _list_resources(node: Node) -> Iterator[tuple[Node, str]]:

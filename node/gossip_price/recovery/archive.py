@@ -7,6 +7,7 @@ direction needs memory or temporary space for the dump.
 from __future__ import annotations
 
 import hashlib
+import io
 import json
 import time
 import zipfile
@@ -21,7 +22,8 @@ from typing import BinaryIO, Final
 import msgspec
 
 from gossip_price import __version__
-from gossip_price.recovery.errors import RecoveryError
+from gossip_price.formats.json_values import check_limits
+from gossip_price.recovery.errors import OversizedError, RecoveryError
 from gossip_price.recovery.kubectl import CHUNK_BYTES, Object, Write
 from gossip_price.recovery.objects import clean
 from gossip_price.user_files import JSON_BYTES_MAX, format_size
@@ -30,6 +32,14 @@ VERSION: Final = 1
 MANIFEST: Final = "manifest.json"
 OBJECTS: Final = "objects.json"
 DUMP: Final = "prices.dump"
+#: The largest network has a few hundred Secrets and ConfigMaps.
+OBJECTS_MAX: Final = 10_000
+#: Lower than for other JSON, because cleaning an object copies it.
+ENTRIES_MAX: Final = 1_000_000
+#: A dump may have the size of `objects.json`, plus this many times that of the archive. `backup`
+#: compresses nothing, and the hashes in a dump leave other tools little to compress.
+EXPANSION_MAX: Final = 100
+_WRONG_FILE: Final = "check that it is an archive of gossip-price backup"
 _FORMAT: Final = "gossip-price-backup"
 #: zipfile reports damage in all of these ways, depending on the field.
 _DAMAGE: Final = (zipfile.BadZipFile, EOFError, OSError, ValueError, RuntimeError, zlib.error)
@@ -98,10 +108,14 @@ class Writer:
 
     def finish(self, objects: Sequence[Object], cluster: str | None, store_id: str | None) -> None:
         """Add the objects and the manifest. Raises RecoveryError."""
-        text = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}, indent=1).encode()
+        text = json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}, indent=1)
         if len(text) > JSON_BYTES_MAX:
             raise RecoveryError(f"the objects exceed the limit of {format_size(JSON_BYTES_MAX)}")
-        self.add(OBJECTS, lambda write: write(text))
+        try:
+            check_limits(text, "reference fewer or smaller ConfigMaps in the spec", ENTRIES_MAX)
+        except ValueError as error:
+            raise RecoveryError(f"{OBJECTS} {error}") from None
+        self.add(OBJECTS, lambda write: write(text.encode()))
         created = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         program, files = f"gossip-price {__version__}", dict(self._files)
         manifest = Manifest(_FORMAT, VERSION, created, program, files, cluster, store_id)
@@ -132,10 +146,16 @@ def read_archive(path: Path) -> Archive:
             raise RecoveryError(
                 f"{path} has no {MANIFEST}; it is incomplete, or not made by gossip-price backup"
             )
-        for name in (MANIFEST, OBJECTS):
-            if sizes.get(name, 0) > JSON_BYTES_MAX:
-                raise ValueError(f"{name} exceeds the limit of {format_size(JSON_BYTES_MAX)}")
-        manifest = _parse_manifest(path, b"".join(_read(path, MANIFEST)))
+        limits = {
+            MANIFEST: CHUNK_BYTES,
+            OBJECTS: JSON_BYTES_MAX,
+            DUMP: JSON_BYTES_MAX + EXPANSION_MAX * path.stat().st_size,
+        }
+        # zipfile never returns more than a file's stated size.
+        for name, limit in limits.items():
+            if sizes.get(name, 0) > limit:
+                raise _exceed(path, f"{name} expands beyond the limit of {format_size(limit)}")
+        manifest = _parse_manifest(path, _read_json(path, MANIFEST))
         for name in sizes.keys() - {MANIFEST, OBJECTS, DUMP}:
             raise ValueError(f"it contains the unexpected file {name[:100]!r}")
         if sorted(archive.namelist()) != sorted({MANIFEST, OBJECTS, *manifest.files}):
@@ -143,7 +163,9 @@ def read_archive(path: Path) -> Archive:
         for name in sizes.keys() - {MANIFEST}:
             if compute_checksum(_read(path, name)) != manifest.files.get(name):
                 raise ValueError(f"the checksum of {name} is wrong")
-        listed = msgspec.json.decode(b"".join(_read(path, OBJECTS)), type=_List)
+        listed = msgspec.json.decode(_read_json(path, OBJECTS), type=_List)
+    if len(listed.items) > OBJECTS_MAX:
+        raise _exceed(path, f"{OBJECTS} exceeds the limit of {OBJECTS_MAX:,} objects")
     dump = None
     if DUMP in sizes:
         dump = Dump(partial(_read, path, DUMP), manifest.files[DUMP], manifest.store_id)
@@ -152,6 +174,19 @@ def read_archive(path: Path) -> Archive:
 
 class _List(msgspec.Struct):
     items: list[Object]
+
+
+def _exceed(path: Path, cause: str) -> OversizedError:
+    return OversizedError(f"{path}: {cause}; {_WRONG_FILE}")
+
+
+def _read_json(path: Path, name: str) -> bytes:
+    raw = b"".join(_read(path, name))
+    try:
+        check_limits(raw.decode("latin-1"), _WRONG_FILE, ENTRIES_MAX)  # the structure is ASCII
+    except ValueError as error:
+        raise OversizedError(f"{path}: {name} {error}") from None
+    return raw
 
 
 def _parse_manifest(path: Path, raw: bytes) -> Manifest:
@@ -173,10 +208,20 @@ def _read(path: Path, name: str) -> Iterator[bytes]:
             yield from iter(partial(file.read, CHUNK_BYTES), b"")
 
 
+class _LimitedReader(io.BufferedReader):
+    """Refuses large reads. zipfile reads the list of files in one, and then builds every entry."""
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        if (size or 0) > CHUNK_BYTES:
+            cause = f"its list of files exceeds the limit of {format_size(CHUNK_BYTES)}"
+            raise _exceed(Path(self.name), cause)
+        return super().read(size)
+
+
 @contextmanager
 def _open(path: Path) -> Iterator[zipfile.ZipFile]:
     try:
-        with zipfile.ZipFile(path) as archive:
+        with _LimitedReader(io.FileIO(path)) as file, zipfile.ZipFile(file) as archive:
             yield archive
     except (*_DAMAGE, msgspec.MsgspecError) as error:
         is_cut = isinstance(error, EOFError) or "not a zip file" in str(error)

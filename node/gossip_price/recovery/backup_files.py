@@ -10,13 +10,20 @@ from typing import Any, Final
 
 import yaml
 
-from gossip_price.network.spec import KIND, SpecError, load_yaml
-from gossip_price.network.strict_yaml import DEPTH_MAX
+from gossip_price.network.problems import ProblemsError
+from gossip_price.network.spec import KIND
+from gossip_price.network.strict_yaml import LimitError, check_limits
 from gossip_price.recovery.archive import Dump, Manifest, compute_checksum, read_archive
-from gossip_price.recovery.errors import RecoveryError
+from gossip_price.recovery.errors import OversizedError, RecoveryError
 from gossip_price.recovery.kubectl import CHUNK_BYTES, Object
 from gossip_price.recovery.objects import KINDS, Contents, clean
-from gossip_price.user_files import JSON_BYTES_MAX, UserFileError, read_text
+from gossip_price.user_files import (
+    YAML_BYTES_MAX,
+    OversizedFileError,
+    UserFileError,
+    format_size,
+    read_text,
+)
 
 _DUMP_MAGIC: Final = b"PGDMP"
 _EXPECTED: Final = (
@@ -101,9 +108,18 @@ def _read_dump(path: Path) -> Iterator[bytes]:
 
 def _read_manifests(path: Path) -> list[Object]:
     try:
-        documents = _parse(read_text(path, limit=JSON_BYTES_MAX))
+        text = read_text(path, limit=YAML_BYTES_MAX)
+        check_limits(text)
+        documents = list(yaml.load_all(text, _Loader))
+    except OversizedFileError:
+        raise OversizedError(
+            f"{path}: manifests are larger than the limit of {format_size(YAML_BYTES_MAX)}; keep"
+            " only the network's objects, or split them into several files"
+        ) from None
+    except LimitError as error:
+        raise OversizedError(f"{path}: {error}") from None
     except (UserFileError, ValueError) as error:
-        cause = error if isinstance(error, SpecError) else _EXPECTED
+        cause = error if isinstance(error, ProblemsError) else _EXPECTED
         raise RecoveryError(f"{path} is not a backup: {cause}") from None
     except yaml.YAMLError as error:
         # The parser's own message quotes the line, which may hold a key.
@@ -116,17 +132,6 @@ def _read_manifests(path: Path) -> list[Object]:
     if not found:
         raise RecoveryError(f"{path} has no PriceNetwork, Secret or ConfigMap; {_EXPECTED}")
     return found
-
-
-def _parse(text: str) -> list[Any]:
-    depth = 0
-    for event in yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
-        depth += isinstance(event, yaml.CollectionStartEvent)
-        depth -= isinstance(event, yaml.CollectionEndEvent)
-        if isinstance(event, yaml.AliasEvent) or depth > DEPTH_MAX:
-            # kubectl writes neither. The parser for a user's own manifest enforces the limits.
-            return [load_yaml(text)]
-    return list(yaml.load_all(text, _Loader))
 
 
 def _list_items(document: Object) -> list[Any]:

@@ -1,7 +1,11 @@
-"""The error of the backup and restore commands."""
+"""The errors of the backup and restore commands."""
 
 from __future__ import annotations
 
 
 class RecoveryError(Exception):
     """A backup or restore failed. The message gives the cause and the fix, and no secret."""
+
+
+class OversizedError(RecoveryError):
+    """A file to restore exceeds a limit."""

@@ -4,6 +4,10 @@ import asyncio
 import json
 
 from gossip_price.cli import run
+from gossip_price.cli.export.output import choose_writer
+from gossip_price.core.proof import Price
+from gossip_price.formats.export_rows import COLUMNS, attach_epochs, make_cells
+from gossip_price.network.keys import format_address
 from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network
 
@@ -20,6 +24,18 @@ REPORTS = [
     for index in range(3)
 ]
 ROWS = [row for network, signed in REPORTS for row in network.rows(signed)]
+
+
+def write(path, rows=ROWS, epochs=EPOCHS):
+    """Export the rows in the format that the path's suffix selects."""
+
+    def to_cells(row):
+        signatures = [(format_address(one), "0x" + signed.hex()) for one, signed in row.signatures]
+        return make_cells(Price(row.id, row.report, row.pair, row.price, row.proof, signatures))
+
+    with path.open("wb") as file:
+        choose_writer(path.name, None)(file, COLUMNS, attach_epochs(map(to_cells, rows), epochs))
+    return path
 
 
 async def export(*arguments):

@@ -3,6 +3,9 @@
 import hashlib
 import json
 import os
+import resource
+import sys
+from pathlib import Path
 
 import pytest
 from cryptography.hazmat.primitives.ciphers import Cipher
@@ -118,6 +121,19 @@ def test_memory_limit_is_reported_before_the_kernel_enforces_it(tmp_path, monkey
         read_keystore(edit(tmp_path, set_cost(n=1 << 18)), PASSWORD.encode())
     (tmp_path / "limit").write_text("max\n")
     assert read_keystore(edit(tmp_path, set_cost()), PASSWORD.encode()) == SECRET
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's memory limits")
+def test_failed_allocation_is_not_a_wrong_password(tmp_path):
+    path = edit(tmp_path, set_cost(n=1 << 20))
+    used = int(Path("/proc/self/statm").read_text().split()[0]) * resource.getpagesize()
+    limits = resource.getrlimit(resource.RLIMIT_AS)
+    resource.setrlimit(resource.RLIMIT_AS, (used + (512 << 20), limits[1]))
+    try:
+        with pytest.raises(KeyFileError, match="needs 1024 MiB of memory"):
+            read_keystore(path, PASSWORD.encode())
+    finally:
+        resource.setrlimit(resource.RLIMIT_AS, limits)
 
 
 @pytest.mark.parametrize("ending", ["", "\n", "\r\n", "\nanother line\n"])

@@ -8,27 +8,13 @@ import pandas as pd
 import pytest
 
 from gossip_price.cli import run, workers
-from gossip_price.cli.export.output import choose_writer
 from gossip_price.cli.verify import files
-from gossip_price.core.proof import Price
 from gossip_price.formats import csv_rows, export_rows
-from gossip_price.formats.export_rows import COLUMNS, attach_epochs, make_cells
-from gossip_price.network.keys import format_address
-from support.export.exported import EPOCHS, ROWS, SECOND, TRUST, verify
+from support.export.exported import ROWS, SECOND, TRUST, verify, write
 from support.protocol.networks import make_network
 
 FORMATS = ("csv", "jsonl", "parquet")
 PROVEN = (0, len(ROWS), set())
-
-
-def write(path, rows=ROWS, epochs=EPOCHS):
-    def to_cells(row):
-        signatures = [(format_address(one), "0x" + signed.hex()) for one, signed in row.signatures]
-        return make_cells(Price(row.id, row.report, row.pair, row.price, row.proof, signatures))
-
-    with path.open("wb") as file:
-        choose_writer(path.name, None)(file, COLUMNS, attach_epochs(map(to_cells, rows), epochs))
-    return path
 
 
 def load(path, **options):

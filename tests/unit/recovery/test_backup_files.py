@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
+import os
 import zipfile
 from contextlib import suppress
 from pathlib import Path
@@ -11,6 +13,7 @@ import pytest
 import yaml
 
 from gossip_price.cli import run
+from gossip_price.recovery import archive as archives
 from gossip_price.recovery.archive import DUMP, MANIFEST, OBJECTS, read_archive
 from gossip_price.recovery.backup_files import read_backup_files
 from gossip_price.recovery.errors import RecoveryError
@@ -83,7 +86,7 @@ def test_altered_archive_is_refused(
     [
         ("", "has no PriceNetwork, Secret or ConfigMap"),
         (f"data: [{KEY}\nx: :", "is not valid YAML at line 2"),
-        ("[" * 2000 + "]" * 2000, "64 levels of nesting"),
+        ("a: *b", "an alias must follow"),
         (json.dumps(make_raw()), "ConfigMap/eth-epochs is missing"),
         (json.dumps(make_raw("--all")), "metadata.name"),
         (json.dumps(make_raw(spec={"keys": {"existing": [{"node": []}]}})), "existing.0.node"),
@@ -105,10 +108,74 @@ def test_unusable_file_is_refused_without_quoting_it(
     assert (expected in error, KEY in error) == (True, False), error
 
 
-def test_deeply_nested_spec_is_refused(tmp_path: Path) -> None:
-    path = save(tmp_path / "eth.zip", [make_raw(spec={"x": json.loads("[" * 300 + "]" * 300)})])
-    with pytest.raises(RecoveryError, match="invalid object"):
-        read_archive(path)
+def compress(path: Path, files: dict[str, bytes]) -> Path:
+    """Write a compressed archive with correct checksums, as a user who zips one again does."""
+    files = {OBJECTS: b'{"items": []}'} | files
+    sums = {k: {"size": len(v), "sha256": hashlib.sha256(v).hexdigest()} for k, v in files.items()}
+    manifest = {"format": "gossip-price-backup", "version": 1, "created": "", "program": ""}
+    files = {MANIFEST: json.dumps(manifest | {"files": sums}).encode()} | files
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return path
+
+
+@pytest.mark.parametrize(
+    ("name", "part", "count", "expected"),
+    [
+        (OBJECTS, b"{},", 500_001, "objects.json exceeds the limit of 1,000,000 entries"),
+        (OBJECTS, b"{},", 10_000, "objects.json exceeds the limit of 10,000 objects"),
+        (OBJECTS, b"[", 64, "limit of 64 levels of nesting"),
+        (OBJECTS, b" ", 2 << 20, "objects.json expands beyond the limit of 2 MiB"),
+        (MANIFEST, b" ", 1 << 20, "manifest.json expands beyond the limit of 1 MiB"),
+        (DUMP, b" ", 4 << 20, "prices.dump expands beyond the limit"),
+    ],
+)
+def test_oversized_archive_exits_with_2(name, part, count, expected, tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(archives, "JSON_BYTES_MAX", 2 << 20)
+    path = compress(tmp_path / "eth.zip", {name: b'{"items": [%b{}]}' % (part * count)})
+    assert run(["restore", str(path), "--check"]) == 2
+    assert expected in capsys.readouterr().err
+
+
+def test_long_list_of_files_is_not_read(tmp_path: Path, capsys: Capture) -> None:
+    path = compress(tmp_path / "eth.zip", {f"{number:060000}": b"" for number in range(20)})
+    assert run(["restore", str(path), "--check"]) == 2
+    assert "its list of files exceeds the limit of 1 MiB" in capsys.readouterr().err
+
+
+def test_dump_may_be_larger_than_any_other_file(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(archives, "JSON_BYTES_MAX", 1_000)
+    content = os.urandom(1 << 20) + bytes(2 << 20)
+    dump = read_archive(compress(tmp_path / "eth.zip", {DUMP: content})).dump
+    assert dump is not None
+    assert b"".join(dump.read()) == content
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("#" * (5 << 20), "larger than the limit of 4 MiB; keep only the network's objects"),
+        (f"- &a [{'x,' * 999}x]\n" + "- *a\n" * 100, "100,000 keys and values"),
+        ("[" * 2000 + "]" * 2000, "64 levels of nesting"),
+        ("a: " + "1:" * 1001 + "1", "1,000 colons"),
+        ("a: !!int '" + "1:" * 1001 + "1'", "1,000 colons"),
+    ],
+    ids=range(5),
+)
+def test_oversized_manifests_exit_with_2(
+    tmp_path: Path, capsys: Capture, text: str, expected: str
+) -> None:
+    (path := tmp_path / "file").write_text(text)
+    assert run(["restore", str(path), "--check"]) == 2
+    assert expected in capsys.readouterr().err
+
+
+def test_archive_that_a_restore_would_refuse_is_not_written(tmp_path: Path) -> None:
+    with pytest.raises(RecoveryError, match="64 levels of nesting"):
+        save(tmp_path / "eth.zip", [make_raw(spec={"x": json.loads("[" * 300 + "]" * 300)})])
 
 
 def test_manifests_of_kubectl_and_a_dump_override_the_archive(tmp_path: Path) -> None:

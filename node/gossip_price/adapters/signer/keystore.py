@@ -6,6 +6,7 @@ eth-keyfile does the cryptography but trusts its input, so the file is validated
 from __future__ import annotations
 
 import json
+import mmap
 import os
 import stat
 import sys
@@ -169,11 +170,20 @@ def _check_scrypt(path: Path, cost: _Scrypt) -> None:
             f" n·r·p at most {_SCRYPT_WORK_MAX}",
             remedy="encrypt the key again with standard parameters",
         )
+    size = 128 * cost.n * cost.r
+    try:
+        # scrypt reports a failed allocation with the same exception as a wrong password.
+        mmap.mmap(-1, size, mmap.MAP_PRIVATE).close()
+    except OSError:
+        raise KeyFileError(
+            f"decrypting keystore {path} needs {size // MIB} MiB of memory, which is not available",
+            remedy="raise the memory limit",
+        ) from None
     # The kernel would kill the process without any message.
     for file in MEMORY_LIMIT_FILES:
         with suppress(OSError, ValueError):  # no such file, or `max`
             resident_pages = int(Path("/proc/self/statm").read_text().split()[1])
-            needed = 128 * cost.n * cost.r + resident_pages * os.sysconf("SC_PAGE_SIZE")
+            needed = size + resident_pages * os.sysconf("SC_PAGE_SIZE")
             if (limit := int(file.read_text())) < needed:
                 raise KeyFileError(
                     f"decrypting keystore {path} needs {needed // MIB + 1} MiB of memory, but this"

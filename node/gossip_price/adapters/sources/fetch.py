@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import re
 import ssl
-import zlib
 from collections.abc import Mapping
 from contextlib import aclosing, suppress
 from datetime import UTC, datetime
@@ -22,6 +21,7 @@ from typing import Any, Final, NamedTuple
 import httpx
 
 from gossip_price import __version__
+from gossip_price.adapters.http_body import ACCEPT_ENCODING, Body, BodyError, BodyTooLargeError
 from gossip_price.adapters.sources.response import SourceError, show
 from gossip_price.authorities import load_authorities
 
@@ -88,7 +88,7 @@ class _Client(httpx.AsyncClient):
         super().__init__(
             headers={
                 "accept": "application/json",
-                "accept-encoding": "gzip",
+                **ACCEPT_ENCODING,
                 "user-agent": USER_AGENT,
             },
             # Reject cookies, because a server could set a new one each round and grow the jar
@@ -204,25 +204,11 @@ def _parse_retry_after_s(header: str) -> int:
 
 
 async def _read_body(response: httpx.Response) -> bytes:
-    """Read and decompress a response body, enforcing BODY_BYTES_MAX.
-
-    Decompression is done here because httpx inflates each chunk in full, and 64 KiB of gzip can
-    expand to 64 MiB.
-    """
-    encoding = response.headers.get("content-encoding", "identity").strip().lower()
-    if encoding not in ("identity", "gzip", "x-gzip", "deflate"):
-        raise SourceError("encoding", f"unsupported content encoding {encoding[:60]!a}")
-    inflate = None if encoding == "identity" else zlib.decompressobj(wbits=47)  # gzip or zlib
-    body = bytearray()
-    received = 0
-    async for chunk in response.aiter_raw():
-        received += len(chunk)
-        try:
-            body += inflate.decompress(chunk, BODY_BYTES_MAX + 1 - len(body)) if inflate else chunk
-        except zlib.error as error:
-            raise SourceError("encoding", str(error)) from None
-        if max(len(body), received) > BODY_BYTES_MAX:
-            raise SourceError("too_large", f"the response exceeds {BODY_BYTES_MAX} bytes")
-    if inflate is not None and not inflate.eof:
-        raise SourceError("encoding", "the compressed body is truncated")
-    return bytes(body)
+    try:
+        body = Body(response, BODY_BYTES_MAX)
+        async for chunk in response.aiter_raw():
+            body.add(chunk)
+        return body.finish()
+    except BodyError as error:
+        reason = "too_large" if isinstance(error, BodyTooLargeError) else "encoding"
+        raise SourceError(reason, str(error)) from None

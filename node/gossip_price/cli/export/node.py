@@ -11,6 +11,7 @@ from typing import Any, Final
 import httpx
 import msgspec
 
+from gossip_price.adapters.http_body import ACCEPT_ENCODING, BodyError, read_body
 from gossip_price.cli.verify.result import Failure, UncheckableError, make_printable
 from gossip_price.cli.verify.stored import Selection, Stored
 from gossip_price.cli.verify.trust import Trust, require_trust
@@ -18,7 +19,7 @@ from gossip_price.formats import rfc3339
 from gossip_price.formats.json_values import decode_json, get_field
 from gossip_price.formats.price_json import read_epochs, read_price
 from gossip_price.legacy.trust import Epochs
-from gossip_price.user_files import JSON_BYTES_MAX, format_size
+from gossip_price.user_files import JSON_BYTES_MAX
 
 TIMEOUT_S: Final = 30.0
 #: How often to send a request that the node answers with 429 or 503.
@@ -41,7 +42,7 @@ class _Page(msgspec.Struct):
 def open_node(url: str, trust: Trust) -> Iterator[NodeReader]:
     """Read a node's epochs. Raises UncheckableError."""
     # Ignore proxy settings, because the node is usually local or behind a port-forward.
-    with httpx.Client(timeout=TIMEOUT_S, trust_env=False) as client:
+    with httpx.Client(headers=ACCEPT_ENCODING, timeout=TIMEOUT_S, trust_env=False) as client:
         yield NodeReader(client, (url if "://" in url else f"http://{url}").rstrip("/"), trust)
 
 
@@ -122,21 +123,14 @@ class NodeReader:
         raise UncheckableError(f"{self.place}: status {response.status_code} ({detail}); {fix}")
 
     def _request(self, url: str, query: dict[str, Any]) -> tuple[httpx.Response, bytes]:
-        body = bytearray()
         try:
             with self._client.stream("GET", url, params=query) as response:
-                for piece in response.iter_bytes():
-                    body += piece
-                    if len(body) > JSON_BYTES_MAX:
-                        raise UncheckableError(
-                            f"{self.place}: a response exceeds {format_size(JSON_BYTES_MAX)}"
-                        )
-        except (httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
+                return response, read_body(response, JSON_BYTES_MAX)
+        except (BodyError, httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
             raise UncheckableError(
                 f"{self.place}: {make_printable(error) or type(error).__name__}; check that --url"
                 " is the HTTP address of a running node, such as http://127.0.0.1:8081"
             ) from error
-        return response, bytes(body)
 
     @contextmanager
     def _parsing(self) -> Iterator[None]:

@@ -13,6 +13,7 @@ from typing import Any, Final
 import httpx
 import msgspec
 
+from gossip_price.adapters.http_body import ACCEPT_ENCODING, BodyError, read_body
 from gossip_price.network.status_response import Status, make_status_decoder
 
 #: Maximum response size. A network of 256 members produces about 1 MB.
@@ -171,7 +172,7 @@ def fetch_overview(url: str) -> Overview:
     if "://" not in base:
         base = f"http://{base}"
     # Ignore proxy settings, because the node is usually local or behind a port-forward.
-    with httpx.Client(timeout=TIMEOUT_S, trust_env=False) as client:
+    with httpx.Client(headers=ACCEPT_ENCODING, timeout=TIMEOUT_S, trust_env=False) as client:
         network, status = (_get(client, base + path) for path in _PATHS)
     try:
         return Overview(
@@ -191,14 +192,8 @@ def _get(client: httpx.Client, url: str) -> bytes:
         if any(letter.isspace() for letter in url):
             raise ValueError("the URL contains whitespace")
         with client.stream("GET", url) as response:
-            data = b""
-            for piece in response.iter_bytes():
-                data += piece
-                if len(data) > RESPONSE_BYTES_MAX:
-                    raise UnreachableError(
-                        f"{url}: the response exceeds {RESPONSE_BYTES_MAX} bytes"
-                    )
-    except (httpx.InvalidURL, httpx.UnsupportedProtocol, ValueError) as error:
+            data = read_body(response, RESPONSE_BYTES_MAX)
+    except (BodyError, httpx.InvalidURL, httpx.UnsupportedProtocol, ValueError) as error:
         raise UnreachableError(
             f"{url}: {error}; set --url to a node's HTTP address, such as http://127.0.0.1:8081"
         ) from error

@@ -12,6 +12,7 @@ import json
 import sys
 from typing import Final
 
+from gossip_price.cli import MEMORY_ERRORS, OUT_OF_MEMORY
 from gossip_price.cli.parsers import parse_duration_option, parse_first_round
 from gossip_price.cli.verify.files import check_file
 from gossip_price.cli.verify.result import (
@@ -97,16 +98,20 @@ def run(options: argparse.Namespace) -> int:
         with exiting_cleanly():
             _check(options, check)
     except (UncheckableError, WorkerError) as error:
-        if options.json:
-            print(json.dumps({"proven": None, "error": str(error)}))
-        else:
-            print(f"gossip-price verify: could not check: {error}", file=sys.stderr)
-        return UNDECIDED
+        problem = str(error)
+    except MEMORY_ERRORS:
+        problem = OUT_OF_MEMORY
     except KeyboardInterrupt:
         print("gossip-price verify: interrupted before all prices were checked", file=sys.stderr)
         return UNDECIDED
-    print(json.dumps(check.to_mapping()) if options.json else check.to_text())
-    return check.exit_code
+    else:
+        print(json.dumps(check.to_mapping()) if options.json else check.to_text())
+        return check.exit_code
+    if options.json:
+        print(json.dumps({"proven": None, "error": problem}))
+    else:
+        print(f"gossip-price verify: could not check: {problem}", file=sys.stderr)
+    return UNDECIDED
 
 
 def _check_current_options(options: argparse.Namespace) -> None:

@@ -19,9 +19,8 @@ from gossip_price.cli.verify.result import (
     StopError,
     UncheckableError,
 )
-from gossip_price.cli.verify.trust import Trust
+from gossip_price.cli.verify.trust import Trust, collect_epochs
 from gossip_price.cli.workers import make_batches, map_in_order
-from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.proof import Price, UnprovenError, verify_price
 from gossip_price.formats.export_rows import GivenRow, check_shown, read_epochs_cell, read_row
 from gossip_price.formats.format1_json import read_any_price
@@ -32,7 +31,6 @@ from gossip_price.formats.records import Record, open_records
 from gossip_price.legacy.prices import Format1Price, verify_format1
 from gossip_price.legacy.trust import AnyDocument, Epochs, MixedEpochBook
 
-EPOCHS_MAX: Final = 10_000
 BATCH_ROWS: Final = 500
 _BATCH_CHARS: Final = 2 << 20
 #: With --current, each price is held in memory until all epochs have been read.
@@ -154,7 +152,7 @@ class _FileEpochs:
         """Keep a record's epochs. Return True if no later record can change its result."""
         fields = record.fields
         if record.is_row:
-            cell = fields.get("epochs") or None
+            cell = fields.pop("epochs", None) or None  # may be large, and no worker needs it
             if cell is not None and cell != self._last_cell:
                 self._add(parse_object(record.place, fields, lambda _: read_epochs_cell(cell)))
                 self._last_cell = cell
@@ -172,15 +170,8 @@ class _FileEpochs:
         return False
 
     def _add(self, epochs: Epochs) -> None:
-        merge_epochs(self.found, epochs)
+        collect_epochs(self.found, epochs)
         self._by_hash |= {"0x" + document.hash.hex(): document for document in epochs}
-        if len(self._by_hash) > EPOCHS_MAX:
-            raise PriceFormatError(f"more than {EPOCHS_MAX} epochs; split the input")
-        if any(len(self.found[one] or ()) > HANDOVER_SIGNATURES_MAX for one in epochs):
-            raise PriceFormatError(
-                f"a handover has more than {HANDOVER_SIGNATURES_MAX} signatures; keep the epochs"
-                " as they were exported"
-            )
 
 
 def _get_epoch(record: Record) -> str:

@@ -6,18 +6,20 @@ import argparse
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from gossip_price.adapters.network_file import parse_documents
 from gossip_price.cli.verify.result import UncheckableError
-from gossip_price.core.epoch_book import merge_epochs
+from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.proof import UnprovenError
-from gossip_price.formats.export_rows import read_epochs_cell
+from gossip_price.formats.export_rows import ExportError, read_epochs_cell
 from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.price_json import PriceFormatError, read_epochs
 from gossip_price.formats.records import open_records
 from gossip_price.legacy.trust import Epochs, MixedEpochBook
 from gossip_price.user_files import JSON_BYTES_MAX, UserFileError, read_text
+
+EPOCHS_MAX: Final = 10_000
 
 
 class Trust(NamedTuple):
@@ -76,6 +78,18 @@ def read_trust(options: argparse.Namespace) -> Trust:
     return Trust(dict.fromkeys(documents) | epochs, {document.hash for document in documents})
 
 
+def collect_epochs(found: Epochs, epochs: Epochs) -> None:
+    """Merge `epochs` into those `found` in one file so far. Raises PriceFormatError at a limit."""
+    merge_epochs(found, epochs)
+    if len(found) > EPOCHS_MAX:
+        raise PriceFormatError(f"more than {EPOCHS_MAX} epochs; split the input")
+    if any(len(found[one] or ()) > HANDOVER_SIGNATURES_MAX for one in epochs):
+        raise PriceFormatError(
+            f"a handover has more than {HANDOVER_SIGNATURES_MAX} signatures; keep the epochs as"
+            " they were exported"
+        )
+
+
 def _read_exported(name: str) -> Epochs:
     """Return the epochs in an export, or none if the file is not one."""
     epochs: Epochs = {}
@@ -89,9 +103,9 @@ def _read_exported(name: str) -> Epochs:
                 if not is_export:
                     break
                 if record.is_row:
-                    merge_epochs(epochs, read_epochs_cell(record.fields.get("epochs") or None))
-        except PriceFormatError:
-            if is_export:
+                    collect_epochs(epochs, read_epochs_cell(record.fields.get("epochs") or None))
+        except PriceFormatError as error:
+            if is_export or isinstance(error, ExportError):
                 raise
     if is_export and not epochs:
         raise ValueError("this export has no epochs; pass the file as it was exported")

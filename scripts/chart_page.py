@@ -16,13 +16,12 @@ from typing import Any
 
 import yaml
 
-from gossip_price_operator.rbac import CLUSTER, NETWORKS, OWN
+from gossip_price_operator.rbac import NETWORKS, OWN
 
 VALUES = Path(__file__).parents[1] / "charts" / "gossip-price" / "values.yaml"
 WHERE = {
     "Watched namespaces": NETWORKS,
     "Operator's namespace": OWN,
-    "Cluster, if all namespaces are watched": CLUSTER,
 }
 
 

@@ -518,6 +518,10 @@ ROWS: Final = (
                 (
                     Query("gossip_price_operator_network_ready == 0", "{{network}} not ready"),
                     Query("gossip_price_operator_network_stalled == 1", "{{network}} stalled"),
+                    Query(
+                        "min by (watched_namespace) (gossip_price_operator_watch_up) == 0",
+                        "namespace {{watched_namespace}} not watched",
+                    ),
                 ),
             ),
             Panel(

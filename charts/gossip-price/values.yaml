@@ -100,9 +100,9 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 
-# -- Timing of the readiness probe, which fails if watches break or the API server stops responding.
+# -- Timing of the readiness probe, which fails while a watch is down or the API server stops responding.
 readinessProbe: {periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}
-# -- Timing of the liveness probe, which fails if a reconciliation hangs.
+# -- Timing of the liveness probe, which fails if a reconciliation hangs or a watch is no longer retried.
 livenessProbe: {periodSeconds: 20, timeoutSeconds: 5, failureThreshold: 3}
 
 # -- Extra labels for every object in the chart except the CRD.

@@ -5,38 +5,34 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import random
 import signal
 import sys
 import threading
-from dataclasses import dataclass
+from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
 import aiohttp
-import kopf
 from aiohttp import web
 
-from gossip_price_operator.handlers import Mark, NoMemories, configure, make_registry
+from gossip_price_operator.handlers import start_watches
 from gossip_price_operator.health import HealthReader
 from gossip_price_operator.kube import Kube, NoClusterError
 from gossip_price_operator.lease import Leadership
 from gossip_price_operator.logs import configure_logs
-from gossip_price_operator.metrics import OperatorMetrics
-from gossip_price_operator.metrics import make_registry as make_metrics_registry
+from gossip_price_operator.metrics import OperatorMetrics, make_registry
 from gossip_price_operator.probes import make_probes
 from gossip_price_operator.reconcile import Reconciler
 from gossip_price_operator.settings import DEPRECATED, Settings, SettingsError, load_settings
+from gossip_price_operator.watch_health import WatchHealth
 from gossip_price_operator.work_queue import Workers
 
 log = logging.getLogger("gossip_price_operator")
 
 _BAD_SETTINGS: Final = 2
-#: Initial backoff before a failed watch is restarted.
-_BACKOFF_FIRST_S: Final = 1.0
-_BACKOFF_MAX_S: Final = 10.0
-#: How long to wait for kopf to stop. It only watches, so it has no work to finish.
-_KOPF_STOP_TIMEOUT_S: Final = 3.0
+#: The process exits this long after shutdown begins, even if a DNS lookup or a task still blocks.
+SHUTDOWN_TIMEOUT_S: Final = 10.0
 
 
 def main() -> int:
@@ -63,10 +59,10 @@ def main() -> int:
 
 async def run(settings: Settings) -> None:
     """Run the operator until SIGTERM or SIGINT, and propagate any component's failure."""
-    stop = asyncio.Event()
+    stop, loop = asyncio.Event(), asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, stop.set)
-    registry = make_metrics_registry()
+        loop.add_signal_handler(number, stop.set)
+    registry = make_registry()
     metrics = OperatorMetrics(registry)
     async with (
         Kube.connect(metrics.count_request) as kube,
@@ -88,31 +84,35 @@ async def run(settings: Settings) -> None:
             identity=settings.identity,
             duration_s=settings.lease_duration_s,
         )
-        watches = _Watches()
+        watches = WatchHealth(settings.namespaces, partial(_call_in, loop, workers.mark_all))
         probes = web.AppRunner(
             make_probes(
-                workers.find_stuck,
+                lambda now_s: workers.find_stuck(now_s) or watches.find_dead(),
                 lambda: max(kube.last_response_s, lease_kube.last_response_s),
                 registry,
-                lambda: watches.problem,
+                watches.find_problem,
             ),
             access_log=None,
         )
         metrics.show_active(lambda: leadership.is_held)
+        metrics.show_watches(watches)
         await probes.setup()
         await web.TCPSite(probes, *settings.http_address).start()
-        watching = asyncio.create_task(_watch(settings, workers, watches))
+        # Standby replicas also watch, so that they can take over immediately.
+        start_watches(settings, partial(_call_in, loop, workers.mark), watches)
         leader_tasks = [
             asyncio.create_task(leadership.run()),
             asyncio.create_task(_lead(leadership, workers, metrics)),
         ]
         try:
-            await _wait_for_shutdown(stop, watching, *leader_tasks)
+            await _wait_for_shutdown(stop, *leader_tasks)
         finally:
+            deadline = threading.Timer(SHUTDOWN_TIMEOUT_S, os._exit, [1])
+            deadline.daemon = True
+            deadline.start()
             await _cancel(*leader_tasks)
             await workers.stop()
             await leadership.release()
-            await _cancel(watching)
             await probes.cleanup()
 
 
@@ -128,74 +128,12 @@ async def _lead(leadership: Leadership, workers: Workers, metrics: OperatorMetri
         metrics.forget_all()
 
 
-@dataclass
-class _Watches:
-    """Health of the API watches. `problem` describes the last failure, or is None if healthy."""
-
-    problem: str | None = None
-
-    def clear(self) -> None:
-        self.problem = None
-
-
-async def _watch(settings: Settings, workers: Workers, watches: _Watches) -> None:
-    """Run kopf's API watches, and restart them with backoff whenever they stop.
-
-    Standby replicas also watch, so that they can take over immediately. kopf exits on any
-    unexpected response and then cancels every other task in its event loop, so it gets a separate
-    thread and loop.
-    """
-    loop = asyncio.get_running_loop()
-
-    def mark(namespace: str, name: str, is_change: bool) -> None:
-        loop.call_soon_threadsafe(partial(workers.mark, namespace, name, is_change=is_change))
-
-    pause_s = _BACKOFF_FIRST_S
-    while True:
-        stop, started_s = threading.Event(), loop.time()
-        watching = loop.run_in_executor(None, _run_kopf, settings, mark, stop)
-        # A broken watch fails quickly, so one that survives this long counts as healthy.
-        recovery = loop.call_later(_BACKOFF_MAX_S, watches.clear)
-        try:
-            await asyncio.shield(watching)
-            watches.problem = "the API watches stopped"
-            log.warning("the API watches stopped; restarting in %.0f s", pause_s)
-        except asyncio.CancelledError:
-            stop.set()
-            await asyncio.wait([watching], timeout=_KOPF_STOP_TIMEOUT_S)
-            raise
-        except Exception as error:
-            watches.problem = f"the API watches failed: {str(error) or type(error).__name__}"
-            log.warning("the API watches failed; restarting in %.0f s", pause_s, exc_info=True)
-        finally:
-            recovery.cancel()
-        failed_quickly = loop.time() - started_s < _BACKOFF_MAX_S
-        await asyncio.sleep(pause_s * (1 + random.random()))  # noqa: S311 - jitter
-        pause_s = min(_BACKOFF_MAX_S, pause_s * 2) if failed_quickly else _BACKOFF_FIRST_S
-
-
-def _run_kopf(settings: Settings, mark: Mark, stop: threading.Event) -> None:
-    asyncio.run(_operate(settings, mark, stop))
-
-
-async def _operate(settings: Settings, mark: Mark, stop: threading.Event) -> None:
-    kopf_settings = kopf.OperatorSettings()
-    configure(kopf_settings, all_namespaces=not settings.namespaces)
-    try:
-        await kopf.operator(
-            registry=make_registry(mark),
-            settings=kopf_settings,
-            memories=NoMemories(),
-            standalone=True,
-            # Without an identity kopf looks up the user name, which a numeric UID may lack.
-            identity=settings.identity,  # type: ignore[arg-type] # its type is not exported
-            clusterwide=not settings.namespaces,
-            namespaces=settings.namespaces,
-            stop_flag=stop,
-        )
-    finally:
-        # kopf waits for this flag in an executor thread, which would block the loop's shutdown.
-        stop.set()
+def _call_in(
+    loop: asyncio.AbstractEventLoop, function: Callable[..., None], *args: object, **kwargs: object
+) -> None:
+    """Call `function` in `loop` from kopf's thread, which outlives that loop at shutdown."""
+    with suppress(RuntimeError):
+        loop.call_soon_threadsafe(partial(function, *args, **kwargs))
 
 
 async def _wait_for_shutdown(stop: asyncio.Event, *parts: asyncio.Task[None]) -> None:

@@ -362,7 +362,7 @@ def _explain(operation: str, error: Any) -> KubeError:
         kind = ConflictError
     elif status in (400, 403, 422) or _UNTYPED in message:
         kind = RefusedError
-    return kind(operation, status, message, _read_retry(error.headers))
+    return kind(operation, status, message, read_retry_after(error.headers))
 
 
 def _read_message(error: Any) -> str:
@@ -375,6 +375,7 @@ def _read_message(error: Any) -> str:
     return f"{error.status} {str(summary).strip()[:1_000]}"
 
 
-def _read_retry(headers: Any) -> float | None:
+def read_retry_after(headers: Any) -> float | None:
+    """Return the delay that a response's Retry-After header requests, up to a minute."""
     text = (headers or {}).get("Retry-After", "")
     return min(float(text), 60.0) if str(text).isdecimal() else None

@@ -18,3 +18,5 @@ def configure_logs(
     # kopf logs every handler call at info level, which would drown the reconciliation results.
     if level != "debug":
         logging.getLogger("kopf").setLevel(logging.WARNING)
+        # This logger repeats at every retry what `watch_health` logs once.
+        logging.getLogger("kopf._cogs.clients.watching").setLevel(logging.CRITICAL)

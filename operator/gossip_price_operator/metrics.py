@@ -7,6 +7,7 @@ operator's own pod. Only the leader exports per-network series, and only while t
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from importlib.metadata import version
 from typing import Final, NamedTuple
 
@@ -22,6 +23,7 @@ from prometheus_client import (
 )
 
 from gossip_price_operator.values import Outcome
+from gossip_price_operator.watch_health import WatchHealth
 
 #: A steady-state reconciliation takes a dozen requests. With unresponsive nodes or a slow API
 #: server it takes seconds.
@@ -60,6 +62,12 @@ _REQUESTS: Final = Declared(
     "Kubernetes API requests, by response code (0: no response).",
     ("method", "kind", "code"),
 )
+_WATCH_UP: Final = Declared(
+    "gauge",
+    "gossip_price_operator_watch_up",
+    "Whether the watch of a kind in a namespace (`*`: all) works (1) or not (0).",
+    ("watched_namespace", "kind"),
+)
 _READY: Final = Declared(
     "gauge",
     "gossip_price_operator_network_ready",
@@ -91,6 +99,7 @@ FAMILIES: Final = (
     _RECONCILE_SECONDS,
     _ERRORS,
     _REQUESTS,
+    _WATCH_UP,
     _READY,
     _STALLED,
     *_BACKUP,
@@ -113,6 +122,9 @@ class OperatorMetrics:
             _REQUESTS.name, _REQUESTS.description, _REQUESTS.labels, registry=registry
         )
         self._active = Gauge(_ACTIVE.name, _ACTIVE.description, registry=registry)
+        self._watch_up = Gauge(
+            _WATCH_UP.name, _WATCH_UP.description, _WATCH_UP.labels, registry=registry
+        )
         self._ready = Gauge(*ready, registry=registry)
         self._stalled = Gauge(*stalled, registry=registry)
         self._backup = [
@@ -125,6 +137,12 @@ class OperatorMetrics:
     def show_active(self, is_active: Callable[[], bool]) -> None:
         """Set the callback that reports at each scrape whether this replica is the leader."""
         self._active.set_function(is_active)
+
+    def show_watches(self, health: WatchHealth) -> None:
+        """Export one series per watch, which is evaluated at each scrape."""
+        for watch in health.watches.values():
+            series = self._watch_up.labels(watch.namespace or "*", watch.kind.kind)
+            series.set_function(partial(health.is_up, watch))
 
     def count_request(self, method: str, kind: str, code: int) -> None:
         """Count a Kubernetes API request by method, kind and response code."""

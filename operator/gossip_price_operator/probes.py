@@ -1,7 +1,8 @@
 """The operator's HTTP endpoints: `/livez`, `/readyz` and `/metrics`.
 
-Liveness checks that no reconciliation is stuck. Readiness checks that the API server responds and
-the watches work. A standby replica passes both.
+Liveness fails only for what a restart fixes: a stuck reconciliation or a dead watch. Readiness also
+fails while the API server does not respond or any watch fails. The operator has no Service, so an
+unready replica keeps working. A standby replica passes both.
 """
 
 from __future__ import annotations

@@ -104,16 +104,7 @@ NETWORKS: Final = (
 OWN: Final = (
     Permission("coordination.k8s.io", ("leases",), ("get", "create", "update"), "Elect a leader."),
 )
-#: Cluster-scoped permissions, needed only when all namespaces are watched.
-CLUSTER: Final = (
-    Permission(
-        "apiextensions.k8s.io",
-        ("customresourcedefinitions",),
-        ("list", "watch"),
-        "Start watching resource types whose CRDs are installed later.",
-    ),
-)
-PARTS: Final = {"networks": NETWORKS, "own": OWN, "cluster": CLUSTER}
+PARTS: Final = {"networks": NETWORKS, "own": OWN}
 
 
 def make_rules(permissions: Iterable[Permission]) -> list[dict[str, Any]]:

@@ -237,6 +237,12 @@ class Workers:
         if self._is_active and network not in self._tasks:
             self._tasks[network] = asyncio.create_task(self._work(network), name=f"{network}")
 
+    def mark_all(self, namespace: str) -> None:
+        """Queue every known network in `namespace`, or in all namespaces if it is empty."""
+        for network in self._marks:
+            if namespace in ("", network[0]):
+                self.mark(*network)
+
     def start(self) -> None:
         """Start reconciling all known networks, least recently reconciled first.
 

@@ -21,6 +21,7 @@ from gossip_price_operator.resources.alerts import Alert, Scope
 from gossip_price_operator.resources.monitoring import make_scope
 from gossip_price_operator.rule_files import ALERTS, PLAIN, format_files
 from gossip_price_operator.values import Outcome
+from gossip_price_operator.watch_health import WatchHealth
 from support.kube.operator_cases import make_inputs
 from support.monitoring.node_registry import make_full_registry
 from support.monitoring.promql_names import FOREIGN, QueryNames, find_names
@@ -49,6 +50,7 @@ def exported(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, set[str]]
     registry = make_registry()
     operator = OperatorMetrics(registry)
     operator.count_request("get", "Pod", 200)
+    operator.show_watches(WatchHealth((), print))
     operator.count_reconciliation("prices", "eth", 0.1, Outcome(exists=True, backup_times=(1, 2)))
     node = make_full_registry(tmp_path_factory.mktemp("journal") / "journal.db")
     labels: dict[str, set[str]] = {}

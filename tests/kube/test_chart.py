@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip_price_operator.rbac import CLUSTER, NETWORKS, OWN, make_rules
+from gossip_price_operator.rbac import NETWORKS, OWN, make_rules
 from support.kube.helm import (
     CASES,
     CHART,
@@ -78,7 +78,7 @@ def find_labels(manifest: dict[str, Any]) -> list[dict[str, str]]:
 def test_rbac_rules_are_bound_in_watched_namespaces() -> None:
     everywhere = read(render_case("defaults"))
     role = find(everywhere, "ClusterRole", "-networks")
-    assert role["rules"] == make_rules((*NETWORKS, *CLUSTER))
+    assert role["rules"] == make_rules(NETWORKS)
     assert find(everywhere, "Role", "-lease")["rules"] == make_rules(OWN)
     two = read(render_case("two-namespaces"))
     assert "ClusterRole" not in {manifest["kind"] for manifest in two}

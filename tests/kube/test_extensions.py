@@ -57,7 +57,7 @@ async def test_unavailable_aggregated_apis_do_not_stop_the_operator(
             await eventually("the operator is ready", is_ready)
         finally:
             await operator.stop()
-    assert "watches failed" not in operator.log.read_text()
+    assert "cannot watch" not in operator.log.read_text()
     # The group is registered, so this is OpenShift, which rejects fixed user IDs.
     pod = (await api.get("deployments", "eth-node-0"))["spec"]["template"]["spec"]
     assert "runAsUser" not in pod["securityContext"]

@@ -243,9 +243,12 @@ async def test_standby_operator_stays_passive_until_leader_dies(
 
         await eventually("the Service is back", is_back)
         assert cluster.read_audit("second", api.namespace) == []
-        assert (
-            await second.get_status_code("/livez") == await second.get_status_code("/readyz") == 200
-        )
+
+        async def is_standby_ready() -> bool:
+            return await second.get_status_code("/readyz") == 200
+
+        await eventually("the standby is ready", is_standby_ready)
+        assert await second.get_status_code("/livez") == 200
         await operator.kill()
         await api.delete("services", "eth-nodes")
         await eventually("the standby has recreated the Service", is_back)

@@ -14,13 +14,15 @@ groups:
       description: Check the operator's pods, its Prometheus target and its RBAC permissions on Leases.
       runbook_url: docs/runbooks/GossipPriceOperatorAbsent.md
   - alert: GossipPriceOperatorFailing
-    expr: max by (job, network) (increase(gossip_price_operator_look_errors_total[15m])) >= 5
+    expr: max by (job, network) (increase(gossip_price_operator_look_errors_total[15m])) >= 5 or min by
+      (job, watched_namespace) (gossip_price_operator_watch_up) == 0
     for: 5m
     labels:
       severity: warning
     annotations:
-      summary: The operator repeatedly fails to reconcile network {{ $labels.network }}.
-      description: Search the operator's log for the network's name to find the error.
+      summary: The operator repeatedly fails to {{ if $labels.network }}reconcile network {{ $labels.network
+        }}{{ else }}watch namespace {{ $labels.watched_namespace }}{{ end }}.
+      description: Search the operator's log for that name to find the error.
       runbook_url: docs/runbooks/GossipPriceOperatorFailing.md
   - alert: GossipPriceBackupOverdue
     expr: time() - max by (job, network) (gossip_price_operator_backup_overdue_timestamp_seconds) > 0

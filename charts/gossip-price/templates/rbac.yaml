@@ -41,7 +41,6 @@ metadata:
     {{- $labels | nindent 4 }}
 rules:
 {{ $rules | indent 2 }}
-{{ .Files.Get "files/rbac-cluster.yaml" | trim | indent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -345,12 +345,14 @@ NETWORK_ALERTS: Final = (
 OPERATOR_ALERTS: Final = (
     Alert(
         "GossipPriceOperatorFailing",
-        "Reconciliation of a network failed at least five times in 15 minutes.",
-        "max by ($by, network) (increase(gossip_price_operator_look_errors_total{$m}[15m])) >= 5",
+        "Reconciliation of a network failed at least five times in 15 minutes, or a watch is down.",
+        "max by ($by, network) (increase(gossip_price_operator_look_errors_total{$m}[15m])) >= 5"
+        " or min by ($by, watched_namespace) (gossip_price_operator_watch_up{$m}) == 0",
         "5m",
         "warning",
-        "The operator repeatedly fails to reconcile network {{ $labels.network }}.",
-        "Search the operator's log for the network's name to find the error.",
+        "The operator repeatedly fails to {{ if $labels.network }}reconcile network"
+        " {{ $labels.network }}{{ else }}watch namespace {{ $labels.watched_namespace }}{{ end }}.",
+        "Search the operator's log for that name to find the error.",
     ),
     Alert(
         "GossipPriceBackupOverdue",

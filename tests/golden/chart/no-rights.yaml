@@ -76,7 +76,7 @@ spec:
               value: info
           ports:
             - {name: http, containerPort: 8080, protocol: TCP}
-          # Allow a minute for startup. Afterwards, /livez fails if a reconciliation hangs.
+          # Allow a minute for startup. Afterwards, /livez fails if a reconciliation or kopf hangs.
           startupProbe:
             httpGet: {path: /livez, port: http}
             periodSeconds: 2

@@ -37,6 +37,8 @@ REMEDY: Final = (
 USERS: Final = ("admin", "kubelet", "person")
 #: Users that get only the chart's RBAC permissions (see kube_rbac).
 OPERATORS: Final = ("operator", "second")
+#: An operator whose permissions tests withdraw, so that its requests may be denied.
+REVOCABLE_USER: Final = "revocable"
 #: A user without any permissions.
 UNPRIVILEGED_USER: Final = "stranger"
 WRITES: Final = frozenset({"create", "update", "patch", "delete", "deletecollection"})
@@ -255,6 +257,8 @@ def _write_keys(directory: Path) -> None:
         )
     )
     lines = [f'{user}-token,{user},{user},"system:masters"' for user in USERS]
-    lines += [f"{user}-token,{user},{user}" for user in (*OPERATORS, UNPRIVILEGED_USER)]
+    lines += [
+        f"{user}-token,{user},{user}" for user in (*OPERATORS, REVOCABLE_USER, UNPRIVILEGED_USER)
+    ]
     (directory / "tokens.csv").write_text("\n".join(lines) + "\n")
     (directory / "audit-policy.yaml").write_text(_POLICY)

@@ -20,16 +20,28 @@ _PROGRAM: Final = """\
 import sys
 from gossip_price_operator import __main__, plan
 plan.LEAD_S = 2
+{setup}
 sys.exit(__main__.main())
 """
 
 
 class Operator:
-    """An operator process that watches one namespace and uses short intervals."""
+    """An operator process that watches one namespace and uses short intervals.
+
+    `setup` is Python code that the process runs first, for example to shorten a delay.
+    """
 
     def __init__(
-        self, cluster: Cluster, namespace: str, *, user: str = "operator", url: str | None = None
+        self,
+        cluster: Cluster,
+        namespace: str,
+        *,
+        user: str = "operator",
+        url: str | None = None,
+        setup: str = "",
     ) -> None:
+        self.setup = setup
+        self.exit_code: int | None = None
         self.log = cluster.directory / f"{namespace}-{user}.log"
         self.port = allocate_port()
         self.environ = {
@@ -64,7 +76,7 @@ class Operator:
         self._process = await asyncio.create_subprocess_exec(
             sys.executable,
             "-c",
-            _PROGRAM,
+            _PROGRAM.format(setup=self.setup),
             env=self.environ | environ,
             stdout=out,
             stderr=out,
@@ -95,7 +107,7 @@ class Operator:
                 process.send_signal(number)
         try:
             async with asyncio.timeout(20):
-                await process.wait()
+                self.exit_code = await process.wait()
         except TimeoutError:
             process.kill()
             await process.wait()

@@ -7,9 +7,10 @@ after a request is executed, or delay watch events.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
+from typing import Any
 
 import aiohttp
 from aiohttp import web
@@ -36,12 +37,14 @@ class ProxiedRequest:
 class Fault:
     """A fault to inject into a request.
 
-    A `status` of 0 drops the connection. With `is_after`, the request is executed first.
+    A `status` of 0 drops the connection. With `is_after`, the request is executed first. A
+    `status` of 200 sends `stream` and then hangs.
     """
 
     status: int = 0
     is_after: bool = False
     retry_after: str = ""
+    stream: bytes = b""
 
 
 Rule = Callable[[ProxiedRequest], Fault | None]
@@ -102,6 +105,8 @@ class Proxy:
         )
         self.requests.append(proxied_request)
         fault = Fault() if self.is_cut else self.rule(proxied_request)
+        if fault is not None and fault.status == 200:
+            return await self._hang(request, fault.stream)
         if fault is not None and not fault.is_after:
             return self._fail(request, fault)
         assert self._session is not None
@@ -144,12 +149,25 @@ class Proxy:
                 self.streamed.append(chunk)
                 await asyncio.sleep(self.watch_delay_s)
                 await response.write(chunk)
+            await response.write_eof()
 
-        task = asyncio.create_task(pass_on())
+        return await self._run_stream(request, response, pass_on())
+
+    async def _hang(self, request: web.Request, data: bytes) -> web.StreamResponse:
+        response = web.StreamResponse(headers={"content-type": "application/json"})
+        await response.prepare(request)
+        await response.write(data)
+        return await self._run_stream(request, response, asyncio.sleep(3_600))
+
+    async def _run_stream(
+        self, request: web.Request, response: web.StreamResponse, body: Coroutine[Any, Any, None]
+    ) -> web.StreamResponse:
+        task = asyncio.create_task(body)
         self._streams.add(task)
         try:
             with suppress(asyncio.CancelledError, aiohttp.ClientError, ConnectionError):
                 await task
+                return response
         finally:
             task.cancel()
             self._streams.discard(task)

@@ -30,11 +30,10 @@ async def grant(client: httpx.AsyncClient, user: str, *, own: str, watched: Iter
     """Bind the roles as the chart does: in the `watched` namespaces, or cluster-wide if empty."""
     watched = list(watched)
     for namespace in watched:
-        await _bind(client, user, "networks", namespace)
+        await bind(client, user, "networks", namespace)
     if not watched:
-        await _bind(client, user, "networks", None)
-        await _bind(client, user, "cluster", None)
-    await _bind(client, user, "own", own)
+        await bind(client, user, "networks", None)
+    await bind(client, user, "own", own)
 
 
 async def revoke(client: httpx.AsyncClient, user: str) -> None:
@@ -50,7 +49,8 @@ async def revoke(client: httpx.AsyncClient, user: str) -> None:
             await client.delete(f"{_RBAC}{within}/{plural}/{metadata['name']}")
 
 
-async def _bind(client: httpx.AsyncClient, user: str, part: str, namespace: str | None) -> None:
+async def bind(client: httpx.AsyncClient, user: str, part: str, namespace: str | None) -> None:
+    """Bind one group of permissions in a namespace, or cluster-wide, as `<user>-<part>`."""
     binding = {
         "metadata": {"name": f"{user}-{part}", "labels": {_LABEL: user}},
         "roleRef": {"apiGroup": _GROUP, "kind": "ClusterRole", "name": f"operator-{part}"},

@@ -464,6 +464,21 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             {("operator_look_errors_total", "a", 'network="prices/eth"'): "0 1 2+0x20"},
             at=15,
         ),
+        Case(
+            "one kind cannot be watched in one namespace",
+            {
+                ("operator_watch_up", "a", 'watched_namespace="gone",kind="Job"'): "0+0x10",
+                ("operator_watch_up", "a", 'watched_namespace="gone",kind="Secret"'): "1+0x10",
+                ("operator_watch_up", "a", 'watched_namespace="kept",kind="Job"'): "1+0x10",
+            },
+            at=6,
+            fires=({"watched_namespace": "gone"},),
+        ),
+        Case(
+            "a watch recovers",
+            {("operator_watch_up", "a", 'watched_namespace="*",kind="Job"'): "0+0x3 1+0x10"},
+            at=6,
+        ),
     ),
     "GossipPriceBackupOverdue": (
         Case("overdue", {_BACKUP_DUE: "600+0x30"}, at=17, fires=({"network": "prices/eth"},)),

@@ -57,9 +57,12 @@ async def reconcile(_):
 
 
 async def watch(_):
-    login = log_in((), logger=logging.getLogger(), settings=kopf.OperatorSettings())
-    async with login.aiohttp_session as session, session.get(login.server) as response:
-        return await response.json()
+    login = log_in(None, logger=logging.getLogger(), settings=kopf.OperatorSettings())
+    try:
+        async with login.aiohttp_session.get(login.server) as response:
+            return await response.json()
+    finally:
+        await login.aiohttp_session.close()
 
 
 async def run_helm_test(directory):

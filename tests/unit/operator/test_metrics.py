@@ -14,6 +14,7 @@ from gossip_price_operator.kube import KubeError
 from gossip_price_operator.metrics import FAMILIES, OperatorMetrics, make_registry
 from gossip_price_operator.probes import make_probes
 from gossip_price_operator.values import Outcome
+from gossip_price_operator.watch_health import WatchHealth
 from gossip_price_operator.work_queue import ResyncIntervals, Slot, Workers
 
 ETH = {"network": "prices/eth"}
@@ -133,6 +134,7 @@ async def test_metrics_are_served_beside_the_probes() -> None:
 def test_exported_metrics_match_their_definitions(
     registry: CollectorRegistry, metrics: OperatorMetrics
 ) -> None:
+    metrics.show_watches(WatchHealth((), print))
     metrics.count_request("get", "Pod", 200)
     metrics.count_reconciliation("prices", "eth", 0.2, Outcome(exists=True, backup_times=(1, 2)))
     declared = {(one.name, one.type, one.description): set(one.labels) for one in FAMILIES}

@@ -71,6 +71,22 @@ async def test_standby_reconciles_nothing_until_started() -> None:
     await workers.stop()
 
 
+@pytest.mark.parametrize(("namespace", "expected"), [("a", {"eth"}), ("", {"eth", "btc"})])
+async def test_mark_all_queues_the_networks_of_a_namespace(
+    namespace: str, expected: set[str]
+) -> None:
+    reconciler = FakeReconciler()
+    reconciler.go = asyncio.Semaphore(100)
+    workers = Workers(reconciler.reconcile, INTERVALS, rng=lambda: 0)
+    workers.start()
+    for network in (("b", "btc"), ("a", "eth")):
+        workers.mark(*network)
+        await reconciler.wait_begun()
+    workers.mark_all(namespace)
+    assert {await reconciler.wait_begun() for _ in expected} == expected
+    await workers.stop()
+
+
 async def test_failed_reconciliation_is_retried() -> None:
     reconciler = FakeReconciler(KubeError("get", 500, "internal error"))
     workers = Workers(reconciler.reconcile, INTERVALS, rng=lambda: 0)

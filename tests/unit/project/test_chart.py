@@ -19,7 +19,7 @@ import yaml
 
 from gossip_price_operator import gather, kube
 from gossip_price_operator.crd import format_crd
-from gossip_price_operator.rbac import CLUSTER, NETWORKS, OWN, PARTS, format_rules, make_rules
+from gossip_price_operator.rbac import NETWORKS, OWN, PARTS, format_rules, make_rules
 from gossip_price_operator.settings import DESCRIPTIONS
 
 ROOT = Path(__file__).parents[3]
@@ -71,7 +71,7 @@ def test_chart_rbac_rules_are_up_to_date(part: str) -> None:
 
 
 def test_no_permission_is_a_wildcard_or_allows_escalation() -> None:
-    for permission in (*NETWORKS, *OWN, *CLUSTER):
+    for permission in (*NETWORKS, *OWN):
         words = {permission.group, *permission.resources, *permission.verbs}
         assert "*" not in words
         assert not words & {"rbac.authorization.k8s.io", "escalate", "bind", "impersonate"}

@@ -3,6 +3,7 @@
 import { NodeError, asFailure, summarize } from "./client-errors.js";
 import { readPrices } from "./client-prices.js";
 import { monotonicS, within } from "./client-waiting.js";
+import { AHEAD_MAX_S } from "./verify-epochs.js";
 
 const BACKOFF_MIN_S = 0.25;
 const BACKOFF_MAX_S = 10;
@@ -17,7 +18,7 @@ const CHECK_S = 1;
 /** The default maximum age is two intervals plus this margin (VERIFY-3). */
 const AGE_MARGIN_S = 60;
 
-/** The prices of `pairs`, each pair's rounds in increasing order, until `scope` is closed. */
+/** The prices of `pairs` until `scope` is closed. Rounds increase unless the clock steps back. */
 export class Subscription {
   #nodes;
   #checker;
@@ -138,18 +139,23 @@ export class Subscription {
     for (const half of halves) await this.#poll(node, half);
   }
 
+  /** Whether a round follows the pair's last, or a clock correction voided that one. */
+  #isNewer(pair, round) {
+    const last = this.#rounds.get(pair);
+    return round > last || last > Date.now() / 1000 + AHEAD_MAX_S;
+  }
+
   async #accept(node, text) {
     const refused = new Set();
     for (const given of readPrices(text)) {
       if (!this.#rounds.has(given.pair))
         throw new NodeError("it sent a pair that was not requested");
       const report = JSON.stringify(given.report);
-      const isNewer = () => given.report.round > this.#rounds.get(given.pair);
-      if (!isNewer() || refused.has(report) || this.#scope.isClosed) continue;
+      if (!this.#isNewer(given.pair, given.report.round) || refused.has(report) || this.#scope.isClosed) continue;
       try {
         const price = await this.#checker.verify(given);
         this.#failures.delete(node);
-        if (!isNewer()) continue;
+        if (!this.#isNewer(price.pair, price.round)) continue;
         this.#rounds.set(price.pair, price.round);
         this.#unread.set(price.pair, { node, price });
         this.#arrivedAt = monotonicS();

@@ -200,6 +200,13 @@ async def node(tmp_path_factory):
     node.journal.close()
 
 
+async def test_export_includes_rounds_ahead_of_the_nodes_clock(node, tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(node.recent, "get_end", lambda: (FIRST.round(1), b""))
+    path = tmp_path / "prices.jsonl"
+    assert await export(path, "--url", node.url) == 0
+    assert await verify(capsys, path, *TRUST) == PROVEN
+
+
 async def test_node_is_exported_page_by_page(node, tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(node_reader, "_PAGE_PRICES", 4)
     monkeypatch.setattr(node_reader, "_PAGE_PRICES_MIN", 1)

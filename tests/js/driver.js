@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import { Client } from "gossip-price-verify/client";
 import { fileStorage } from "gossip-price-verify/file-storage";
 
+const realNow = Date.now;
 let client, stream;
 const commands = {
   open({ state, ...options }) {
@@ -17,6 +18,9 @@ const commands = {
   advance(seconds) {
     const now = performance.now.bind(performance);
     performance.now = () => now() + 1000 * seconds;
+  },
+  setClock(offsetS) {
+    Date.now = () => realNow() + 1000 * offsetS;
   },
 };
 

@@ -53,6 +53,26 @@ def sign_handover(old: SampleNetwork, new: SampleNetwork) -> Handover:
     return tuple((crypto.get_address(key), crypto.sign(key, digest)) for key in old.signing_secrets)
 
 
+async def test_recovers_from_a_clock_that_was_ahead(node: FakeNode, open_page: OpenPage) -> None:
+    page = await open_page(node.url)
+    rounds = await page.evaluate(
+        """async () => {
+      const model = await import("./page/model.js");
+      const state = model.makeState({});
+      const make = (round) => ({ id: `${round}`, pair: "ETH-USD", report: { round } });
+      const read = () => [model.findQuotable(state, "ETH-USD"), state.prices[0]];
+      model.setClock(state, "1970-01-01T08:00:00Z");
+      state.signed.set("ETH-USD", make(28_800));
+      model.addNewest(state, { prices: [make(28_800), make(10)] });
+      const before = read();
+      model.setClock(state, "1970-01-01T00:00:20Z");
+      model.addNewest(state, { prices: [make(20), make(10)] });
+      return [...before, ...read()].map((price) => price?.report.round ?? null);
+    }"""
+    )
+    assert rounds == [28_800, 28_800, None, 20]
+
+
 async def test_follows_a_price_from_proven_to_stored(node: FakeNode, open_page: OpenPage) -> None:
     page = await open_page("about:blank")
     streams: list[str] = []

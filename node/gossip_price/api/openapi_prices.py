@@ -8,6 +8,7 @@ from gossip_price.api import price_responses, routes_prices
 from gossip_price.api.endpoint import Endpoint, Parameter
 from gossip_price.api.parameters import TIME_FORMAT
 from gossip_price.api.price_list import CALL_PRICES_MAX
+from gossip_price.core.epoch_book import AHEAD_MAX_S
 from gossip_price.readmodel.archive import PAGE_MAX
 from gossip_price.readmodel.archive.proven import STREAMS_MAX
 
@@ -73,6 +74,13 @@ PRICE_ENDPOINTS: Final = (
                 },
             ),
             Parameter("cursor", "The `next` value from the previous page.", {"type": "string"}),
+            Parameter(
+                "Prefer",
+                f"`{routes_prices.INCLUDE_FUTURE}` also lists rounds that start more than "
+                f"{AHEAD_MAX_S} s after the node's clock. Default: they are skipped.",
+                {"type": "string"},
+                "header",
+            ),
         ),
         (400, 404, 429, 503),
     ),
@@ -106,8 +114,9 @@ PRICE_ENDPOINTS: Final = (
         "getPriceAt",
         "Get the price at a given time",
         "The newest settled price whose round started at or before `time`, with its complete "
-        "proof. The price's own `time` shows how old it was.",
-        price_responses.Price,
+        "proof. The price's own `time` shows how old it was, and `final` whether a later request "
+        "can return another price.",
+        price_responses.PriceAt,
         (
             Parameter("pair", "One of the network's pairs.", {"type": "string"}, required=True),
             Parameter("time", f"The time, as {TIME_FORMAT}.", _TIME, required=True),

@@ -146,6 +146,19 @@ class CheckedPrice(Price):
     verified: Annotated[Any, Meta(extra_json_schema={"const": True})]
 
 
+class PriceAt(Price):
+    """The price at a requested time."""
+
+    final: Annotated[
+        bool,
+        Meta(
+            description="True if the time has passed and the price is of the last round scheduled "
+            "at or before it. Otherwise a later request may return a newer price. The signatures "
+            "do not cover this field."
+        ),
+    ]
+
+
 class PriceList(ResponseBody):
     """A page of prices, newest first."""
 

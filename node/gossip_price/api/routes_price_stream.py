@@ -77,7 +77,7 @@ class _Event:
 
 
 class SharedEvents:
-    """Encodes events, and keeps those of the newest report for other subscribers."""
+    """Encodes events, and keeps those of the last report to arrive for other subscribers."""
 
     def __init__(self) -> None:
         self._report: ProvenReport | None = None
@@ -88,7 +88,7 @@ class SharedEvents:
         self, report: ProvenReport, pairs: Sequence[str], options: PriceOptions
     ) -> bytes:
         """Return the event with the prices of `pairs` in `report`."""
-        if self._report is None or report.rank > self._report.rank:
+        if self._report is None or report.number > self._report.number:
             self._report, self._events, self._size = report, {}, 0
         progress = (report.is_settled, report.stored_ms)
         key = (report.number, progress, options.is_brief, options.has_calldata, *pairs)

@@ -44,6 +44,9 @@ DOCUMENT_BYTES_MAX: Final = 128 * 1024 * 1024
 #: The Retry-After value while the database is unavailable. The node reconnects after a second, but
 #: a database restart takes several.
 RETRY_S: Final = "5"
+#: The preference (RFC 7240) with which a list includes rounds that are ahead. It is not a query
+#: parameter, because `export` also sends it to earlier releases, which refuse unknown ones.
+INCLUDE_FUTURE: Final = "include-future"
 
 
 def make_price_routes(archive: Archive) -> list[BaseRoute]:
@@ -57,6 +60,8 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
         before = (end, b"")
         cursor = parameters.get_cursor()
         before = before if cursor is None else min(before, cursor)
+        if INCLUDE_FUTURE not in map(str.strip, request.headers.get("prefer", "").split(",")):
+            before = min(before, archive.recent.get_end())
         try:
             page = await archive.read_page(pair, before, begin, limit)
         except OlderUnavailableError as error:
@@ -134,7 +139,8 @@ def _make_price_at_route(archive: Archive) -> Route:
             when = format_s(time_s) or "that time"
             problem = f"{pair} has no settled price at or before {when}"
             raise ProblemError(404, f"{problem}, or retention has deleted it")
-        return make_json_response(describe_price(found))
+        final = archive.is_final(found, time_s)
+        return make_json_response({**describe_price(found), "final": final})
 
     return Route("/api/v1/prices/at", price_at, methods=["GET"])
 

@@ -13,6 +13,7 @@ from gossip_price.client.errors import ClientError, NodeError
 from gossip_price.client.node import Node, summarize
 from gossip_price.client.prices import CurrentPrice, PriceChecker, read_prices
 from gossip_price.core.epoch_book import AGE_MARGIN_S
+from gossip_price.readmodel.horizon import is_ahead
 from gossip_price.verifier import UnprovenError
 
 BACKOFF_MIN_S: Final = 0.25
@@ -28,7 +29,7 @@ _CHECK_S: Final = 1.0
 
 
 class Subscription:
-    """The prices of `pairs`, each pair's rounds in increasing order."""
+    """The prices of `pairs`, each pair's rounds in increasing order unless the clock steps back."""
 
     def __init__(self, nodes: Sequence[Node], checker: PriceChecker, pairs: frozenset[str]) -> None:
         self._nodes = nodes
@@ -146,12 +147,17 @@ class Subscription:
         for half in halves:
             await self._poll(node, half)
 
+    def _is_newer(self, pair: str, round_: int) -> bool:
+        """Return whether a round follows the pair's last, or a clock correction voided that one."""
+        last = self._rounds[pair]
+        return round_ > last or is_ahead(last, time.time())
+
     async def _accept(self, node: Node, body: bytes) -> None:
         refused = set()
         for given in read_prices(body):
             if given.pair not in self._pairs:
                 raise NodeError("it sent a pair that was not requested")
-            if given.report.round <= self._rounds[given.pair] or given.report in refused:
+            if not self._is_newer(given.pair, given.report.round) or given.report in refused:
                 continue
             try:
                 price = await self._checker.verify(given)
@@ -161,7 +167,7 @@ class Subscription:
                 await asyncio.sleep(PAUSE_S)
                 continue
             self._failures.pop(node, None)
-            if price.round > self._rounds[price.pair]:
+            if self._is_newer(price.pair, price.round):
                 self._rounds[price.pair] = price.round
                 self._unread[price.pair] = (node, price)
                 self._arrived_at = time.monotonic()

@@ -33,7 +33,7 @@ from gossip_price.network.status_response import (
     StatusPrice,
     StatusSources,
 )
-from gossip_price.readmodel.archive import FoundPrice
+from gossip_price.readmodel.archive import FoundPrice, SettledReport
 from gossip_price.readmodel.newest_prices import NewestPrices
 
 #: How long to report that another process started with this node's key. The duplicate stays silent
@@ -95,7 +95,7 @@ class StatusBoard:
         self._find_degraded = find_degraded
         self._get_disagreement = get_disagreement
         self._duplicate_seen_s: int | None = None
-        self._prices: NewestPrices[_Settled] = NewestPrices()
+        self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
         #: The entries of the last response. Each costs three hashes, so they are made on request.
         self._described: dict[str, StatusPrice] = {}
         self._proven_epoch: Document | None = None
@@ -135,6 +135,13 @@ class StatusBoard:
 
             case DiagnosticKind.KEY_COPIED:
                 self._duplicate_seen_s = self._wall_s()
+
+    def replay(self, report: SettledReport) -> None:
+        """Update the latest prices from a report in the journal."""
+        record, document = report.record, report.document
+        time = (record.last_signed_ms // 1000 or report.round) + document.settle
+        settled = _Settled(report.round, record.id, len(record.signed.signatures), time)
+        self._prices.add_report(document.pairs, report.prices, settled)
 
     def _describe_prices(self, pairs: Iterable[str]) -> list[StatusPrice]:
         before, self._described = self._described, {}

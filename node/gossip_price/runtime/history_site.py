@@ -43,12 +43,13 @@ class HistorySite:
             return sorted({pair for one in get_chain().documents for pair in one.pairs})
 
         latest = {one.row.pair: Point(one.row.report.round, one.row.price) for one in newest}
-        window, stored = PriceWindow(journal, latest, get_chain), PostgresSummaries(history)
+        window, stored = PriceWindow(journal, latest, get_chain, wall_s), PostgresSummaries(history)
         charts = Charts(window, stored.read_candles)
         board = PairBoard(
             window, stored.read_first_prices, get_chain=get_chain, get_seen=get_seen, wall_s=wall_s
         )
         self.observe: Observer = window.observe
+        self.replay = window.replay
         self.routes: tuple[BaseRoute, ...] = (
             *make_candle_routes(charts, list_pairs),
             *make_pair_routes(board),

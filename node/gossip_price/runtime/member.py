@@ -181,6 +181,7 @@ async def _run(
         first_epoch=format1[-1].successor.epoch if format1 else 1,
     )
     del restored  # would otherwise keep a week of ids and the backlog in memory
+    backlog = BacklogCollector(lambda: machine.describe_backlog(clock.now()))
     engine = Engine(
         Stepper(machine, journal, signer if isinstance(signer, LocalSigner) else None),
         remote_signer=None if isinstance(signer, LocalSigner) else signer,
@@ -190,6 +191,7 @@ async def _run(
         clock=clock,
         observers=(
             metrics.observe,
+            backlog.observe,
             notes.observe,
             _make_duplicate_observer(transport),
             *site.observers,
@@ -208,7 +210,7 @@ async def _run(
         ),
         TransportCollector(transport.get_counters, transport.get_peers),
         EpochCollector(lambda: watch.chain, signer.address, lambda: clock.now().wall_ms // 1000),
-        BacklogCollector(lambda: machine.describe_backlog(clock.now())),
+        backlog,
         JournalCollector(_require(settings.journal_file, "GP_JOURNAL_FILE"), journal.get_usage),
         StorageCollector(lambda: maintenance.status),
         MembersCollector(
@@ -224,7 +226,7 @@ async def _run(
     await transport.start(engine.deliver, engine.respond)
     # A listener runs no maintenance, because it may have only read access to the database.
     jobs = () if address is None else (maintenance.run(random.random),)
-    runs = (engine.run(), watch.run(site.check_presence), *jobs)
+    runs = (engine.run(), watch.run(site.poll), *jobs)
     loops = [asyncio.create_task(run) for run in runs]
     startup = [
         asyncio.create_task(_check_sources(source, chain, signer.address)),

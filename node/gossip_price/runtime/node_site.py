@@ -25,7 +25,7 @@ from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
 from gossip_price.ports import Observer
 from gossip_price.readmodel.agreement import Agreement
-from gossip_price.readmodel.archive import Archive, ProvenPrices, RecentPrices
+from gossip_price.readmodel.archive import Archive, ProvenPrices, RecentPrices, Replay
 from gossip_price.readmodel.live import EventRing, Jumps, LiveBoard, PresenceWatch
 from gossip_price.runtime.history_site import HistorySite
 from gossip_price.runtime.site import NodeContext, gather, make_status, read_wall_ms
@@ -69,12 +69,11 @@ class NodeSite:
             self._events, get_chain=get_chain, find_settled=find_settled, wall_ms=read_wall_ms
         )
         self.get_deviations = live.get_deviations
-        #: Call this periodically: a message can change presence without a diagnostic event.
-        self.check_presence = PresenceWatch(
+        self._presence = PresenceWatch(
             live.publish_network_change, count_changes=lambda: machine.presence_changes
-        ).check
+        )
         newest = recent.list_latest(get_chain().newest.pairs)
-        jumps = Jumps(newest, get_chain)
+        jumps = Jumps(newest, get_chain, lambda: read_wall_ms() / 1000)
         self.get_jumps = jumps.get_counts
         summaries = HistorySite(
             journal,
@@ -105,6 +104,8 @@ class NodeSite:
             find_degraded=network.find_degraded,
             get_disagreement=live.get_disagreement,
         )
+        views = (self._proven.replay, status.replay, summaries.replay)
+        self._replay = Replay(recent, views, get_chain)
 
         self.observers: tuple[Observer, ...] = (
             self._proven.observe,
@@ -135,6 +136,14 @@ class NodeSite:
             *make_docs_routes(),
             *make_page_routes(),
         )
+
+    def poll(self) -> None:
+        """Follow presence and the clock, which change without a diagnostic event.
+
+        Call this periodically.
+        """
+        self._presence.check()
+        self._replay.check()
 
     async def aclose(self) -> None:
         """End the event streams and close the database connections."""

@@ -71,10 +71,11 @@ def epochs(network: Network) -> Path:
 @pytest.fixture(scope="module")
 def responses(network: Network) -> list[Path]:
     """Every kind of price response from a current node."""
-    newest = network.get("prices", CURRENT_NODE)["prices"][0]["id"]
+    price = network.get("prices", CURRENT_NODE)["prices"][0]
+    newest, at = price["id"], f"prices/at?pair={price['pair']}&time={price['time']}"
     latest = "prices/latest"
     paths = "prices", f"prices/{newest}", latest, f"{latest}?pair=ETH-USD", f"{latest}?encoding=evm"
-    return [download(network, path) for path in paths]
+    return [download(network, path) for path in (*paths, at)]
 
 
 @pytest.fixture

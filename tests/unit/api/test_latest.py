@@ -8,11 +8,13 @@ from typing import Any
 
 import httpx
 import pytest
+from msgspec.structs import replace
 
 from gossip_price.api import price_list, routes_prices
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import make_price_tree
 from gossip_price.formats.rfc3339 import format_ms, format_s
+from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.archive import archive, latest, recent
 from gossip_price.verifier import verify
 from support.api.api_node import ApiNode, connect
@@ -210,6 +212,59 @@ async def test_price_at_is_the_newest_at_or_before_the_time(start: Start) -> Non
         verify(body, "0x" + NETWORK.document.hash.hex())
     for time in (format_s(NETWORK.round(0)), "0001-01-01T00:00:00Z"):
         assert (await get(node, "/at", pair="NEW-USD", time=time)).status_code == 404
+
+
+async def is_final(node: ApiNode, time_s: int, pair: str = "BTC-USD") -> Any:
+    return (await get(node, "/at", pair=pair, time=format_s(time_s))).json()["final"]
+
+
+async def test_price_at_is_final_only_from_the_last_scheduled_round(start: Start) -> None:
+    node = start(NETWORK)
+    node.settle(NETWORK.signed(0), NETWORK.signed(1, prices=(1, 0)))
+    # Round 2 is lost, and round 3 has not settled.
+    node.prove(NETWORK.signed(3))
+    times = (NETWORK.round(1), NETWORK.round(2) - 1, NETWORK.round(2), NETWORK.round(3))
+    assert [await is_final(node, time) for time in times] == [True, True, False, False]
+    assert await is_final(node, NETWORK.round(1), "NEW-USD") is False
+    node.settle(NETWORK.signed(3))
+    assert await is_final(node, NETWORK.round(3)) is True
+    assert await is_final(node, NETWORK.round(3) + 1) is False, "that time is in the future"
+
+
+@pytest.mark.parametrize("is_in_file", [True, False], ids=["network file", "database"])
+async def test_final_price_follows_the_schedule_of_the_active_epoch(
+    start: Start, tmp_path: Path, is_in_file: bool
+) -> None:
+    documents = [NETWORK.document]
+    for epoch, offset, interval in ((2, 30, 5), (3, 60, 60), (4, 600, 15)):
+        previous = "0x" + documents[-1].hash.hex()
+        changes = {"epoch": epoch, "previous": previous, "interval": interval}
+        documents.append(replace(documents[0], start=NETWORK.round(0) + offset, **changes))
+    first, fast, slow, _ = (SampleNetwork(one, NETWORK.signing_secrets, ()) for one in documents)
+    node = start(NETWORK)
+    node.chain = EpochChain(documents if is_in_file else documents[-1:])
+    node.table.epochs = dict.fromkeys(documents, ())
+    lose_journal(node, tmp_path, 100)
+    # Members on the outdated first epoch prove the round at 45 s.
+    for network, index in ((first, 1), (fast, 1), (first, 3), (slow, 0)):
+        node.table.add(*network.rows(network.signed(index)))
+    finals = {29: True, 30: False, 39: True, 40: False, 45: False, 119: True, 120: False}
+    assert {at: await is_final(node, NETWORK.round(0) + at) for at in finals} == finals
+
+
+@pytest.mark.parametrize("count", [2, 10], ids=["pair by pair", "in one query"])
+async def test_database_rows_that_are_ahead_are_skipped(
+    start: Start, tmp_path: Path, count: int
+) -> None:
+    network = make_wide(count)
+    node = start(network)
+    lose_journal(node, tmp_path, 2)
+    for index in (1, 5):
+        node.table.add(*network.rows(network.signed(index)))
+    for path in ("", "/latest"):
+        assert list_indices(*(await get(node, path)).json()["prices"]) == [1] * count
+    body = (await get(node, "/at", pair="P0000-USD", time=format_s(network.round(5)))).json()
+    assert (list_indices(body), body["final"]) == ([1], False)
 
 
 async def test_price_at_never_substitutes_an_older_price(start: Start, tmp_path: Path) -> None:

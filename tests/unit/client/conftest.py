@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip_price.client import Client, epochs, subscription
+from gossip_price.client import Client, epochs, latest, prices, subscription
 from support.client.js_client import JsClient
 from support.client.scripted_nodes import (
     FORGED,
@@ -41,8 +41,8 @@ def now():
 def serve():
     with ExitStack() as stack:
 
-        def start(listed, prices):
-            node = ScriptedNode(listed, prices)
+        def start(listed, served):
+            node = ScriptedNode(listed, served)
             stack.callback(node.stop)
             return node
 
@@ -80,6 +80,21 @@ def connect(serve, way, js_directory, monkeypatch):
             return client
 
         yield start
+
+
+@pytest.fixture
+def set_clock(monkeypatch):
+    """Return a function that sets a client's wall clock some seconds ahead of the host's."""
+
+    def set_offset(client, seconds):
+        if isinstance(client, JsClient):
+            client.call("setClock", seconds)
+            return
+        clock = SimpleNamespace(time=lambda: time.time() + seconds, monotonic=time.monotonic)
+        for module in (epochs, latest, prices, subscription):
+            monkeypatch.setattr(module, "time", clock)
+
+    return set_offset
 
 
 @pytest.fixture

@@ -58,6 +58,20 @@ def test_newest_price_wins_over_fastest(connect, serve, honest, way, now):
     assert connect(stale, honest).latest("ETH-USD").round == now - 5
 
 
+def test_price_is_dropped_if_a_slower_node_reveals_its_epoch_as_retired(
+    connect, serve, honest, way, now
+):
+    following = follow(way[-1], now - 20)
+    slow = serve(honest.epochs, sign_prices(following, now - 15))
+
+    def reveal_handover(handler):
+        slow.epochs = list_epochs(*way, following)
+        return nodes.delay(0.1)(handler)
+
+    slow.faults["latest"] = reveal_handover
+    assert connect(honest, slow).latest("ETH-USD").epoch == get_hash(following)
+
+
 def test_refuses_old_future_and_unrequested_prices(connect, honest, way, now):
     client = connect(honest, max_age=20)
     for round_, reason in ((now - 30, "too_old"), (now + 600, "from_future")):

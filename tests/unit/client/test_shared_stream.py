@@ -2,6 +2,7 @@
 
 import re
 import subprocess
+import threading
 from pathlib import Path
 
 import pytest
@@ -58,6 +59,37 @@ def test_raises_when_no_valid_price_arrives(connect, honest, forger, advance):
     with pytest.raises(ClientError, match="no valid price for") as caught:
         next(stream)
     assert len(caught.value.causes) == 2
+
+
+def test_recovers_after_its_clock_and_the_nodes_were_ahead(
+    connect, serve, honest, way, now, set_clock
+):
+    honest.prices = sign_prices(way[-1], now + 28_800)
+    stuck = serve(honest.epochs, honest.prices)
+    client = connect(stuck, honest, max_age=20)
+    set_clock(client, 28_800)
+    stream = client.stream("ETH-USD")
+    assert next(stream).round == client.latest("ETH-USD").round == now + 28_800
+    set_clock(client, 0)
+    for round_, event in ((now, sign_prices(way[-1], now)[1:]), (now + 1, None)):
+        honest.prices = sign_prices(way[-1], round_)
+        honest.publish(event)
+        assert next(stream).round == client.latest("ETH-USD").round == round_
+    assert next(client.stream("ETH-USD")).round == now + 1
+
+
+def test_price_that_expires_before_it_is_read_is_dropped(connect, honest, way, now, set_clock):
+    client = connect(honest)
+    stream = client.stream(*PAIRS)
+    assert next(stream).pair == "BTC-USD"
+    # The client reconnects only after it has verified both prices of the first event.
+    reconnected = threading.Event()
+    honest.faults["stream"] = lambda _: not reconnected.set()
+    honest.publish(None)
+    assert reconnected.wait(20)
+    set_clock(client, 100)
+    honest.publish(sign_prices(way[-1], now + 100)[:1])
+    assert take(stream) == [("BTC-USD", now + 100)]
 
 
 def test_polls_an_old_release_despite_a_pair_without_price(connect, honest, way, now):

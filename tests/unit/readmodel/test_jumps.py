@@ -19,7 +19,7 @@ class JumpLog:
     """A `Jumps` detector with access to the fields of its log records."""
 
     def __init__(self, caplog: pytest.LogCaptureFixture, *newest: FoundPrice) -> None:
-        self.jumps = Jumps(newest, lambda: CHAIN)
+        self.jumps = Jumps(newest, lambda: CHAIN, lambda: NETWORK.round(100))
         self._caplog = caplog
 
     def prove(self, index: int, btc: int, eth: int) -> list[dict[str, object]]:

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from gossip_price.api import make_app
-from gossip_price.network.presets import PRESETS
-from gossip_price.readmodel.status import Self
-from gossip_price.runtime.node_site import NodeSite
-from gossip_price.runtime.site import NodeContext
-from support.api.api_node import ApiNode, connect, make_source
+from gossip_price.runtime import node_site
+from gossip_price.runtime import site as common_site
+from support.api.api_node import ApiNode, connect
+from support.api.wired_node import make_site
 from support.protocol.networks import PAIR, make_network
 
 NETWORK = make_network(4)
@@ -21,30 +19,14 @@ REPORTS = [NETWORK.signed(index) for index in range(4)]
 SETTLE_S = NETWORK.document.settle
 
 
-def make_site(node: ApiNode) -> NodeSite:
-    transport: Any = SimpleNamespace(get_peers=tuple, get_connections=tuple)
-    machine: Any = SimpleNamespace(
-        find_proven=node.find_proven,
-        find_settled=node.find_settled,
-        get_handover=node.handovers.get,
-        describe_presence=lambda now: (),
-    )
-    return NodeSite(
-        NodeContext(
-            Self(False, "16Uiu2", None, "0.1.0"),
-            get_chain=lambda: node.chain,
-            transport=transport,
-            find_problems=dict,
-        ),
-        machine=machine,
-        journal=node.journal,
-        restored=node.journal.load(),
-        database_url=lambda: pytest.fail("the status route must not query the database"),
-        source=make_source(PRESETS["coinbase"]),
-    )
+@pytest.fixture(autouse=True)
+def clock(monkeypatch: pytest.MonkeyPatch) -> None:
+    for module in (node_site, common_site):
+        monkeypatch.setattr(module, "read_wall_ms", lambda: NETWORK.round(4) * 1000)
 
 
-async def read_status_prices(site: NodeSite) -> list[dict[str, Any]]:
+async def read_status_prices(node: ApiNode) -> list[dict[str, Any]]:
+    site = make_site(node, lambda: pytest.fail("the status route must not query the database"))
     response = await connect(make_app(site.routes)).get("/api/v1/status")
     await site.aclose()
     prices: list[dict[str, Any]] = response.json()["prices"]
@@ -58,7 +40,7 @@ async def test_status_after_restart_shows_newest_settled_price_from_journal(
     node.settle(*REPORTS[:3], stored=True)
     node.prove(REPORTS[3])
     node.restart()
-    (price,) = await read_status_prices(make_site(node))
+    (price,) = await read_status_prices(node)
     (row,) = NETWORK.rows(REPORTS[2])
     assert price == {
         "decimals": 0,
@@ -74,5 +56,5 @@ async def test_status_after_restart_shows_newest_settled_price_from_journal(
 
 async def test_status_shows_no_price_with_an_empty_journal(tmp_path: Path) -> None:
     node = ApiNode(NETWORK, tmp_path)
-    assert await read_status_prices(make_site(node)) == []
+    assert await read_status_prices(node) == []
     node.journal.close()

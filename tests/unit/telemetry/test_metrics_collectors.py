@@ -85,7 +85,7 @@ def test_epoch_metrics_describe_the_active_epoch_not_the_newest() -> None:
 
 
 def test_backlog_ages_are_exported_in_seconds() -> None:
-    registry = show(BacklogCollector(lambda: Backlog(2, 1_500, 3, 61_000, START)))
+    registry = show(BacklogCollector(lambda: Backlog(2, 1_500, 3, 61_000, START), lambda: START))
     values = [
         registry.get_sample_value(f"gossip_price_{name}")
         for name in (
@@ -126,6 +126,10 @@ def test_database_size_is_absent_until_it_is_measured() -> None:
     assert get("gossip_price_maintenance_blocked", {"reason": "old_schema"}) == 0
     assert get("gossip_price_maintenance_lag_seconds", {"task": "retention"}) == 60
     assert get("gossip_price_maintenance_lag_seconds", {"task": "compaction"}) == 0
+    status.retention_held_s, status.repairs = 86_400, {"candles": 2}
+    assert get("gossip_price_retention_held_seconds") == 86_400
+    assert get("gossip_price_derived_repairs_total", {"table": "candles"}) == 2
+    assert get("gossip_price_derived_repairs_total", {"table": "packed_ids"}) == 0
 
 
 NOW = Now(START * 1_000, 500_000)

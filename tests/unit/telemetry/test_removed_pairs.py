@@ -19,7 +19,7 @@ ME = FIRST.addresses[0]
 
 def test_series_of_a_removed_pair_end() -> None:
     registry = CollectorRegistry()
-    metrics = NodeMetrics(registry, [FIRST, SECOND], me=ME, wall_s=lambda: 0.0)
+    metrics = NodeMetrics(registry, [FIRST, SECOND], me=ME, wall_s=lambda: SECOND.start)
     for document, prices, is_shown in ((FIRST, (PRICE, PRICE), True), (SECOND, (PRICE,), False)):
         for kind in (DiagnosticKind.OBSERVED, DiagnosticKind.PROVEN):
             about = {"epoch": document.hash, "round": document.start, "prices": prices}

@@ -43,7 +43,7 @@ export function syncHistory(state) {
   }
   const { history } = state;
   const nowMs = performance.now();
-  const isBehind = state.prices[0]?.report.round > history.newestRound;
+  const isBehind = (state.prices[0]?.report.round ?? history.newestRound) !== history.newestRound;
   const isDue = nowMs >= history.dueMs || (isBehind && nowMs >= history.freshUntilMs);
   if (isDue && history.request === null) load(state, history);
 }

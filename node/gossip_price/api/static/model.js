@@ -4,6 +4,11 @@ import { formatUnits, parseUnits } from "./format.js";
 
 const ROUNDS_KEPT = 100;
 const PRICES_KEPT = 3000;
+/** As in verify-epochs.js, which the page must work without. */
+const AHEAD_MAX_S = 30;
+
+/** Whether a round is so far ahead of the node's clock that it predates a correction of it. */
+const isAhead = (state, round) => round > getNow(state) / 1000 + AHEAD_MAX_S;
 
 export function makeState(view) {
   return {
@@ -36,9 +41,11 @@ export const makeLatest = () => ({ price: null, verdict: null, hasLoaded: false,
  *
  * This is the headline's price, unless verification has cast doubt on it.
  */
-export function findQuotable({ latest: { price, verdict }, signed }, pair) {
+export function findQuotable(state, pair) {
+  const { price, verdict } = state.latest;
   const isQuotable = verdict?.isSigned || ["checking", "unchecked"].includes(verdict?.kind);
-  return isQuotable && price.pair === pair ? price : (signed.get(pair) ?? null);
+  const found = isQuotable && price.pair === pair ? price : state.signed.get(pair);
+  return found && !isAhead(state, found.report.round) ? found : null;
 }
 
 /** Record the node's time, so that displayed ages do not depend on the browser's clock. */
@@ -57,9 +64,7 @@ export function setRounds(state, response) {
   setClock(state, response.now);
   if (response.pair !== state.pair) return;
   const isNew = new Set(response.rounds.map(({ round }) => round));
-  // A round far ahead of the node's clock dates from before a correction of that clock.
-  const last = Date.parse(response.now) / 1000 + 60;
-  const kept = state.rounds.filter(({ round }) => !isNew.has(round) && round <= last);
+  const kept = state.rounds.filter(({ round }) => !isNew.has(round) && !isAhead(state, round));
   sortRounds(state, [...response.rounds, ...kept]);
 }
 
@@ -126,7 +131,8 @@ export function getVerdict(state, price) {
 
 /** Merge prices by id. The newer copy wins, because a settled price later becomes stored. */
 export function addPrices(state, prices) {
-  const byId = new Map(state.prices.map((price) => [price.id, price]));
+  const kept = state.prices.filter((price) => !isAhead(state, price.report.round));
+  const byId = new Map(kept.map((price) => [price.id, price]));
   for (const price of prices) byId.set(price.id, price);
   const order = (a, b) => b.report.round - a.report.round || (a.id < b.id ? 1 : -1);
   state.prices = [...byId.values()].sort(order).slice(0, PRICES_KEPT);

@@ -14,7 +14,7 @@ import { Undecided, Unproven } from "./verify-errors.js";
 import { listOf, objectOf } from "./verify-input.js";
 
 /** How far a current price's round may be ahead of the verifier's clock. */
-const AHEAD_MAX_S = 30;
+export const AHEAD_MAX_S = 30;
 /** The default maximum age of a current price is two intervals plus this margin. */
 const AGE_MARGIN_S = 60;
 /** Anyone can add invalid signatures to a handover, and each one takes time to check. */

@@ -17,6 +17,7 @@ from gossip_price.readmodel.archive.proven import (
     TooManyStreamsError,
 )
 from gossip_price.readmodel.archive.recent import RecentPrices
+from gossip_price.readmodel.archive.replay import Replay
 from gossip_price.readmodel.archive.settled import SettledReport
 
 __all__ = [
@@ -34,6 +35,7 @@ __all__ = [
     "ProvenReport",
     "ProvenSearch",
     "RecentPrices",
+    "Replay",
     "SettledReport",
     "Subscription",
     "TooManyStreamsError",

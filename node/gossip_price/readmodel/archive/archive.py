@@ -3,7 +3,8 @@
 Rounds since this process started are served without the database. For earlier rounds, the journal
 and the database are merged. While the database is unavailable, the journal is used as far back as
 it is complete, and requests for older prices fail instead of returning incomplete results. Rows
-that fail verification are never served.
+that fail verification are never served. Searches for a pair's newest price skip rounds that are
+ahead of the clock.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
 from gossip_price.readmodel.archive.older import read_verified_row, try_read_verified_row
 from gossip_price.readmodel.archive.proven import ProvenPrices
-from gossip_price.readmodel.archive.recent import END, RecentPage, RecentPrices
+from gossip_price.readmodel.archive.recent import RecentPage, RecentPrices
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
 #: Maximum prices per page. With four members that is 1.4 MB, half of it epoch documents.
@@ -141,7 +142,7 @@ class Archive:
 
         Raises OlderUnavailableError, or InvalidRowError if a newer row is invalid.
         """
-        before, begin = (end_round, b""), self.get_begin()
+        before, begin = min((end_round, b""), self.recent.get_end()), self.get_begin()
         recent = await self.recent.read_page(pair, before, begin, 1)
         # Unlike a page, this has no cursor, so the database takes over where the search stopped.
         complete_from = max(recent.complete_from, recent.stopped_at or 0)
@@ -152,12 +153,26 @@ class Archive:
             raise InvalidRowError("unproven", f"the row for {pair} at that time is invalid")
         return page.prices[0] if page.prices else None
 
+    def is_final(self, price: FoundPrice, time_s: int) -> bool:
+        """Return whether a price is of the last round scheduled at or before `time_s`.
+
+        A future time has no final price, because a new epoch may still change the schedule. Nor
+        is an outdated epoch's price final: its members may follow another schedule (EPOCH-5).
+        """
+        document = self.epochs.find_active(time_s)
+        return (
+            time_s * 1000 <= self.proven.wall_ms()
+            and document is not None
+            and document.hash == price.document.hash
+            and document.get_round(time_s) == price.row.report.round
+        )
+
     async def find_stored(self, pair: str, from_round: int) -> FoundPrice | None:
         """Return the pair's newest valid price in the database, back to `from_round`, or None.
 
         Raises StoreUnavailableError, or InvalidRowError if only invalid rows were found.
         """
-        before, limit = END, 1
+        before, limit = self.recent.get_end(), 1
         for _ in range(1 + _INVALID_PAGES_MAX):
             rows = await self._history.read_page(pair, before, from_round, limit)
             book = await self.epochs.make_book(rows)
@@ -172,7 +187,7 @@ class Archive:
 
     async def read_stored(self, from_round: int, limit: int) -> Page:
         """Return the newest prices in the database. Raises StoreUnavailableError."""
-        rows = await self._history.read_page(None, END, from_round, limit)
+        rows = await self._history.read_page(None, self.recent.get_end(), from_round, limit)
         return await self._merge((), rows, await self.epochs.make_book(rows), limit)
 
     async def _complete(

@@ -75,6 +75,12 @@ class KnownEpochs:
                 self._paused_ms = range(now_ms, now_ms + pause_ms)
         return self._merge()
 
+    def find_active(self, time_s: int) -> Document | None:
+        """Return the epoch active at `time_s` among those read so far, or None."""
+        started = (one for one in self._table_epochs if one.start <= time_s)
+        active = self._get_chain().get_active(time_s)
+        return active or max(started, key=lambda one: one.start, default=None)
+
     async def make_book(self, rows: Iterable[HistoryRow]) -> EpochBook:
         """Return the trusted epochs for verifying `rows`. Raises StoreUnavailableError."""
         documents = self._get_chain().documents

@@ -20,7 +20,8 @@ from gossip_price.core.types import StoredRow, compute_price_id, make_price_tree
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.archive.found import FoundPrice, Rank
-from gossip_price.readmodel.archive.settled import index_pairs, read_packed_price
+from gossip_price.readmodel.archive.settled import SettledReport, index_pairs, read_packed_price
+from gossip_price.readmodel.horizon import compute_horizon
 
 #: Maximum reports kept. An unsettled report shares its data with the state machine.
 REPORTS_MAX: Final = 256
@@ -127,7 +128,7 @@ class Subscription:
 
 
 class ProvenPrices:
-    """Follows proven reports through diagnostic events.
+    """Follows proven reports through diagnostic events, except those ahead of the clock.
 
     `restored` are the journal's pending reports at startup, which settle again. `find_proven` looks
     up a report in the state machine's memory, and `wall_ms` is the clock.
@@ -145,6 +146,7 @@ class ProvenPrices:
         self._find_proven = find_proven
         self.wall_ms = wall_ms
         self._live_from = -(-wall_ms() // 1000)
+        self._horizon = compute_horizon(wall_ms() / 1000)
         #: Newest first. Of two reports with the same rank, the one that arrived first is first.
         self._reports: list[ProvenReport] = []
         self._by_id: dict[bytes, ProvenReport] = {}
@@ -166,9 +168,10 @@ class ProvenPrices:
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven, signed again, settled or stored."""
         report = self._by_id.get(diagnostic.id)
+        # A report that was ahead when it was proven may no longer be when it settles.
+        if report is None and diagnostic.kind in (DiagnosticKind.PROVEN, DiagnosticKind.SETTLED):
+            report = self._publish(self._find_proven(diagnostic.id))
         if report is None:
-            if diagnostic.kind is DiagnosticKind.PROVEN:
-                self._publish(diagnostic.id)
             return
         match diagnostic.kind:
             case DiagnosticKind.COSIGNED:
@@ -180,8 +183,15 @@ class ProvenPrices:
             case DiagnosticKind.STORED:
                 report.stored_ms = report.stored_ms or self.wall_ms()
 
+    def replay(self, settled: SettledReport) -> None:
+        """Add a report from the journal, and send it to the subscribers for which it is new."""
+        if settled.record.id not in self._by_id and (report := self._publish(settled.record)):
+            report.is_settled, report.stored_ms = True, settled.stored_ms
+            self._trim(report)
+
     async def find_newest(self, pairs: Collection[str]) -> dict[str, ProvenReport]:
         """Return the newest kept report with a price, for each pair that has one."""
+        self._follow_clock()
         found: dict[str, ProvenReport] = {}
         wanted = list(pairs)
         for report in tuple(self._reports):
@@ -233,6 +243,7 @@ class ProvenPrices:
     async def take(self, subscription: Subscription) -> list[tuple[ProvenReport, list[str]]]:
         """Return the reports with newer prices for a subscriber, and the pairs of those prices."""
         subscription.wakeup.clear()
+        self._follow_clock()
         unseen = [one for one in self._reports if one.number > subscription.last_number]
         subscription.last_number = self._count
         due = []
@@ -252,23 +263,37 @@ class ProvenPrices:
         self.is_closed = True
         self._wake()
 
-    def _publish(self, id_: bytes) -> None:
-        record = self._find_proven(id_)
+    def _follow_clock(self) -> None:
+        """Update the horizon. If the clock went back, forget the rounds that are now ahead."""
+        before, self._horizon = self._horizon, compute_horizon(self.wall_ms() / 1000)
+        if self._horizon >= before:
+            return
+        for report in [one for one in self._reports if one.round >= self._horizon]:
+            self._drop(report)
+        # The forgotten reports may have displaced any that are left.
+        self._live_from, self._dropped = self._horizon, _LOWEST
+        for subscription in self._subscriptions:
+            ranks = subscription.ranks.items()
+            subscription.ranks = {pair: rank for pair, rank in ranks if rank[1] < self._horizon}
+
+    def _publish(self, record: ProvenRecord | None) -> ProvenReport | None:
         report = None if record is None else self._add(record)
         if report is None:
-            return
+            return None
         now_ms = self.wall_ms()
         if report is self._reports[0] and now_ms < (report.round + report.document.interval) * 1000:
             self.fresh_ms = now_ms
         self._wake()
+        return report
 
     def _wake(self) -> None:
         for subscription in self._subscriptions:
             subscription.wakeup.set()
 
     def _add(self, record: ProvenRecord) -> ProvenReport | None:
+        self._follow_clock()
         document = self._get_chain().find(record.signed.report.epoch)
-        if document is None:
+        if document is None or record.signed.report.round >= self._horizon:
             return None
         self._count += 1
         report = self._by_id[record.id] = ProvenReport(record, document, self._count)
@@ -277,7 +302,7 @@ class ProvenPrices:
             self._trim(self._reports[SETTLED_MAX])
         if len(self._reports) > REPORTS_MAX:
             self._drop(self._reports[-1])
-        return report
+        return self._by_id.get(record.id)
 
     def _refresh(self, report: ProvenReport) -> None:
         report.update(self._find_proven(report.record.id) or report.record)

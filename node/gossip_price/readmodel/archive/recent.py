@@ -22,6 +22,7 @@ from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
 from gossip_price.readmodel.archive.found import FoundPrice
 from gossip_price.readmodel.archive.settled import LEAVES_MAX, SettledReport, index_pairs
+from gossip_price.readmodel.horizon import compute_horizon
 
 #: Maximum settled reports to track for the case that the journal cannot be written (a full disk).
 #: An hour at 15 s has 240, and the state machine keeps few more than that in memory.
@@ -84,8 +85,8 @@ class RecentPrices:
     """Serves settled prices from this node's journal and memory.
 
     `remembered` is the journal's content at startup. `find_settled` looks up a report in the state
-    machine's memory, and `wall_ms` is the clock. `live_from` is the process start time in Unix
-    seconds, so this process was running for the whole of every round from then on.
+    machine's memory, and `wall_ms` is the clock. `live_from` is the time in Unix seconds at which
+    the process started or its clock last stepped back, so it has followed every round since then.
     """
 
     def __init__(
@@ -123,7 +124,13 @@ class RecentPrices:
             # Memory is complete only after its oldest round, which may be partly evicted.
             return max(self.live_from, self._keys[0][0] + 1) if self._keys else _NEVER
         expired_s = self._wall_ms() // 1000 - JOURNAL_AGE_S
-        return max(self._journal_created_s, expired_s, self._journal.get_dropped_before())
+        # A clock that was ahead may have dated the journal in the future.
+        created_s = min(self._journal_created_s, self.live_from)
+        return max(created_s, expired_s, self._journal.get_dropped_before())
+
+    def get_end(self) -> Key:
+        """Return the key before which prices are served. Later rounds are ahead of the clock."""
+        return compute_horizon(self._wall_ms() / 1000), b""
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven, settled or stored."""
@@ -146,6 +153,8 @@ class RecentPrices:
             case DiagnosticKind.STORED:
                 self._stored_ms.setdefault(diagnostic.id, self._wall_ms())
                 _trim(self._stored_ms, STORED_MAX)
+            case DiagnosticKind.CLOCK_STEPPED if diagnostic.ms < 0:
+                self.live_from = -(-self._wall_ms() // 1000)
 
     def walk(self, before: Key, from_round: int) -> Iterator[tuple[int, SettledReport | None]]:
         """Yield the round and report of each key before `before`, newest first, to `from_round`.
@@ -192,22 +201,26 @@ class RecentPrices:
 
         Items without pairs are included, so that the caller can yield to the event loop regularly.
         """
-        wanted = list(pairs)
-        reports = (report for _, report in islice(self.walk(END, 0), LOOK_MAX) if report)
+        wanted, end = list(pairs), self.get_end()
+        reports = (report for _, report in islice(self.walk(end, 0), LOOK_MAX) if report)
         report = None
-        for report in islice(reports, LATEST_LOOK):
-            priced = {pair: None for pair in wanted if report.get_price(pair)}
-            yield report, list(priced)
-            wanted = [pair for pair in wanted if pair not in priced]
-            if not wanted:
-                return
+        for report, priced in _take_priced(islice(reports, LATEST_LOOK), wanted):
+            yield report, priced
         older: dict[bytes, tuple[SettledReport, list[str]]] = {}
+        hidden = []
         for pair in wanted:
             row = self._find_indexed(pair)
-            if row is not None and (indexed := self._to_report(*row)) is not None:
+            if row is not None and row[0].signed.report.round >= end[0]:
+                hidden.append(pair)
+            elif row is not None and (indexed := self._to_report(*row)) is not None:
                 older.setdefault(indexed.record.id, (indexed, []))[1].append(pair)
             if report is not None:
                 yield report, []
+        # The index knows only a pair's highest round, so it cannot help if that round is ahead.
+        for report, priced in _take_priced(reports, hidden):
+            if priced:
+                older.setdefault(report.record.id, (report, []))[1].extend(priced)
+            yield report, []
         yield from sorted(older.values(), key=lambda one: one[0].round, reverse=True)
 
     def list_latest(self, pairs: Collection[str]) -> list[FoundPrice]:
@@ -310,6 +323,16 @@ class RecentPrices:
             record = self._find_settled(record.id) or record
         stored_ms = self._stored_ms.get(record.id)
         return SettledReport(record, document, is_stored or stored_ms is not None, stored_ms)
+
+
+def _take_priced(
+    reports: Iterator[SettledReport], wanted: list[str]
+) -> Iterator[tuple[SettledReport, list[str]]]:
+    """Yield each report with the pairs of `wanted` that it prices, and remove those from it."""
+    while wanted and (report := next(reports, None)):
+        priced = {pair: None for pair in wanted if report.get_price(pair)}
+        wanted[:] = [pair for pair in wanted if pair not in priced]
+        yield report, list(priced)
 
 
 def _index(

@@ -32,6 +32,11 @@ class SettledReport(NamedTuple):
         """The report's round."""
         return self.record.signed.report.round
 
+    @property
+    def prices(self) -> tuple[int, ...]:
+        """The prices in the order of the epoch's pairs, with 0 for no price."""
+        return unpack_prices(self.record.signed.prices)
+
     def get_price(self, pair: str) -> int:
         """Return the pair's price without building a proof, or 0 if the report has none."""
         place = index_pairs(self.document).get(pair)
@@ -40,7 +45,7 @@ class SettledReport(NamedTuple):
     def count_prices(self, pair: str | None) -> int:
         """Return the number of prices of `pair`, or of all pairs, without building proofs."""
         if pair is None:
-            return sum(price > 0 for price in unpack_prices(self.record.signed.prices))
+            return sum(price > 0 for price in self.prices)
         return int(self.get_price(pair) > 0)
 
     def list_prices(self, pairs: Collection[str] | None = None) -> list[FoundPrice]:

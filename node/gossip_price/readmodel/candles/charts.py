@@ -50,12 +50,18 @@ class Charts:
     ) -> Chart:
         """Return the newest `limit` candles that start at or after `begin` and before `end`.
 
-        Every candle covers its whole period, even if that extends past `end`. Raises
-        ChartsBusyError.
+        Every candle covers its whole period, even if that extends past `end`, except for
+        rounds that are ahead of the clock. Raises ChartsBusyError.
         """
         begin, end = (resolution.round_up(min(max(0, time), TIME_MAX)) for time in (begin, end))
+        horizon = self._window.get_horizon()
+        query = CandleQuery(pair, resolution, begin, min(end, resolution.round_up(horizon)), limit)
+        end = min(end, horizon)
         try:
-            stored = await self._read_stored(CandleQuery(pair, resolution, begin, end, limit))
+            stored = await self._read_stored(query)
+            if stored.stored_before > horizon:
+                # Cutting a period is avoided if possible, because it cannot use stored candles.
+                stored = await self._read_stored(query._replace(end=end))
         except StoreUnavailableError:
             own = _aggregate(self._window.iterate(pair, begin, end), resolution)
             return Chart(own[-limit:], is_local=True)

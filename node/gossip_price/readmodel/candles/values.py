@@ -33,7 +33,7 @@ class Candle(NamedTuple):
 class CandleQuery(NamedTuple):
     """A request for a pair's newest `limit` candles from `begin` until before `end`.
 
-    `begin` and `end` are starts of periods.
+    `begin` is the start of a period. If `end` is not, the last candle omits the rounds from it on.
     """
 
     pair: str

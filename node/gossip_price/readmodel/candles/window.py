@@ -9,11 +9,13 @@ from functools import lru_cache
 from typing import Final, NamedTuple, Protocol
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
-from gossip_price.core.types import PRICE_BYTES, Key, pack_prices
-from gossip_price.network.document import INTEGER_MAX, Document
+from gossip_price.core.types import PRICE_BYTES, Key, Prices, pack_prices
+from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
+from gossip_price.readmodel.archive import SettledReport
 from gossip_price.readmodel.candles.values import Point
+from gossip_price.readmodel.horizon import compute_horizon
 from gossip_price.readmodel.newest_prices import NewestPrices
 
 #: The window's limits. The first bounds the work of a request, and the second bounds memory.
@@ -54,6 +56,7 @@ class PriceWindow:
 
     The window is filled from `journal` once, so no request reads the journal. `latest` holds the
     pairs' newest prices from before the restart. `changes` increases with every new report.
+    Rounds that are ahead of the clock `wall_s` are omitted.
     """
 
     def __init__(
@@ -61,11 +64,13 @@ class PriceWindow:
         journal: NewestReports,
         latest: Mapping[str, Point],
         get_chain: Callable[[], EpochChain],
+        wall_s: Callable[[], int],
     ) -> None:
+        self._wall_s = wall_s
         self._get_chain = get_chain
         self._entries: list[_Entry] = []
         self._size = 0
-        self._latest: NewestPrices[_Origin] = NewestPrices(prefers_higher=True)
+        self._latest: NewestPrices[_Origin] = NewestPrices(wall_s, prefers_higher=True)
         for pair, (round_, price) in latest.items():
             self._latest.add(pair, price, _Origin(round_))
         self.changes = 0
@@ -80,8 +85,15 @@ class PriceWindow:
             return
         document = self._get_chain().find(diagnostic.epoch)
         if document is not None:
-            self._add(diagnostic.round, diagnostic.id, document, pack_prices(diagnostic.prices))
-            self._latest.add_report(document.pairs, diagnostic.prices, _Origin(diagnostic.round))
+            self._settle(diagnostic.round, diagnostic.id, document, diagnostic.prices)
+
+    def replay(self, report: SettledReport) -> None:
+        """Add a report from the journal."""
+        self._settle(report.round, report.record.id, report.document, report.prices)
+
+    def get_horizon(self) -> int:
+        """Return the first round that is ahead of the clock."""
+        return compute_horizon(self._wall_s())
 
     def get_latest(self, pair: str) -> Point | None:
         """Return the pair's newest price, or None if this node knows none."""
@@ -94,6 +106,15 @@ class PriceWindow:
         for index in range(bisect_left(entries, (begin,)), bisect_left(entries, (end,))):
             if price := entries[index].get_price(pair):
                 yield Point(entries[index].round, price)
+
+    def _settle(self, round_: int, id_: bytes, document: Document, prices: Prices) -> None:
+        horizon = self.get_horizon()
+        # Rounds that are ahead would stay the newest, and make the window evict current ones.
+        while self._entries and self._entries[-1].round >= horizon:
+            self._size -= len(self._entries.pop().prices)
+        if round_ < horizon:
+            self._add(round_, id_, document, pack_prices(prices))
+            self._latest.add_report(document.pairs, prices, _Origin(round_))
 
     def _add(self, round_: int, id_: bytes, document: Document, prices: bytes) -> bool:
         """Insert a report in round order, and return whether that evicted none."""
@@ -109,7 +130,7 @@ class PriceWindow:
         return len(entries) == count
 
     def _restore_reports(self, journal: NewestReports) -> None:
-        key: Key = (INTEGER_MAX, b"")
+        key: Key = (self.get_horizon(), b"")
         for _ in range(0, REPORTS_MAX, _BATCH):
             rows = journal.read_newest(key, 0, _BATCH)
             for record, _ in rows:

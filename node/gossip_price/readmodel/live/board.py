@@ -17,6 +17,7 @@ from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
 from gossip_price.network.status_response import Disagreement
+from gossip_price.readmodel.horizon import compute_horizon, is_ahead
 from gossip_price.readmodel.live.deviations import Deviation, Deviations
 from gossip_price.readmodel.live.disagreements import Disagreements
 from gossip_price.readmodel.live.events import EventRing
@@ -49,8 +50,6 @@ _NETWORK_KINDS: Final = frozenset(
         DiagnosticKind.SIGNER_RECOVERED,
     }
 )
-#: Rounds further ahead than this come from a wrong clock. The permitted skew accounts for one.
-_AHEAD_ROUNDS: Final = 2
 
 
 class LiveBoard:
@@ -154,9 +153,9 @@ class LiveBoard:
     def _drop_future_rounds(self) -> None:
         """Drop the rounds of a clock that was ahead, which would otherwise remain the newest."""
         now_s = self._wall_ms() // 1000
-        last = now_s + self._get_chain().get_current(now_s).skew
-        self._book.drop_after(last)
-        self._disagreements.drop_after(last)
+        last = min(now_s + self._get_chain().get_current(now_s).skew, compute_horizon(now_s) - 1)
+        for view in (self._book, self._disagreements, self._deviations, self._ring):
+            view.drop_after(last)
 
     def _add_observation(self, diagnostic: Diagnostic) -> None:
         seen = self._find_round(diagnostic.round)
@@ -242,8 +241,8 @@ class LiveBoard:
         document = self._get_chain().get_active(start)
         if document is None or start % document.interval:
             return None
-        age = (self._wall_ms() // 1000 - start) // document.interval
-        if not -_AHEAD_ROUNDS <= age <= RECENT_ROUNDS:
+        now_s = self._wall_ms() // 1000
+        if is_ahead(start, now_s) or (now_s - start) // document.interval > RECENT_ROUNDS:
             return None
         return self._book.add(document, start)
 
@@ -273,7 +272,16 @@ class LiveBoard:
         pairs = seen.document.pairs[:ALL_PAIRS_MAX]
         # A report's later events share the prices of its proposal.
         held = len(prices) if prices and name in ("observation", "proposal") else 0
-        self._ring.append(name, _describe_event, about, facts, prices, pairs=pairs, held_bytes=held)
+        self._ring.append(
+            name,
+            _describe_event,
+            about,
+            facts,
+            prices,
+            pairs=pairs,
+            held_bytes=held,
+            round_=seen.start,
+        )
 
 
 def _describe_event(

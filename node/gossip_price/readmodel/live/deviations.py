@@ -43,6 +43,11 @@ class Deviations:
             self._found = self._found()
         return self._found
 
+    def drop_after(self, last: int) -> None:
+        """Forget a round that starts after `last`, so that earlier ones are compared again."""
+        if self._round > last:
+            self._round, self._rounds_off, self._found = 0, {}, {}
+
     def compare(self, seen: RoundSeen, prices: bytes) -> None:
         """Compare a settled round's observations with its agreed `prices`.
 

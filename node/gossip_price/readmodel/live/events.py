@@ -11,7 +11,7 @@ import asyncio
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache, partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
@@ -29,6 +29,13 @@ SUBSCRIBERS_MAX: Final = 256
 
 class TooManySubscribersError(Exception):
     """The event buffer already has SUBSCRIBERS_MAX subscribers."""
+
+
+class _Event(NamedTuple):
+    encode: Callable[..., bytes]
+    pairs: Sequence[str]
+    held_bytes: int
+    round: int
 
 
 class Subscriber:
@@ -68,7 +75,7 @@ class EventRing:
         self._boot_ms = boot_ms
         self._size = size
         self._bytes_left = bytes_max
-        self._events: deque[tuple[Callable[..., bytes], Sequence[str], int]] = deque()
+        self._events: deque[_Event] = deque()
         #: Caches serialised events by number and pair, since most subscribers want the same pair.
         self._encode_cached = lru_cache(maxsize=size)(self._encode_event)
         self._subscribers: set[Subscriber] = set()
@@ -97,20 +104,31 @@ class EventRing:
         *values: Any,
         pairs: Sequence[str] = ("",),
         held_bytes: int = 0,
+        round_: int = 0,
     ) -> None:
         """Add an event and wake all subscribers.
 
         The event's data is computed later as `describe(pair, *values)`, so `values` must not be
         modified. A subscriber to all pairs receives the event once for each of `pairs`.
-        `held_bytes` is the size of any large value that no earlier event refers to.
+        `held_bytes` is the size of any large value that no earlier event refers to. `round_` is the
+        round that the event is about, if any.
         """
         self.last += 1
-        self._events.append((partial(_encode, name, describe, *values), pairs, held_bytes))
+        self._events.append(
+            _Event(partial(_encode, name, describe, *values), pairs, held_bytes, round_)
+        )
         self._bytes_left -= held_bytes
         while len(self._events) > self._size or self._bytes_left < 0:
-            self._bytes_left += self._events.popleft()[2]
+            self._bytes_left += self._events.popleft().held_bytes
         for subscriber in self._subscribers:
             subscriber.wakeup.set()
+
+    def drop_after(self, last: int) -> None:
+        """Stop sending the buffered events about rounds after `last`. Their IDs stay valid."""
+        self._events = deque(
+            one._replace(pairs=()) if one.round > last else one for one in self._events
+        )
+        self._encode_cached.cache_clear()
 
     def encode(self, name: str, data: Mapping[str, Any]) -> bytes:
         """Serialise an event with the latest event's ID, without adding it to the buffer."""
@@ -155,7 +173,9 @@ class EventRing:
         )
 
     def _encode_event(self, number: int, pair: str | None) -> bytes:
-        encode, pairs, _ = self._events[number - self.first]
+        encode, pairs, *_ = self._events[number - self.first]
+        if not pairs:
+            return b""
         *leading, last = pairs if pair is None else (pair,)
         # Only the last copy advances the id, so a client that resumes between two misses none.
         copies = [encode(event_id=f"{self._boot_ms}-{number - 1}", pair=one) for one in leading]

@@ -17,6 +17,7 @@ from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.proof import format_price
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.archive import FoundPrice
+from gossip_price.readmodel.horizon import NewestRound
 
 #: A relative change above this is a jump. Liquid markets move this far within minutes only once in
 #: years, whereas a wrong asset, wrong currency or lost digit causes a larger change.
@@ -29,13 +30,18 @@ class Jumps:
     """Detects jumps by comparing each proven price with the previous one of its pair.
 
     `newest` are the latest prices from before the restart. They matter because a restart often
-    comes with a change of source.
+    comes with a change of source. `wall_s` is the clock.
     """
 
-    def __init__(self, newest: Iterable[FoundPrice], get_chain: Callable[[], EpochChain]) -> None:
+    def __init__(
+        self,
+        newest: Iterable[FoundPrice],
+        get_chain: Callable[[], EpochChain],
+        wall_s: Callable[[], float],
+    ) -> None:
         self._get_chain = get_chain
         self._prices = {one.row.pair: one.row.price for one in newest}
-        self._round = 0
+        self._round = NewestRound(wall_s)
         self._counts: dict[str, int] = {}
 
     def get_counts(self) -> Mapping[str, int]:
@@ -44,12 +50,11 @@ class Jumps:
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Check a proven report for jumps, unless the same or a later round was already checked."""
-        if diagnostic.kind is not DiagnosticKind.PROVEN or diagnostic.round <= self._round:
+        if diagnostic.kind is not DiagnosticKind.PROVEN:
             return
         document = self._get_chain().find(diagnostic.epoch)
-        if document is None:
+        if document is None or not self._round.advance(diagnostic.round):
             return
-        self._round = diagnostic.round
         pairs, prices = document.pairs, diagnostic.prices
         numerator, denominator = JUMP_SHARE.as_integer_ratio()
         changes = zip(pairs, map(self._prices.get, pairs, prices), prices, strict=False)

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterable
 from typing import Final
 
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
+from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.write_queue import Backlog
+from gossip_price.readmodel.horizon import NewestRound
 from gossip_price.telemetry.metrics.families import Family
 
 _UNSETTLED = Family(
@@ -53,8 +56,16 @@ BACKLOG_FAMILIES: Final = (
 class BacklogCollector(Collector):
     """Exports the state machine's report backlog, which `describe` returns at each scrape."""
 
-    def __init__(self, describe: Callable[[], Backlog]) -> None:
+    def __init__(
+        self, describe: Callable[[], Backlog], wall_s: Callable[[], float] = time.time
+    ) -> None:
         self._describe = describe
+        self._stored = NewestRound(wall_s)
+
+    def observe(self, diagnostic: Diagnostic) -> None:
+        """Follow stored rounds, because the backlog's newest one may be ahead of the clock."""
+        if diagnostic.kind is DiagnosticKind.STORED:
+            self._stored.advance(diagnostic.round)
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current backlog metrics."""
@@ -64,4 +75,5 @@ class BacklogCollector(Collector):
         yield _UNSTORED.show(backlog.unstored)
         yield _UNSTORED_ROWS.show(backlog.unstored_rows)
         yield _UNSTORED_AGE.show(backlog.unstored_age_ms / 1_000)
-        yield _STORED_ROUND.show(backlog.stored_round)
+        self._stored.advance(backlog.stored_round)
+        yield _STORED_ROUND.show(self._stored.get())

@@ -74,6 +74,8 @@ class EpochCollector(Collector):
     def collect(self) -> Iterable[Metric]:
         """Yield the metrics of the epoch that is active now."""
         chain = self._get_chain()
+        # A start time from a clock that was ahead would silence the alerts on missing prices.
+        self._started_s = min(self._started_s, self._wall_s())
         document = chain.get_current(self._wall_s())
         yield _EPOCH.show(document.epoch)
         yield _EPOCH_NEWEST.show(chain.newest.epoch)

@@ -17,6 +17,7 @@ from prometheus_client.registry import Collector
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.document import MEMBERS_MAX, Document
 from gossip_price.network.keys import format_address
+from gossip_price.readmodel.horizon import NewestRound
 from gossip_price.telemetry.metrics.bounded import Bounded
 from gossip_price.telemetry.metrics.counters import COUNTERS
 from gossip_price.telemetry.metrics.deprecated import DEPRECATED_FAMILIES, DeprecatedMetrics
@@ -133,7 +134,7 @@ class NodeMetrics(Collector):
         self._counts: dict[DiagnosticKind, dict[tuple[str, ...], int]] = {
             kind: {} if family.labels else {(): 0} for kind, family in COUNTERS.items()
         }
-        self._pairs = PairGauges()
+        self._pairs = PairGauges(wall_s)
         self._deprecated = DeprecatedMetrics(me)
         registry.register(self)
         self._proven_after = _PROVEN_AFTER.make_histogram(registry)
@@ -147,9 +148,9 @@ class NodeMetrics(Collector):
         self._journal_writable = _JOURNAL_WRITABLE.make_gauge(registry)
         self._journal_writable.set(1)
         _SIMULATED.make_gauge(registry).set(is_simulated)
-        self._proven_round = _PROVEN_ROUND.make_gauge(registry)
+        self._newest_proven, self._newest_settled = NewestRound(wall_s), NewestRound(wall_s)
+        _PROVEN_ROUND.make_gauge(registry).set_function(self._newest_proven.get)
         self._settled_signers = _SETTLED_SIGNERS.make_gauge(registry)
-        self._newest_proven = self._newest_settled = 0
         for document in documents:
             self.add_epoch(document)
 
@@ -167,13 +168,12 @@ class NodeMetrics(Collector):
             case DiagnosticKind.PROVEN:
                 if diagnostic.ms:
                     self._proven_after.observe(diagnostic.ms / 1_000)
-                self._newest_proven = max(diagnostic.round, self._newest_proven)
-                self._proven_round.set(self._newest_proven)
+                self._newest_proven.advance(diagnostic.round)
                 self._pairs.record_proven(diagnostic)
             case DiagnosticKind.SETTLED:
                 self._settled_after.observe(diagnostic.ms / 1_000)
-                if diagnostic.round >= self._newest_settled:
-                    self._newest_settled = diagnostic.round
+                self._newest_settled.advance(diagnostic.round)
+                if diagnostic.round == self._newest_settled.get():
                     self._settled_signers.set(diagnostic.count)
             case DiagnosticKind.STORED if diagnostic.member == self._me:
                 self._stored_after.observe(diagnostic.ms / 1_000)

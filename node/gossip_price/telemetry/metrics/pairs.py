@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from prometheus_client.core import Metric
@@ -10,6 +10,7 @@ from prometheus_client.core import Metric
 from gossip_price.core.events import Diagnostic
 from gossip_price.core.types import PRICE_DECIMALS
 from gossip_price.network.document import Document
+from gossip_price.readmodel.horizon import NewestRound
 from gossip_price.telemetry.metrics.families import Family
 
 #: Only this many pairs, the first by name, get series. This bounds each gauge's cardinality.
@@ -36,10 +37,10 @@ PAIR_FAMILIES: Final = (_OBSERVED, _UNOBSERVED, _PROVEN, _UNPRICED)
 class PairGauges:
     """Tracks each pair's latest observed and proven price, and consecutive rounds without one."""
 
-    def __init__(self) -> None:
+    def __init__(self, wall_s: Callable[[], float]) -> None:
         self._pairs_by_epoch: dict[bytes, tuple[str, ...]] = {}
-        self._observed = _Newest()
-        self._proven = _Newest()
+        self._observed = _Newest(wall_s)
+        self._proven = _Newest(wall_s)
 
     def add_epoch(self, document: Document) -> None:
         """Register an epoch's pairs, and start the missed-round gauges of new pairs at zero."""
@@ -67,17 +68,16 @@ class PairGauges:
 class _Newest:
     """Each pair's latest price, as a float, and the number of consecutive rounds without one."""
 
-    def __init__(self) -> None:
-        self._round = 0
+    def __init__(self, wall_s: Callable[[], float]) -> None:
+        self._round = NewestRound(wall_s)
         self._pairs: tuple[str, ...] = ()
         self.prices: dict[str, float] = {}
         self.rounds_without: dict[str, int] = {}
 
     def take(self, diagnostic: Diagnostic, pairs: tuple[str, ...]) -> None:
-        """Record a round's prices, unless that round or a later one is already recorded."""
-        if diagnostic.round <= self._round:
+        """Record a round's prices, unless it is ahead or no newer than the last recorded."""
+        if not self._round.advance(diagnostic.round):
             return
-        self._round = diagnostic.round
         if pairs and pairs != self._pairs:
             # The series of a removed pair must end, or an alert on it would never clear.
             self._pairs = pairs

@@ -49,7 +49,8 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
 	@exec .venv/bin/python -m pytest tests/compat/live -m '$(MARKERS)' $(ARGS)
 
-test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers (installs Go if needed)
+test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, and the database code against PgBouncer
+	@scripts/check-prerequisites pooler >/dev/null
 	@scripts/build-go-peers
 	@# The tests mostly wait.
 	@exec .venv/bin/python -m pytest -n 3 --dist worksteal tests/interop $(HOSTILE) $(ARGS)

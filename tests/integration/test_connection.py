@@ -71,14 +71,14 @@ async def test_sslrootcert_selects_the_system_trust_store_or_a_file(
     [
         (
             "sslmode=verify-full",
-            '/.postgresql/root.crt" does not exist or cannot be accessed: add sslrootcert=FILE',
+            "no CA certificate is configured: add sslrootcert=FILE",
         ),
         (
             "sslmode=verify-full&sslrootcert=/no.pem",
             "sslrootcert=/no.pem in the database URL: No such",
         ),
         ("sslmode=require&sslcert=/no.pem", "sslcert=/no.pem in the database URL: No such file"),
-        ("sslmode=full", "`sslmode` parameter must be one of: disable, allow, prefer"),
+        ("sslmode=full", "sslmode=full in the database URL: the mode must be one of disable"),
     ],
 )
 async def test_tls_configuration_error_names_the_file_or_option(

@@ -35,6 +35,14 @@ _URL: Final = re.compile(
 )
 _HOST: Final = re.compile(r"(?:\[(?P<six>[^\]]+)\]|(?P<name>/.*|[^:\[\]]*))(?::(?P<port>[0-9]*))?")
 
+#: libpq's options that protect against an impostor server, with the values that demand nothing.
+_IDENTITY_OPTIONS: Final = {
+    "channel_binding": ("prefer", "disable"),
+    "gssencmode": ("prefer", "disable"),
+    "require_auth": (),
+    "requirepeer": (),
+}
+
 
 class DatabaseUrlError(ValueError):
     """A database URL is invalid. The message includes the fix."""
@@ -92,6 +100,17 @@ def describe_server(host: str | None, port: int | None) -> str:
     if host is None:
         return "localhost"
     return f"the socket in {host}" if host.startswith("/") else f"{host}:{port}"
+
+
+def find_identity_option(options: Mapping[str, str]) -> str | None:
+    """Return the name of an option that demands proof of the server's identity, if there is one.
+
+    An unknown value counts as a demand, so that a typing error cannot turn the protection off.
+    """
+    for name, optional in _IDENTITY_OPTIONS.items():
+        if name in options and options[name] not in optional:
+            return name
+    return None
 
 
 def hide_password(url: str) -> str:

@@ -43,7 +43,8 @@ class External(Part):
     ca: CaPart | None = Field(
         default=None,
         description="CA certificates of the server. If set, connections require TLS and verify the"
-        " server's certificate and host name, whatever `sslmode` the URLs have.",
+        " server's certificate and host name. A URL with `sslmode=verify-ca` skips the host name;"
+        " weaker modes are overridden.",
     )
 
 

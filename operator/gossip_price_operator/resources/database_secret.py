@@ -9,9 +9,15 @@ change together without a restart.
 from __future__ import annotations
 
 import base64
+from contextlib import suppress
 from typing import Final
 
-from gossip_price.network.database_url import set_options
+from gossip_price.network.database_url import (
+    DatabaseUrl,
+    DatabaseUrlError,
+    find_identity_option,
+    set_options,
+)
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.values import OWNER_KEY, Database, Inputs, Manifest
@@ -20,14 +26,13 @@ DATABASE_PATH: Final = "/etc/gossip-price/database"
 DATABASE_VOLUME: Final = "database"
 URL_KEY: Final = "url"
 CA_KEY: Final = "ca.crt"
-_VERIFIED: Final = {"sslmode": "verify-full", "sslrootcert": f"{DATABASE_PATH}/{CA_KEY}"}
 
 
 def make_connection_secret(inputs: Inputs, url: str, owner_url: str, ca: str) -> Manifest:
     """Return the connection Secret for the nodes' URL, the migrations' URL and PEM certificates."""
     data = {
-        URL_KEY: set_options(url, _VERIFIED),
-        OWNER_KEY: set_options(owner_url, _VERIFIED),
+        URL_KEY: _require_verification(url),
+        OWNER_KEY: _require_verification(owner_url),
         CA_KEY: ca,
     }
     return {
@@ -37,6 +42,17 @@ def make_connection_secret(inputs: Inputs, url: str, owner_url: str, ca: str) ->
         "type": "Opaque",
         "data": {key: base64.b64encode(text.encode()).decode() for key, text in data.items()},
     }
+
+
+def _require_verification(url: str) -> str:
+    """Return the URL with the mounted CA, and verify-full unless it asks for verify-ca."""
+    mode = "verify-full"
+    with suppress(DatabaseUrlError):  # the migration Job reports an invalid URL
+        options = DatabaseUrl.parse(url).options
+        # Images of version 0.1.0 ignore the options that need verify-full.
+        if options.get("sslmode") == "verify-ca" and not find_identity_option(options):
+            mode = "verify-ca"
+    return set_options(url, {"sslmode": mode, "sslrootcert": f"{DATABASE_PATH}/{CA_KEY}"})
 
 
 def make_database_volume(database: Database) -> Manifest:

@@ -212,6 +212,27 @@ async def test_external_ca_overrides_sslmode_and_is_required(pem: str) -> None:
     assert [port["port"] for port in rule["ports"]] == [5432, 6432]
 
 
+@pytest.mark.parametrize(
+    ("options", "mode"),
+    [
+        ("sslmode=verify-ca", "verify-ca"),
+        ("sslmode=verify-ca&channel_binding=prefer&sslrootcert=system", "verify-ca"),
+        ("sslmode=verify-ca&channel_binding=require", "verify-full"),
+        ("sslmode=verify-ca&sslmode=require", "verify-full"),
+        ("sslmode=verify-ca&port=invalid", "verify-full"),
+    ],
+)
+async def test_external_ca_keeps_an_explicit_verify_ca(pem: str, options: str, mode: str) -> None:
+    cluster = FakeCluster({"postgres": {"external": {"secretName": "db", "ca": {"name": "ca"}}}})
+    put_secret(cluster, "db", {"url": f"postgres://w@db/p?{options}", "owner-url": "postgres://db"})
+    cluster.server.change(k.CONFIG_MAP, "ca", data={"ca.crt": pem})
+    await cluster.reconcile(3)
+    url = read_files(cluster)["url"]
+    assert url.endswith(VERIFIED.replace("verify-full", mode))
+    assert url.count("sslmode") == 1
+    assert read_files(cluster, k.JOB)["url"] == f"postgres://db?{VERIFIED}"
+
+
 async def test_users_secret_with_the_connection_name_is_not_overwritten(pem: str) -> None:
     cluster = make_cluster(pem)
     put_secret(cluster, CONNECTION, {"mine": "x"})

@@ -53,6 +53,7 @@ PACKAGES = {
     "gmp": {"opt/homebrew/opt/gmp/include/gmp.h": ""},
     "postgresql": {"usr/lib/postgresql/18/bin/postgres": POSTGRES},
     "postgresql@18": {"opt/homebrew/opt/postgresql@18/bin/postgres": POSTGRES},
+    "pgbouncer": {"usr/sbin/pgbouncer": ""},
     "prometheus": {"bin/prometheus": "", "bin/promtool": ""},
     "chromium": {"bin/chromium": ""},
     "chromium-headless-shell": {"bin/chromium-headless-shell": ""},
@@ -129,10 +130,12 @@ def test_root_installs_only_what_each_purpose_needs(system):
     system.add("python3-dev", "gcc", id="echo 0")
     system.run("scripts/check-prerequisites build")
     system.set_up_for_run_and_test()
+    system.run("scripts/check-prerequisites pooler")
     assert [call.partition(" install ")[2] for call in system.calls] == [
         "libgmp-dev python3.12-venv",
         "postgresql",
         "git curl chromium-headless-shell fonts-dejavu-core",
+        "pgbouncer",
     ]
 
 

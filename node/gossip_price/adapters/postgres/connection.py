@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import getpass
 import os
-import ssl
-from collections.abc import Mapping
-from pathlib import Path
+from collections.abc import AsyncIterator
 from typing import Any, Final, TypeAlias
 from urllib.parse import quote, urlencode
 
 import asyncpg
 
-from gossip_price.adapters.postgres.errors import TLS_CA_REMEDY, WRITE_ERRORS, describe_connecting
+from gossip_price.adapters.postgres.errors import WRITE_ERRORS, describe_connecting
+from gossip_price.adapters.postgres.tls import choose_tls
 from gossip_price.network.database_url import (
     VERSION_MIN,
     DatabaseUrl,
@@ -27,40 +26,52 @@ COMMAND_TIMEOUT_S: Final = 10.0
 #: Compaction recognises releases without the packed tier by their plain name, `gossip-price`.
 APPLICATION_NAME: Final = "gossip-price r0002"
 
-#: Client-side libpq options, which are dropped from the URL. asyncpg would send unknown options to
-#: the server, which rejects them, and managed databases include some of these in their URLs.
-_CLIENT_ONLY: Final = frozenset(
-    {
-        "channel_binding",
-        "connect_timeout",
-        "fallback_application_name",
-        "gssdelegation",
-        "gssencmode",
-        "keepalives",
-        "keepalives_count",
-        "keepalives_idle",
-        "keepalives_interval",
-        "load_balance_hosts",
-        "pgbouncer",
-        "require_auth",
-        "requirepeer",
-        "requiressl",
-        "sslcertmode",
-        "sslcompression",
-        "sslcrldir",
-        "sslsni",
-        "tcp_user_timeout",
-    }
-)
-_TLS_FILES: Final = ("sslrootcert", "sslcert", "sslkey", "sslcrl")
-#: libpq's `sslrootcert` value for the system trust store. asyncpg would treat it as a file name.
-_SYSTEM: Final = "system"
+#: Client-side libpq options that asyncpg does not know. It would send them to the server, which
+#: rejects them. `choose_tls` enforces those in the first set, and the others protect nothing.
+_CLIENT_ONLY: Final = {
+    "channel_binding",
+    "gssencmode",
+    "require_auth",
+    "requirepeer",
+    "requiressl",
+    "ssl",
+    "sslcertmode",
+    "sslcrldir",
+} | {
+    "connect_timeout",
+    "fallback_application_name",
+    "gssdelegation",
+    "keepalives",
+    "keepalives_count",
+    "keepalives_idle",
+    "keepalives_interval",
+    "load_balance_hosts",
+    "pgbouncer",
+    "sslcompression",
+    "sslsni",
+    "tcp_user_timeout",
+}
 
 Connection: TypeAlias = "asyncpg.Connection[asyncpg.Record]"
 
 
 class ConnectError(OSError):
     """No server in the database URL is usable. The message gives the reason for each one."""
+
+
+class _PoolerSafeConnection(asyncpg.Connection):
+    """A connection whose cursors leave nothing on the server after their transaction.
+
+    asyncpg names a cursor's statement even without a statement cache. Behind a pooler, the
+    statement stays on a shared server connection, where another process then uses the same name.
+    """
+
+    async def cursor(  # type: ignore[override]  # supports only `async for`
+        self, query: str, *args: object, **options: Any
+    ) -> AsyncIterator[asyncpg.Record]:
+        statement = await self.prepare(query, name="", timeout=options.get("timeout"))
+        async for record in statement.cursor(*args, **options):
+            yield record
 
 
 async def open_connection(
@@ -73,13 +84,14 @@ async def open_connection(
 
     Raises DatabaseUrlError or ConnectError.
 
-    Two choices keep the connection compatible with PgBouncer. The statement cache is disabled,
-    because the next transaction may run on a server connection that lacks the prepared statements;
-    one batch every few seconds does not need a cache. `statement_timeout` is not set at startup,
-    because PgBouncer rejects unknown startup parameters; asyncpg's command timeout cancels slow
-    statements from the client instead.
+    The connection works behind PgBouncer in transaction mode, if callers keep no session state.
+    Without a statement cache, asyncpg sends a statement's text again together with its values, so
+    it does not matter if a type lookup in between moves it to another server connection.
+    `statement_timeout` is not set at startup, because PgBouncer rejects unknown startup parameters;
+    asyncpg's command timeout cancels slow statements from the client instead.
     """
     database = DatabaseUrl.parse(url)
+    tls = choose_tls(database)
     options = {name: text for name, text in database.options.items() if name not in _CLIENT_ONLY}
     arguments: dict[str, Any] = {
         # The arguments below take precedence over the options in the DSN.
@@ -87,14 +99,14 @@ async def open_connection(
         "user": database.user or _find_user(),
         "password": database.password,
         "database": database.name,
-        "ssl": _make_tls_context(options),
+        "ssl": tls.context,
         "timeout": connect_timeout_s,
         "command_timeout": command_timeout_s,
         "statement_cache_size": 0,
+        "connection_class": _PoolerSafeConnection,
         "server_settings": {"application_name": APPLICATION_NAME},
     }
     role = options.get("target_session_attrs")
-    has_ca_file = options.get("sslrootcert", _SYSTEM) != _SYSTEM
     failures: dict[str, None] = {}
     cause: Exception | None = None
     # For prefer-standby, try all hosts for a standby first and then accept any server.
@@ -106,13 +118,16 @@ async def open_connection(
                 _require_version(connection)
                 return connection
             except asyncpg.exceptions.ClientConfigurationError as error:
-                remedy = f": {TLS_CA_REMEDY}" if "root certificate" in error.args[0] else ""
-                raise DatabaseUrlError(f"invalid database URL: {error.args[0]}{remedy}") from error
+                raise DatabaseUrlError(f"invalid database URL: {error.args[0]}") from error
             except WRITE_ERRORS as error:
                 cause = error
                 server = describe_server(host, port)
                 detail = describe_connecting(
-                    error, server, connect_timeout_s, has_ca_file=has_ca_file
+                    error,
+                    server,
+                    connect_timeout_s,
+                    has_ca_file=tls.has_ca_file,
+                    tls_reason=tls.reason,
                 )
                 failures[detail] = None
     raise ConnectError("; ".join(failures)) from cause
@@ -137,32 +152,3 @@ def _find_user() -> str:
             "the database URL has no user name, and neither has this process's user id: use"
             " postgresql://USER:PASSWORD@…"
         ) from None
-
-
-def _make_tls_context(options: Mapping[str, str]) -> ssl.SSLContext | None:
-    """Return a TLS context for `sslrootcert=system`, or None to leave TLS to the driver.
-
-    Raises DatabaseUrlError if a certificate or key file in the URL cannot be read. The check is
-    done here because the driver's error does not name the file.
-    """
-    for name in _TLS_FILES:
-        path = options.get(name, _SYSTEM)
-        try:
-            if path != _SYSTEM:
-                Path(path).open("rb").close()
-        except OSError as error:
-            raise DatabaseUrlError(
-                f"{name}={path} in the database URL: {error.strerror}"
-            ) from error
-    if options.get("sslrootcert") != _SYSTEM:
-        return None
-    context = ssl.create_default_context()
-    context.set_alpn_protocols(["postgresql"])
-    if "sslcert" in options:
-        try:
-            context.load_cert_chain(
-                options["sslcert"], options.get("sslkey"), options.get("sslpassword", "")
-            )
-        except ssl.SSLError as error:
-            raise DatabaseUrlError(f"sslcert in the database URL: {error.strerror}") from error
-    return context

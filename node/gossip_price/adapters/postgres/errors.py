@@ -41,6 +41,7 @@ _DISTINCT_FAILURES: Final = (
     asyncpg.InsufficientPrivilegeError,
     asyncpg.InvalidAuthorizationSpecificationError,
     ssl.SSLCertVerificationError,
+    DatabaseUrlError,
 )
 #: OpenSSL's verification errors for a certificate that lacks the host name or the IP address.
 _NAME_MISMATCH: Final = (62, 64)
@@ -77,9 +78,17 @@ def describe(error: BaseException) -> str:
 
 
 def describe_connecting(
-    error: BaseException, server: str, timeout_s: float, *, has_ca_file: bool = False
+    error: BaseException,
+    server: str,
+    timeout_s: float,
+    *,
+    has_ca_file: bool = False,
+    tls_reason: str = "",
 ) -> str:
-    """Describe why connecting to `server` failed, with a remedy if one is known."""
+    """Describe why connecting to `server` failed, with a remedy if one is known.
+
+    `tls_reason` explains why the server must be verified, if another option than `sslmode` says so.
+    """
     if isinstance(error, TimeoutError):
         return (
             f"Postgres at {server} did not respond within {timeout_s:g} s: check the host and port"
@@ -99,9 +108,13 @@ def describe_connecting(
         remedy = "check the server's certificate and the CA file"
         if error.verify_code in _NAME_MISMATCH:
             remedy = "use a host name that the certificate lists"
+            if has_ca_file and not tls_reason:
+                remedy += ", or sslmode=verify-ca if the CA signs only this server's certificates"
         elif not has_ca_file:
             remedy = TLS_CA_REMEDY
         message = f"certificate verify failed: {error.verify_message.rstrip('.')}; {remedy}"
+    if tls_reason and isinstance(error, OSError):
+        message += f" ({tls_reason})"
     return f"Postgres at {server}: {message}"
 
 

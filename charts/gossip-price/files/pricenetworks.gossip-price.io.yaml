@@ -2072,7 +2072,8 @@ spec:
                       ca:
                         type: object
                         description: CA certificates of the server. If set, connections require TLS and
-                          verify the server's certificate and host name, whatever `sslmode` the URLs have.
+                          verify the server's certificate and host name. A URL with `sslmode=verify-ca`
+                          skips the host name; weaker modes are overridden.
                         properties:
                           kind:
                             type: string

@@ -11,7 +11,7 @@ from typing import Any
 import asyncpg
 import pytest
 
-from gossip_price.adapters.postgres import candle_scan, summaries
+from gossip_price.adapters.postgres import candle_scan, retention, summaries
 from gossip_price.adapters.postgres.candles import refresh_candles
 from gossip_price.core.types import PRICE_MAX, SignedReport, unpack_prices
 from gossip_price.readmodel.candles import RESOLUTIONS, CandleQuery, StoredCandles
@@ -111,6 +111,7 @@ async def history(
 ) -> AsyncIterator[History]:
     monkeypatch.setattr(candle_scan, "SCAN_S", 60)
     node = SummaryNode([FIRST, SECOND], tmp_path, postgres_url)
+    node.wall_s = END
     yield History(node, postgres_url)
     await node.aclose()
 
@@ -126,6 +127,18 @@ async def downgrade(sql: asyncpg.Connection) -> None:
         "DROP TABLE packed_reports, packed_pairs, candles, stale_candles, maintenance CASCADE;"
         " DROP FUNCTION mark_stale_candles, skip_packed_price CASCADE"
     )
+
+
+async def test_stored_candles_omit_rounds_that_are_ahead(
+    history: History, sql: asyncpg.Connection
+) -> None:
+    now = history.node.wall_s = START + DAY + 1_000
+    await history.add([now + ahead for ahead in (-DAY, -500, -5, 30, 35, 900, 8 * 3_600, 40 * DAY)])
+    history.forget(now + 31, END)
+    await history.check()
+    await refresh(sql, END, 100)
+    assert await sql.fetchval("SELECT count(*) FROM stale_candles") == 0
+    await history.check()
 
 
 async def test_candles_equal_a_plain_computation_in_every_state(
@@ -183,6 +196,56 @@ async def test_retention_leaves_daily_candles(history: History, sql: asyncpg.Con
     await history.check(("1d",))
     history.forget(START, END - 30 * DAY)
     await history.check(("1m", "15m", "4h"))
+
+
+async def test_months_are_in_utc_whatever_the_time_zone_of_the_session(
+    history: History, sql: asyncpg.Connection
+) -> None:
+    database = await sql.fetchval("SELECT current_database()")
+    await sql.execute(f"ALTER DATABASE {database} SET timezone = 'Pacific/Auckland'")
+    new_year = START + 12 * DAY
+    await history.add([new_year - 5, new_year, new_year + 5])
+    await history.check(("1M",))
+
+
+async def test_scan_reads_one_snapshot(
+    history: History, sql: asyncpg.Connection, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await history.add([START, START + 900])
+    expected = compute_candles(history.points[ETH], "1h")
+    find_top = candle_scan._Scan._find_top
+
+    async def expire_everything_first(scan: Any) -> int | None:
+        await sql.execute("DELETE FROM prices")
+        return await find_top(scan)
+
+    monkeypatch.setattr(candle_scan._Scan, "_find_top", expire_everything_first)
+    assert (await history.node.get("candles", pair=ETH))["candles"] == expected
+
+
+async def test_mark_inside_a_bucket_stands_for_the_whole_bucket(
+    history: History, sql: asyncpg.Connection
+) -> None:
+    await history.add([START + 300 * index for index in range(9)])
+    await refresh(sql, END, 10)
+    await sql.execute("INSERT INTO stale_candles VALUES ($1)", START + 1_000)
+    await history.check(("15m",))
+    await maintain(history.url, END)
+    await history.check(("15m", "1d"))
+
+
+async def test_interrupted_retention_shows_no_partial_candle(
+    history: History, sql: asyncpg.Connection, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await history.add([START + 600 * index for index in range(20)])
+    await maintain(history.url, END)
+    monkeypatch.setattr(retention, "BATCH_ROWS", 2)
+    await retention.expire_batch(sql, START + DAY)
+    assert START < await sql.fetchval("SELECT min(round) FROM prices") < START + 3_600
+    await maintain(history.url, END)
+    await history.check(("1d",))
+    history.forget(START, START + 3_600)
+    await history.check(("1h",))
 
 
 async def test_price_in_both_tiers_counts_once(history: History, sql: asyncpg.Connection) -> None:

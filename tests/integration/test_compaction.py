@@ -175,10 +175,43 @@ async def test_nodes_share_the_position_and_return_to_left_rows_daily(url, sql):
     assert (await maintain(url, NOW + DAY_S, HOUR_S)).compacted_prices == 2
 
 
-async def test_candles_resume_after_retention_ran_with_clocks_in_the_future(url, sql):
-    await sql.execute(f"UPDATE maintenance SET expired_before = {START + 900 * DAY_S}")
-    await maintain(url, NOW)
-    assert await count(sql, "candles") > 0
+async def test_only_the_packed_report_of_a_round_is_deleted(url, sql):
+    # One rival report differs in its root, and the second epoch's has the same root.
+    rival = FIRST.rows(FIRST.signed(0, prices=(5, 6, 0)))[0]
+    await store_rows(url, DOCUMENTS, [rival])
+    await sql.execute(
+        "INSERT INTO prices SELECT '0x' || repeat('0', 64), price, first_signer, sign_data, now(),"
+        f" now(), pair, round, '0x{SECOND.document.hash.hex()}', prices, proof"
+        f" FROM prices WHERE id = '0x{ROWS[0].id.hex()}'"
+    )
+    await maintain(url, NOW, HOUR_S)
+    left = await sql.fetch(f"SELECT id FROM prices WHERE round = {START} ORDER BY id")
+    assert [id_ for (id_,) in left] == ["0x" + "0" * 64, "0x" + rival.id.hex()]
+    assert await count(sql, f"packed_reports WHERE round = {START}") == 1
+
+
+async def test_largest_set_of_signers_is_kept(postgres_url, sql):
+    rows = [
+        FIRST.rows(FIRST.signed(0, members=members))[place]
+        for place, members in enumerate([(0, 1, 2), (0, 1, 2, 3), (1, 2, 3)])
+    ]
+    await store_rows(postgres_url, DOCUMENTS, rows)
+    await maintain(postgres_url, NOW, HOUR_S)
+    signatures = await sql.fetchval("SELECT signatures FROM packed_reports")
+    assert list(signatures[::66]) == [0, 1, 2, 3]
+
+
+async def test_row_that_changes_during_a_batch_is_not_deleted(url, sql, monkeypatch):
+    async def change_a_checked_row(job):
+        await sql.execute(f"UPDATE prices SET price = 7 WHERE id = '0x{ROWS[0].id.hex()}'")
+
+    monkeypatch.setattr(Maintenance, "_pause", change_a_checked_row)
+    job = Maintenance(lambda: url, Policy(HOUR_S), rest=0, wall_s=lambda: NOW)
+    assert await job.run_pass() is Outcome.BUSY
+    assert (await count(sql, "prices WHERE price = 7"), await count(sql, "packed_reports")) == (
+        1,
+        0,
+    )
 
 
 async def test_everything_works_after_the_schema_is_renamed(postgres_url, sql):
@@ -221,18 +254,20 @@ async def test_packed_report_is_not_inserted_again(url, sql):
     assert await read_prices(sql) == ALL_PRICES
 
 
-@pytest.mark.parametrize("is_packed_valid", [True, False])
+@pytest.mark.parametrize(
+    "change", ["", "packed_reports SET signatures = ''", "prices SET price = price + 1"]
+)
 async def test_row_in_both_tiers_is_deleted_only_if_the_packed_report_proves_it(
-    url, sql, reader, is_packed_valid
+    url, sql, reader, change
 ):
     await maintain(url, NOW, HOUR_S)
     await sql.execute("ALTER TABLE prices DISABLE TRIGGER skip_packed")
     await store_rows(url, DOCUMENTS, ROWS[:1])
     assert len(await read_pages(reader, None, 5)) == len(ROWS)
-    if not is_packed_valid:
-        await sql.execute(f"UPDATE packed_reports SET signatures = '' WHERE round = {START}")
+    if change:
+        await sql.execute(f"UPDATE {change} WHERE round = {START}")
     await maintain(url, NOW, HOUR_S)
-    assert await count(sql, f"prices WHERE round = {START}") == (0 if is_packed_valid else 1)
+    assert await count(sql, f"prices WHERE round = {START}") == bool(change)
 
 
 async def test_altered_packed_report_is_returned_as_unproven(url, sql, reader):
@@ -269,7 +304,7 @@ async def test_node_clock_in_the_future_deletes_nothing(postgres_url, sql):
 
 
 async def test_deletion_waits_while_an_older_release_is_connected(url, sql, monkeypatch):
-    job = Maintenance(lambda: url, Policy(HOUR_S, 8 * DAY_S), rest=0)
+    job = Maintenance(lambda: url, Policy(HOUR_S, 8 * DAY_S), rest=0, trusts_clock=True)
     old = await asyncpg.connect(url, server_settings={"application_name": "gossip-price"})
     assert await job.run_pass() is Outcome.OLD_NODE
     await old.close()

@@ -4,13 +4,21 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+import math
 import os
 import sys
 from collections.abc import Callable
 from typing import Final
 
+from gossip_price.adapters.postgres.derived.fault import Fault
 from gossip_price.adapters.postgres.errors import WRITE_ERRORS, describe
-from gossip_price.adapters.postgres.maintenance import Maintenance, Outcome, Policy, explain
+from gossip_price.adapters.postgres.maintenance import (
+    Maintenance,
+    Outcome,
+    Policy,
+    explain,
+    explain_held,
+)
 from gossip_price.cli.database_option import read_database_url
 from gossip_price.network.database_url import DatabaseUrl
 from gossip_price.network.history_limits import check_order, parse_compact_after, parse_retention
@@ -23,6 +31,7 @@ UNUSABLE: Final = 2
 INTERRUPTED: Final = 130
 
 _BUSY_RETRY_S: Final = 1.0
+_CHECK_S: Final = 60
 _RESUME: Final = "finished batches are kept, so run the command again to continue"
 
 
@@ -46,8 +55,21 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="delete the prices that are older than this, such as 365d; at least 8d (default:"
         " GP_RETENTION, or none)",
     )
+    parser.add_argument(
+        "--trust-clock",
+        action="store_true",
+        help="confirm that today's date is right, and delete all prices that are older than the"
+        " retention by the clock (default: gaps of over a day without prices add nothing to the"
+        " age of earlier prices)",
+    )
+    parser.add_argument(
+        "--check-all",
+        action="store_true",
+        help="check and repair all candles and other derived data, however long it takes (default:"
+        f" for {_CHECK_S} s, from a random day on)",
+    )
     parser.epilog = (
-        "Without an age, only the candles are updated. The command can be interrupted at any time,"
+        "Without an age, only derived data is updated. The command can be interrupted at any time,"
         " and nodes can keep running. Exit codes: 0 all work is done; 1 the work failed or must"
         " wait for an upgrade; 2 an option is invalid or the database is unreachable."
     )
@@ -62,7 +84,14 @@ def run(options: argparse.Namespace) -> int:
     except (ValueError, OSError) as error:
         return _fail(UNUSABLE, describe(error))
     job: Maintenance = Maintenance(
-        lambda: url, policy, rest=0, rescan=True, on_step=lambda: _show(job.status)
+        lambda: url,
+        policy,
+        rest=0,
+        rescan=True,
+        trusts_clock=options.trust_clock,
+        check_s=math.inf if options.check_all else _CHECK_S,
+        on_step=lambda: _show(job.status),
+        on_repair=_show_repair,
     )
     try:
         outcome = asyncio.run(_run_until_done(job))
@@ -81,6 +110,10 @@ def run(options: argparse.Namespace) -> int:
             f"{left:,} rows stay in the table prices because their reports are incomplete or"
             " invalid; gossip-price verify lists the invalid ones"
         )
+    if not job.has_checked_all:
+        print("derived data was only partly checked; --check-all checks all of it")
+    if job.status.retention_held_s:
+        print(f"gossip-price compact: {explain_held(job.status)}", file=sys.stderr)
     return DONE
 
 
@@ -122,6 +155,11 @@ def _show(status: StorageStatus) -> None:
     if sys.stderr.isatty():
         waiting = f"{status.stale_periods or 0:,} periods need candles"
         print(f"\r\x1b[K{waiting}, {_summarise(status)}", end="", file=sys.stderr, flush=True)
+
+
+def _show_repair(fault: Fault) -> None:
+    _clear_progress()
+    print(f"repaired {fault.table}: {fault.detail}")
 
 
 def _clear_progress() -> None:

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec import Struct, field
+
+#: The tables that maintenance checks and repairs.
+DERIVED_TABLES: Final = ("candles", "maintenance", "packed_ids", "packed_pairs")
 
 
 class StorageStatus(Struct):
@@ -17,7 +22,10 @@ class StorageStatus(Struct):
     "old_node", "old_schema", or empty. `unpackable_prices` counts the rows that the last complete
     pass left in `prices` because they are invalid or their report is incomplete.
 
-    The last three fields count this process's own work since it started.
+    `retention_held_s` says how long the oldest price that retention keeps because of a gap is
+    overdue by the clock.
+
+    The last four fields count this process's own work since it started, `repairs` by table.
     """
 
     database_bytes: int | None = None
@@ -25,14 +33,17 @@ class StorageStatus(Struct):
     stale_periods: int | None = None
     compaction_lag_s: int | None = None
     retention_lag_s: int | None = None
+    retention_held_s: int = 0
     blocked: str = ""
     unpackable_prices: int = 0
     compacted_prices: int = 0
     expired_rows: int = 0
     failures: int = 0
+    repairs: dict[str, int] = field(default_factory=dict)
 
     def forget_readings(self) -> None:
         """Clear what was read from the database, and keep this process's counters."""
         self.database_bytes = self.stale_periods = None
         self.compaction_lag_s = self.retention_lag_s = None
-        self.table_bytes, self.blocked, self.unpackable_prices = {}, "", 0
+        self.table_bytes, self.blocked = {}, ""
+        self.unpackable_prices = self.retention_held_s = 0

@@ -31,8 +31,13 @@ async def store_rows(
 async def maintain(
     url: str, now_s: float, compact_after_s: int | None = None, retention_s: int | None = None
 ) -> StorageStatus:
-    """Run a complete maintenance pass as if the time were `now_s`, which must be in the past."""
+    """Run a complete maintenance pass as if the time were `now_s`, which must be in the past.
+
+    The clock is trusted, because most tests' prices have long gaps. The pass must find nothing to
+    repair.
+    """
     policy = Policy(compact_after_s, retention_s)
-    job = Maintenance(lambda: url, policy, rest=0, wall_s=lambda: now_s)
+    job = Maintenance(lambda: url, policy, rest=0, trusts_clock=True, wall_s=lambda: now_s)
     assert await job.run_pass() is Outcome.DONE
+    assert job.status.repairs == {}
     return job.status

@@ -97,8 +97,10 @@ class _Scan:
         self._is_daily = query.resolution.seconds >= DAY_S
         #: Whether the periods are shorter than any stored candle.
         self._is_fine = query.resolution.seconds < BUCKET_S
-        #: Prices and buckets are read from here on. Before it, only daily candles remain.
-        self._kept = max(query.begin, (_DAY if self._is_daily else _BUCKET).round_up(expired))
+        # Prices and buckets are read from the first period that has not partly expired. Before it,
+        # only daily candles remain.
+        whole = _DAY if self._is_daily else _BUCKET if self._is_fine else query.resolution
+        self._kept = max(query.begin, whole.round_up(expired))
         self._begin = query.begin if self._is_daily else self._kept
         self._end = query.end
         self._found: list[Candle] = []
@@ -159,9 +161,10 @@ class _Scan:
         return max(bottom, bucket or 0)
 
     async def _find_bucket(self, statement: str, begin: int, end: int) -> int | None:
-        values = (self._query.pair, _BUCKET.round_down(begin), end, self._is_fine)
-        bucket: int | None = await self._connection.fetchval(statement, *values)
-        return bucket
+        # A row that is not at the start of its bucket stands for that bucket.
+        bounds = _BUCKET.round_down(begin), _BUCKET.round_up(end)
+        found = await self._connection.fetchval(statement, self._query.pair, *bounds, self._is_fine)
+        return None if found is None else _BUCKET.round_down(found)
 
     async def _find_round(self, begin: int, end: int, skipped: int) -> int | None:
         statement = _NTH_OF_BOTH if self._is_tiered else _NTH_ROW

@@ -24,6 +24,8 @@ FROM_CANDLES: Final = """
     (min(ARRAY[start, open]))[2] AS open, max(high) AS high, min(low) AS low,
     (max(ARRAY[start, close]))[2] AS close, sum(count) AS count
 """
+#: Marks the buckets that start at the given times.
+MARK: Final = "INSERT INTO stale_candles SELECT unnest($1::bigint[])"
 
 # One index probe per bucket, however often each was marked.
 _LIST_MARKED: Final = """
@@ -48,7 +50,7 @@ _DELETE: Final = "DELETE FROM candles WHERE seconds = $1 AND start = ANY($2::big
 
 
 async def read_expired_before(connection: Connection) -> int:
-    """Return the time before which retention deletes prices and the candles of buckets."""
+    """Return the time before which retention has deleted prices and the candles of buckets."""
     return int(await connection.fetchval("SELECT max(expired_before) FROM maintenance") or 0)
 
 
@@ -62,12 +64,13 @@ async def refresh_candles(connection: Connection, before: int, buckets_max: int)
     # Compiling these statements would take longer than running them.
     await connection.execute("SET LOCAL jit = off")
     expired = await read_expired_before(connection)
-    await connection.execute("DELETE FROM stale_candles WHERE start < $1", expired)
+    await connection.execute("DELETE FROM stale_candles WHERE start < $1", max(0, expired))
     marked = await connection.fetch(_LIST_MARKED, before - BUCKET_S, buckets_max)
-    buckets = [record["start"] for record in marked]
-    if not buckets:
+    marks = [record["start"] for record in marked]
+    if not marks:
         return 0
-    await connection.execute("DELETE FROM stale_candles WHERE start = ANY($1::bigint[])", buckets)
+    await connection.execute("DELETE FROM stale_candles WHERE start = ANY($1::bigint[])", marks)
+    buckets = sorted({mark - mark % BUCKET_S for mark in marks})
     await connection.execute(_DELETE, BUCKET_S, buckets)
     for start in buckets:
         await connection.execute(_INSERT_BUCKET, start)

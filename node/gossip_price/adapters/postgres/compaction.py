@@ -68,7 +68,7 @@ SELECT round, report.* FROM unnest($1::bigint[]) AS given (round), LATERAL (
 ) AS report
 """  # noqa: S608  # only constants are interpolated
 
-_INSERT_PAIRS: Final = """
+INSERT_PAIRS: Final = """
 INSERT INTO packed_pairs (epoch, place, pair)
 SELECT $1, place - 1, pair FROM unnest($2::text[]) WITH ORDINALITY AS given (pair, place)
 ON CONFLICT DO NOTHING
@@ -206,7 +206,7 @@ async def _replace(
 ) -> None:
     """Insert the `new` packed reports and delete the rows of the `done` ones."""
     for epoch in {one.epoch for one in new}:
-        await connection.execute(_INSERT_PAIRS, epoch, documents[epoch].pairs)
+        await connection.execute(INSERT_PAIRS, epoch, documents[epoch].pairs)
     values = [
         (
             *(one.round, one.epoch, one.root, one.signatures, one.width, one.prices),

@@ -23,28 +23,42 @@ SELECT {PACKED} FROM packed_reports AS r WHERE r.round BETWEEN $1 AND $2
 ORDER BY r.round DESC LIMIT $3
 """  # noqa: S608  # only a constant is interpolated
 
+#: A pair's page reads this many reports before it relies on candles, which are derived data.
+DIRECT_REPORTS: Final = 2_000
+
+_HAS_PAIR: Final = """
+btrim(substr(r.prices, 1 + r.width * (
+    SELECT place FROM packed_pairs WHERE pair = $4 AND epoch = r.epoch
+), r.width), decode('00', 'hex')) <> ''
+"""
+_FIND_DIRECT: Final = """
+SELECT round FROM packed_reports WHERE round BETWEEN $1 AND $2 ORDER BY round DESC OFFSET $3 LIMIT 1
+"""
+_OF_PAIR: Final = f"""
+SELECT {PACKED} FROM packed_reports AS r WHERE r.round BETWEEN $1 AND $2 AND {_HAS_PAIR}
+ORDER BY r.round DESC LIMIT $3
+"""  # noqa: S608  # only constants are interpolated
+
 # The candles name the periods in which the pair has a price, so a pair that is rarely or never
 # priced costs no scan. Each period adds at least one price, except the first and the stale ones.
-_OF_PAIR: Final = f"""
+_OF_RARE_PAIR: Final = f"""
 SELECT found.* FROM (
     (SELECT start FROM candles
      WHERE pair = $4 AND seconds = 900 AND start BETWEEN $1::bigint - 899 AND $2
        AND start <= (SELECT max(round) FROM packed_reports)
      ORDER BY start DESC LIMIT $3::bigint + (SELECT count(*) FROM stale_candles))
     UNION
-    SELECT start FROM stale_candles
+    SELECT start - start % 900 FROM stale_candles
     WHERE start BETWEEN $1::bigint - 899 AND $2 AND start <= (SELECT max(round) FROM packed_reports)
     ORDER BY start DESC
 ) AS period, LATERAL (
     SELECT {PACKED} FROM packed_reports AS r
     WHERE r.round BETWEEN greatest($1, period.start) AND least($2, period.start + 899)
-      AND btrim(substr(r.prices, 1 + r.width * (
-          SELECT place FROM packed_pairs WHERE pair = $4 AND epoch = r.epoch
-      ), r.width), decode('00', 'hex')) <> ''
+      AND {_HAS_PAIR}
     ORDER BY r.round DESC OFFSET 0
 ) AS found
 ORDER BY period.start DESC, found.round DESC LIMIT $3
-"""  # noqa: S608  # only a constant is interpolated
+"""  # noqa: S608  # only constants are interpolated
 
 #: Reports per fetch, and the most that one round or id may add to a request. A round normally has
 #: one report, so the limit matters only in a flooded table.
@@ -61,21 +75,28 @@ async def select_page(
     """
     last_round = before[0] if before[1] else before[0] - 1
     reports_max = limit + 2 * _ROUND_REPORTS_MAX
-    statement, values = (_OF_ALL, ()) if pair is None else (_OF_PAIR, (pair,))
     await connection.execute(USE_INDEXES)
-    cursor = connection.cursor(
-        statement, from_round, last_round, reports_max, *values, prefetch=min(_PREFETCH, limit + 1)
-    )
+    if pair is None:
+        parts = [(_OF_ALL, from_round, last_round)]
+    elif direct := await connection.fetchval(_FIND_DIRECT, from_round, last_round, DIRECT_REPORTS):
+        parts = [(_OF_PAIR, direct, last_round), (_OF_RARE_PAIR, from_round, direct - 1)]
+    else:
+        parts = [(_OF_PAIR, from_round, last_round)]
+    values = (reports_max,) if pair is None else (reports_max, pair)
     found: list[PackedReport] = []
     count = 0
-    async for record in cursor:
-        packed = to_packed(record)
-        # Prices are ordered by id within a round, so a page needs all reports of its last round.
-        if count >= limit and packed.round != found[-1].round:
+    for statement, *rounds in parts:
+        if count >= limit:
             break
-        found.append(packed)
-        if packed.round != before[0]:
-            count += _count_prices(packed, pair)
+        cursor = connection.cursor(statement, *rounds, *values, prefetch=min(_PREFETCH, limit + 1))
+        async for record in cursor:
+            packed = to_packed(record)
+            # Prices are ordered by id within a round, so a page needs all of its last round.
+            if count >= limit and packed.round != found[-1].round:
+                break
+            found.append(packed)
+            if packed.round != before[0]:
+                count += _count_prices(packed, pair)
     return found
 
 

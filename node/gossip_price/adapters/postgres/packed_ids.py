@@ -16,9 +16,12 @@ from gossip_price.network.document import DAY_S
 #: An entry locates a round to within this many seconds, so that a time of day fits in two bytes.
 WINDOW_S: Final = 2
 _TAG_BYTES: Final = 3
-_ENTRY_BYTES: Final = _TAG_BYTES + 2
+ENTRY_BYTES: Final = _TAG_BYTES + 2
+BUCKETS: Final = 1_024
 #: Appending rewrites a row, so a row of this size is closed and another is started.
-_ROW_BYTES: Final = 16_384
+ROW_BYTES: Final = 16_384
+#: The part of a row that is read. Only a tampered row is larger.
+READ_BYTES: Final = 1_000_000
 #: A year of 200 pairs at 5 s gives 0.07 false candidates per lookup, so only a tampered index
 #: reaches this limit.
 _CANDIDATES_MAX: Final = 64
@@ -28,7 +31,7 @@ WITH given AS (
     SELECT * FROM unnest($1::bigint[], $2::bigint[], $3::bytea[]) AS given (day, bucket, entries)
 ), appended AS (
     UPDATE packed_ids AS i SET entries = i.entries || given.entries FROM given
-    WHERE i.bucket = given.bucket AND i.day = given.day AND octet_length(i.entries) < {_ROW_BYTES}
+    WHERE i.bucket = given.bucket AND i.day = given.day AND octet_length(i.entries) < {ROW_BYTES}
     RETURNING i.day, i.bucket
 )
 INSERT INTO packed_ids (day, bucket, entries)
@@ -37,10 +40,10 @@ WHERE (day, bucket) NOT IN (SELECT day, bucket FROM appended)
 """  # noqa: S608  # only a constant is interpolated
 
 _FIND: Final = f"""
-SELECT day, substr(entries, 1, 1000000) AS entries FROM packed_ids
+SELECT day, substr(entries, 1, {READ_BYTES}) AS entries FROM packed_ids
 WHERE bucket = $1 AND position($2::bytea IN entries) > 0
 LIMIT {_CANDIDATES_MAX}
-"""  # noqa: S608  # only a constant is interpolated
+"""  # noqa: S608  # only constants are interpolated
 
 
 class IdBatch:
@@ -51,14 +54,19 @@ class IdBatch:
 
     def add(self, round_: int, id_: bytes) -> None:
         """Add one price."""
-        day, second = divmod(round_, DAY_S)
-        window = (second // WINDOW_S).to_bytes(2, "big")
-        self._entries[day, _get_bucket(id_)] += id_[-_TAG_BYTES:] + window
+        bucket, entry = make_entry(round_, id_)
+        self._entries[round_ // DAY_S, bucket] += entry
 
     async def write(self, connection: Connection) -> None:
         """Append the collected entries to the index."""
         days, buckets = [day for day, _ in self._entries], [bucket for _, bucket in self._entries]
         await connection.execute(_APPEND, days, buckets, list(map(bytes, self._entries.values())))
+
+
+def make_entry(round_: int, id_: bytes) -> tuple[int, bytes]:
+    """Return the bucket and the entry of a price."""
+    window = (round_ % DAY_S // WINDOW_S).to_bytes(2, "big")
+    return _get_bucket(id_), id_[-_TAG_BYTES:] + window
 
 
 async def find_windows(connection: Connection, id_: bytes) -> list[int]:
@@ -68,10 +76,10 @@ async def find_windows(connection: Connection, id_: bytes) -> list[int]:
     for day, entries in await connection.fetch(_FIND, _get_bucket(id_), tag):
         at = entries.find(tag)
         while at >= 0 and len(windows) < _CANDIDATES_MAX:
-            if at % _ENTRY_BYTES == 0:
-                window = int.from_bytes(entries[at + _TAG_BYTES : at + _ENTRY_BYTES], "big")
+            if at % ENTRY_BYTES == 0:
+                window = int.from_bytes(entries[at + _TAG_BYTES : at + ENTRY_BYTES], "big")
                 windows.add(day * DAY_S + window * WINDOW_S)
-            at = entries.find(tag, at + _ENTRY_BYTES - at % _ENTRY_BYTES)
+            at = entries.find(tag, at + ENTRY_BYTES - at % ENTRY_BYTES)
     return sorted(windows)
 
 

@@ -13,8 +13,12 @@ from typing import Final, TypeVar
 import asyncpg
 
 from gossip_price.adapters.postgres.connection import ConnectError, Connection, open_connection
+from gossip_price.adapters.postgres.derived.fault import Fault
+from gossip_price.adapters.postgres.derived.marker import check_marker
+from gossip_price.adapters.postgres.derived.sweep import FIRST, LAST, Sweep
 from gossip_price.adapters.postgres.errors import READ_ERRORS, describe
 from gossip_price.adapters.postgres.packed import read_packed
+from gossip_price.adapters.postgres.planner import USE_INDEXES
 from gossip_price.adapters.postgres.read import StoredEpochs, read_epochs, read_rows
 from gossip_price.adapters.postgres.schema import has_history
 from gossip_price.cli.verify.result import Check, Failure, StopError, UncheckableError
@@ -24,6 +28,8 @@ from gossip_price.core.proof import UnprovenError
 from gossip_price.legacy import rows as format1
 from gossip_price.legacy.trust import Epochs
 from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
+from gossip_price.network.document import DAY_S
+from gossip_price.readmodel.storage import DERIVED_TABLES
 
 _READ_TIMEOUT_S: Final = 120.0
 _BIGINT_MAX: Final = 2**63 - 1
@@ -31,12 +37,15 @@ _STEP_ROWS: Final = 100
 _EMBEDDED_HINT: Final = (
     ". The embedded database is available only while `gossip-price up` (make run) is running"
 )
+_LIST_UNREADABLE: Final = """
+SELECT name FROM unnest($1::text[]) AS name WHERE NOT has_table_privilege(name, 'SELECT')
+"""
 _T = TypeVar("_T")
 _Rows = Iterator[tuple[float, Stored | Failure]]
 
 
 def check_database(url: str, trust: Trust, since: int | None, check: Check, jobs: int) -> None:
-    """Verify each row and record the result in `check`. Raises UncheckableError."""
+    """Verify each row and the derived data into `check`. Raises UncheckableError."""
     with open_snapshot(url, trust) as snapshot, suppress(StopError):
         check.place, check.book = snapshot.place, snapshot.book
         rows = snapshot.read(Selection(since))
@@ -46,6 +55,12 @@ def check_database(url: str, trust: Trust, since: int | None, check: Check, jobs
                     check.fail(outcome)
                 else:
                     check.count(outcome)
+        if unreadable := snapshot.list_unreadable():
+            tables = ", ".join(unreadable)
+            check.warnings.append(f"derived data was not checked; grant SELECT on {tables}")
+        else:
+            for fault in snapshot.check_derived(since):
+                check.fail_derived(*fault)
 
 
 @contextmanager
@@ -112,6 +127,29 @@ class Snapshot:
         with _reading(self.place):
             for _, row in heapq.merge(*(read(selection) for read in tables), key=itemgetter(0)):
                 yield row
+
+    def list_unreadable(self) -> list[str]:
+        """Return the tables that `check_derived` needs and this role may not read."""
+        if not self._has_packed:
+            return []
+        tables = [*DERIVED_TABLES, "stale_candles", "price_history"]
+        with _reading(self.place):
+            records = self._runner.run(self._connection.fetch(_LIST_UNREADABLE, tables))
+        return [name for (name,) in records]
+
+    def check_derived(self, since: int | None) -> Iterator[Fault]:
+        """Yield the faults in the derived tables, from the day of the round `since` on."""
+        if not self._has_packed:
+            return
+        run, connection = self._runner.run, self._connection
+        first = FIRST if since is None else since - since % DAY_S
+        sweep = Sweep(first, LAST, lambda: asyncio.sleep(0), repairs=False)
+        with _reading(self.place):
+            run(connection.execute(USE_INDEXES))
+            now_s = int(run(connection.fetchval("SELECT date_part('epoch', now())")))
+            yield from run(check_marker(connection, now_s, 0, repairs=False))
+            while not sweep.is_done:
+                yield from run(sweep.take_step(connection))
 
     def _read_format1(self, selection: Selection) -> _Rows:
         if self._prefix is None:

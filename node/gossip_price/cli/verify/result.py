@@ -30,6 +30,10 @@ _NOT_CURRENT: Final = (
     "this checks history: it does not show that a price is recent or its signers are still members"
     " (see --current)"
 )
+_REPAIR: Final = (
+    "to rebuild derived data from the signed prices, run gossip-price compact --check-all"
+    " --database URL with the writer's or the owner's role"
+)
 _NO_EPOCH_LIST: Final = (
     "no epoch list was given, so a later handover that retired these signers would go unnoticed;"
     " pass --epochs FILE with a fresh response from /api/v1/epochs"
@@ -97,6 +101,9 @@ class Check:
         self.failed = 0
         self.undecided = 0
         self.failures: list[dict[str, str]] = []
+        #: Faults in a database's derived tables, and notes on what could not be checked.
+        self.derived = 0
+        self.warnings: list[str] = []
         self.epochs: set[bytes] = set()
         self.first: int | None = None
         self.last: int | None = None
@@ -108,10 +115,10 @@ class Check:
 
     @property
     def exit_code(self) -> int:
-        """The exit code: 1 if any price is invalid, otherwise 2 if any is undecided,
-        otherwise 0.
+        """The exit code: 1 if a price is invalid or derived data is wrong, otherwise 2 if a price
+        is undecided, otherwise 0.
         """
-        if self.failed:
+        if self.failed or self.derived:
             return UNPROVEN
         return UNDECIDED if self.undecided else PROVEN
 
@@ -134,10 +141,18 @@ class Check:
         self.undecided += is_undecided
         self._lacks_epochs |= is_undecided and reason not in LOSS_REASONS
         self.failed += not is_undecided
+        self._report(id_, reason, detail, failure.to_text())
+
+    def fail_derived(self, table: str, detail: str) -> None:
+        """Like `fail`, for a fault in a table that is derived from the prices."""
+        self.derived += 1
+        self._report(table, "derived_data", detail, f"WRONG {table}\n  derived_data: {detail}")
+
+    def _report(self, id_: str, reason: str, detail: str, text: str) -> None:
         if len(self.failures) < _FAILURES_MAX:
             self.failures.append({"id": id_, "reason": reason, "detail": detail})
         if not self._quiet:
-            print(failure.to_text())
+            print(text)
         if self._stop_early:
             raise StopError
 
@@ -158,6 +173,7 @@ class Check:
             "newestEpoch": None if newest is None else "0x" + newest.hash.hex(),
             "failed": self.failed,
             "undecided": self.undecided,
+            "derived": self.derived,
             "failures": self.failures,
         }
 
@@ -169,17 +185,23 @@ class Check:
             f"{_count(self.signatures, 'signature')}, {_count(len(self.epochs), 'epoch')}"
             f"{self._get_range()}, in {seconds:.1f} s"
         ]
+        more = ", stopped at the first (use --all to continue)" if self._stop_early else ""
         if self.rows == 0:
             lines.append("there are no prices to verify")
         elif self.failed or self.undecided:
-            more = ", stopped at the first (use --all to continue)" if self._stop_early else ""
             found = [(self.failed, "invalid row"), (self.undecided, "undecided row")]
             summary = " and ".join(_count(number, noun) for number, noun in found if number)
             lines.append(f"NOT all proven: {summary}{more}")
+        elif self.derived:
+            lines.append("the prices are proven")
         elif self.current is None:
             lines += ["all proven", _NOT_CURRENT]
         else:
             lines.append("all proven and current")
+        if self.derived:
+            lines.append(
+                f"derived data would mislead readers: {_count(self.derived, 'fault')}{more}"
+            )
         lines += self._list_warnings()
         if self._lacks_epochs:
             lines.append(_REMEDY)
@@ -195,7 +217,8 @@ class Check:
 
     def _list_warnings(self) -> list[str]:
         is_blind = self.current is not None and not self.current.has_epoch_list
-        return [_NO_EPOCH_LIST] if is_blind and self.exit_code == PROVEN else []
+        blind = [_NO_EPOCH_LIST] if is_blind and self.exit_code == PROVEN else []
+        return [*blind, *self.warnings, *([_REPAIR] if self.derived else [])]
 
     def _get_range(self) -> str:
         if self.first is None or self.last is None:

@@ -10,7 +10,7 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from gossip_price.adapters.journal_space import JournalUsage
-from gossip_price.readmodel.storage import StorageStatus
+from gossip_price.readmodel.storage import DERIVED_TABLES, StorageStatus
 from gossip_price.telemetry.metrics.families import Family
 
 #: Each reason has a series from startup, with the value 0 while it does not apply.
@@ -37,6 +37,18 @@ _LAG = Family(
     "gossip_price_maintenance_lag_seconds",
     "How long the oldest price is overdue for `compaction` or `retention`, or 0 if that is off.",
     ("task",),
+)
+_HELD = Family(
+    "gauge",
+    "gossip_price_retention_held_seconds",
+    "How long by the clock the oldest price is overdue that retention keeps because of a gap in"
+    " the prices, such as a clock jump.",
+)
+_REPAIRS = Family(
+    "counter",
+    "gossip_price_derived_repairs_total",
+    "Faults in a table of derived data that this node repaired.",
+    ("table",),
 )
 _BLOCKED = Family(
     "gauge",
@@ -88,6 +100,8 @@ STORAGE_FAMILIES: Final = (
     _TABLE_SIZE,
     _STALE_PERIODS,
     _LAG,
+    _HELD,
+    _REPAIRS,
     _BLOCKED,
     _UNPACKABLE,
     _COMPACTED,
@@ -116,6 +130,8 @@ class StorageCollector(Collector):
         yield _STALE_PERIODS.show(status.stale_periods or 0)
         lags = {"compaction": status.compaction_lag_s, "retention": status.retention_lag_s}
         yield _LAG.show_all({(task,): lag or 0 for task, lag in lags.items()})
+        yield _HELD.show(status.retention_held_s)
+        yield _REPAIRS.show_all({(one,): status.repairs.get(one, 0) for one in DERIVED_TABLES})
         yield _BLOCKED.show_all({(one,): one == status.blocked for one in _BLOCKED_REASONS})
         yield _UNPACKABLE.show(status.unpackable_prices)
         yield _COMPACTED.show(status.compacted_prices)

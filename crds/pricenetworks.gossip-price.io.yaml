@@ -3236,7 +3236,7 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: How often the pusher reads the contract, from 1s to 24h.
+                      description: How often the pusher looks for updates, from 1s to 24h.
                       pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                       minimum: 1
                       maximum: 86400

@@ -166,7 +166,7 @@ class PusherPart(PodPart):
         " primary fails. By default, there is no delay.",
     )
     poll_interval: Interval = Field(
-        default=5, description="How often the pusher reads the contract, from 1s to 24h."
+        default=5, description="How often the pusher looks for updates, from 1s to 24h."
     )
     max_fee: Annotated[str, _require_format("maxFee"), _SHORT] = Field(
         default="100gwei", description="Maximum fee per gas, such as `100gwei` or `0.05gwei`."

@@ -8,6 +8,7 @@ from collections.abc import Callable
 import pytest
 
 from gossip_price.evm import pusher as pusher_module
+from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.fees import GWEI
 from gossip_price.evm.pusher import IDLE_S, Pusher
 from gossip_price.evm.wallet import STUCK_S
@@ -94,6 +95,28 @@ def test_problem_is_noticed_and_stays(world, idle, change: Callable, problem: st
     change(world.chain)
     world.run(idle, IDLE_S // EVERY_S * (2 if problem == "rpc_stale" else 1) - 1)
     assert [world.run(idle) for _ in range(8)] == 8 * [{problem}]
+
+
+def test_handover_and_the_new_epochs_price_do_not_wait(world: PushWorld, idle: Pusher) -> None:
+    following = world.hand_over(3600)
+    world.run(idle, seconds=1)
+    assert world.chain.contract.newest == hash_terms(following.document)
+    world.now = following.document.start - 40
+    world.run(idle, seconds=0)
+    world.now += 10
+    world.prove(4000, network=following, ahead_s=30)
+    world.run(idle, seconds=0)
+    assert world.dollars() == 4000
+
+
+def test_pending_transaction_is_watched_although_nothing_is_due(world: PushWorld) -> None:
+    world.chain.auto_mine, pusher = False, world.start()
+    world.run(pusher)
+    world.chain.submit(world.prove(3000))
+    world.run(pusher)
+    world.chain.mine()
+    world.run(pusher)
+    assert pusher.sender.outcomes["reverted"] == 1
 
 
 def test_failure_of_the_nodes_is_noticed_at_once(world: PushWorld, idle: Pusher) -> None:

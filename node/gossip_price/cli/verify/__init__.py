@@ -82,7 +82,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.epilog = (
         "Without --trust or --network, prices are verified only against the epochs supplied with"
         " them. Exit codes: 0 all prices are proven, or the history is empty; 1 a price is invalid"
-        " or, with --current, not current; 2 the check could not run, or a price is undecided."
+        " or, with --current, not current, or a database's derived data is wrong; 2 the check could"
+        " not run, or a price is undecided."
     )
 
 

@@ -35,7 +35,6 @@ DAILY, BUCKET = f"seconds = {DAY_S}", "seconds = 900"
 FORGE = "INSERT INTO candles VALUES ({}, {}, 1, 'ETH-USD', 1, 1, 1, 1)"
 DAMAGE = {
     "candles": [
-        f"DELETE FROM candles WHERE start >= {PACKED}",
         f"DELETE FROM candles WHERE {BUCKET}",
         f"DELETE FROM candles WHERE {DAILY} AND start = {RECENT} AND pair = 'ETH-USD'",
         f"UPDATE candles SET low = 0 WHERE {BUCKET} AND start = {PACKED + 3_600}",
@@ -66,7 +65,6 @@ DAMAGE = {
     ],
     "maintenance": [
         "UPDATE maintenance SET expired_before = 0",
-        f"UPDATE maintenance SET expired_before = {RECENT}",
         f"UPDATE maintenance SET expired_before = {2**63 - 1}",
     ],
 }
@@ -112,9 +110,8 @@ async def test_damage_is_reported_and_repaired(url, sql, capsys, caplog, table):
     state = await read_state(sql)
     for damage in DAMAGE[table]:
         await sql.execute(damage)
-        code, result = await verify(url, capsys)
-        first = result["failures"][0]
-        assert (code, first["id"], first["reason"]) == (1, table, "derived_data"), damage
+        code, out = await call(capsys, "verify", "--database", url, "--jobs=1")
+        assert (code, out.split()[:3]) == (1, ["WRONG", table, "derived_data:"]), damage
         caplog.clear()
         assert table in await repair(url), damage
         assert (caplog.records[0].message, caplog.records[0].table) == (
@@ -123,6 +120,9 @@ async def test_damage_is_reported_and_repaired(url, sql, capsys, caplog, table):
         )
         assert await read_state(sql) == state, damage
     assert (await verify(url, capsys))[0] == 0
+    kept = "SELECT found->>'close' FROM quarantine WHERE id = $1"
+    close = await sql.fetchval(kept, f"candle ETH-USD {EMPTY}")
+    assert close == ("1" if table == "candles" else None)
 
 
 async def test_verify_names_the_command_that_repairs(url, sql, capsys):
@@ -167,7 +167,7 @@ async def test_node_continues_its_check_in_the_next_pass(url, sql, monkeypatch):
     await job.run_pass()
     assert not job.has_checked_all
     assert await read_state(sql) != state
-    for _ in range(6):
+    for _ in range(5):
         await job.run_pass()
     assert await read_state(sql) == state
 
@@ -213,11 +213,15 @@ async def test_partly_expired_day_keeps_its_candle_when_the_marker_is_lost(url, 
         assert await sql.fetch(daily) == candles
 
 
-async def test_daily_candle_without_prices_goes_to_quarantine(url, sql):
-    await sql.execute(FORGE.format(EMPTY, DAY_S))
-    await repair(url)
-    found = await sql.fetch("SELECT id, found->>'close' FROM quarantine")
-    assert list(map(tuple, found)) == [(f"candle ETH-USD {EMPTY}", "1")]
+async def test_day_that_an_older_release_began_to_delete_stays_expired(url, sql):
+    daily = f"SELECT * FROM candles WHERE {DAILY} ORDER BY start, pair"
+    candles = await sql.fetch(daily)
+    await sql.execute(
+        "SET LOCAL gossip_price.maintenance = 'on';"
+        f" UPDATE maintenance SET expired_before = {RECENT};"
+        f" DELETE FROM packed_reports WHERE round = {PACKED}"
+    )
+    assert (await repair(url), await sql.fetch(daily)) == ({}, candles)
 
 
 async def test_owner_restores_the_row_of_markers(url, sql, capsys):

@@ -14,12 +14,14 @@ import uvicorn
 from PIL import Image
 
 from compat.format1.recorded import EPOCH_2, STORED_ROWS, restore_database
+from gossip_price.adapters.postgres.compaction import compact_batch
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.cli import export as command
 from gossip_price.cli.export import node as node_reader
 from gossip_price.cli.output_file import open_output
 from gossip_price.cli.verify import stored as stored_rows
 from gossip_price.core.packed import pack_report
+from gossip_price.network.document import INTEGER_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
 from support.api.api_node import ApiNode
@@ -137,7 +139,8 @@ async def test_forged_epoch_is_not_exported(source, tmp_path, sql, capsys):
 
 
 async def test_verify_checks_a_packed_report_once(source, sql, capsys, monkeypatch):
-    await pack(sql, moved=range(len(REPORTS)))
+    async with sql.transaction():
+        await compact_batch(sql, 0, INTEGER_MAX, lambda: asyncio.sleep(0))
     calls, unpack = [], stored_rows.unpack_report
     monkeypatch.setattr(stored_rows, "unpack_report", lambda *a: calls.append(a) or unpack(*a))
     assert await verify(capsys, *source, *TRUST) == PROVEN

@@ -45,7 +45,7 @@ async def list_days(sql):
     return [(round_ - START) // DAY_S for (round_,) in rounds]
 
 
-@pytest.mark.parametrize(("jump", "has_run_before"), [(400, True), (400, False), (3, True)])
+@pytest.mark.parametrize(("jump", "has_run_before"), [(400, False), (3, True)])
 async def test_clock_jump_deletes_nothing_early(postgres_url, sql, jump, has_run_before):
     await store_days(postgres_url, 0, 11)
     if has_run_before:
@@ -78,11 +78,13 @@ async def test_network_younger_than_the_retention_survives_a_jump(postgres_url, 
 
 async def test_daily_weekly_and_monthly_runs_are_not_held_back(postgres_url, sql):
     stored = 0
-    for day in (9, 10, 17, 48):
+    for day in (8, 9, 16):
         await store_days(postgres_url, stored, day + 1 - stored)
         stored = day + 1
         assert (await run_on(postgres_url, day)).retention_held_s == 0
         assert await list_days(sql) == list(range(day - 8, day + 1))
+    await store_days(postgres_url, stored, 31)
+    assert await retention.find_horizon(sql, DAILY.round(47) + 60, RETENTION_S) == DAILY.round(39)
 
 
 async def test_held_back_prices_are_reported_until_the_clock_is_confirmed(

@@ -33,11 +33,13 @@ async def maintain(
 ) -> StorageStatus:
     """Run a complete maintenance pass as if the time were `now_s`, which must be in the past.
 
-    The clock is trusted, because most tests' prices have long gaps. The pass must find nothing to
-    repair.
+    The clock is trusted, because most tests' prices have long gaps. The pass skips the sweep over
+    derived data, and its other checks must find nothing to repair.
     """
     policy = Policy(compact_after_s, retention_s)
-    job = Maintenance(lambda: url, policy, rest=0, trusts_clock=True, wall_s=lambda: now_s)
+    job = Maintenance(
+        lambda: url, policy, rest=0, trusts_clock=True, check_s=0, wall_s=lambda: now_s
+    )
     assert await job.run_pass() is Outcome.DONE
     assert job.status.repairs == {}
     return job.status

@@ -15,8 +15,8 @@ from gossip_price.simulator.run import run_seed
 #: History hashes, identical on every host and Python version. Update them only after an intended
 #: change to the protocol or the simulator. `gossip-price simulate --seed N` prints them.
 _GOLDEN: Final = {
-    2: "7e8378aa448d57cba395c192bcce2f74",
-    20: "ac6f0a236172e5e1ca4b15b8785dfaa3",
+    2: "f2330712c15fe39b21865de701b0ee7b",
+    20: "6c6f197c6abaf3ff93f22c50e46a818f",
 }
 
 _PROGRAM = """

@@ -46,6 +46,7 @@ COUNTED = [
     (DiagnosticKind.SETTLED, "reports_settled_total", {}),
     (DiagnosticKind.STORED, "reports_stored_total", {}),
     (DiagnosticKind.RECEIPT, "receipts_total", {"member": ADDRESSES[1]}),
+    (DiagnosticKind.ROUND_REPEATED, "rounds_repeated_total", {}),
     (DiagnosticKind.ROUND_LOST, "rounds_lost_total", {"reason": "why"}),
     (DiagnosticKind.UNPRICED, "pairs_unpriced_total", {"reason": "why"}),
     (DiagnosticKind.DEVIATION, "own_prices_off_total", {}),

@@ -68,8 +68,8 @@ def choose_tls(database: DatabaseUrl) -> Tls:
             f" {identity}"
         )
     mode = _choose_mode(options, identity)
-    # Anybody can obtain a public certificate, so only the URL itself may waive the host name.
-    if files.get("sslrootcert") == _SYSTEM and database.options.get("sslmode") != "verify-ca":
+    # Anybody can obtain a public certificate, so only the host name identifies the server.
+    if files.get("sslrootcert") == _SYSTEM:
         mode = "verify-full"
     _apply_certificate_mode(options, files, mode)
     if mode in _OPTIONAL_MODES:

@@ -17,7 +17,7 @@ from gossip_price.core.types import Now
 from gossip_price.core.votes import Votes
 from gossip_price.simulator.disk import SimulatedJournal
 from gossip_price.simulator.mutations.patching import change_all, changed
-from gossip_price.simulator.mutations.votes import let_votes_pass
+from gossip_price.simulator.mutations.votes import let_votes_pass, repeat_proven_rounds
 
 _NEVER = 1 << 62
 
@@ -42,11 +42,11 @@ def observe_after_voting() -> AbstractContextManager[None]:
         with changed(Consensus, "_has_voted", lambda *given: False):
             original(self, round_, now)
 
-    return changed(Consensus, "_observe", observe)
+    return change_all(changed(Consensus, "_observe", observe), repeat_proven_rounds())
 
 
 def vote_in_pruned_rounds() -> AbstractContextManager[None]:
-    return changed(PrunedVotes, "covers", lambda *given: False)
+    return change_all(changed(PrunedVotes, "covers", lambda *given: False), repeat_proven_rounds())
 
 
 def prune_by_one_bound() -> AbstractContextManager[None]:

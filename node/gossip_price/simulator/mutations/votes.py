@@ -13,6 +13,7 @@ from gossip_price.core import consensus, validation
 from gossip_price.core import events as ev
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.machine import Machine
+from gossip_price.core.proven_rounds import ProvenRounds
 from gossip_price.core.quorum import Tally
 from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.types import Now
@@ -97,9 +98,14 @@ def _vote_again(may: Callable[[Tally | None, Any], bool]) -> AbstractContextMana
     )
 
 
+def repeat_proven_rounds() -> AbstractContextManager[None]:
+    return changed(ProvenRounds, "add", lambda *given: None)
+
+
 def let_votes_pass() -> tuple[AbstractContextManager[None], ...]:
-    """Disable the journal's own rejection of a second vote in a round."""
+    """Disable the other guards against a second vote: the journal's own, and VOTE-12."""
     return (
+        repeat_proven_rounds(),
         changed(SimulatedJournal, "_refuse_contradictions", lambda self, records: None),
         changed(SimulatedJournal, "_apply", _overwrite),
     )

@@ -75,6 +75,10 @@ COUNTERS: Final[Mapping[DiagnosticKind, Family]] = {
         "Rounds that ended without a proven report, by reason.",
         ("reason",),
     ),
+    DiagnosticKind.ROUND_REPEATED: _count(
+        "gossip_price_rounds_repeated_total",
+        "Rounds that this member skipped because they already had a proven report.",
+    ),
     DiagnosticKind.UNPRICED: _count(
         "gossip_price_pairs_unpriced_total",
         "Pairs that had no price in a proven report, by reason.",

@@ -35,11 +35,9 @@ async def proxy(cluster: Cluster) -> AsyncIterator[Proxy]:
 
 
 @pytest.fixture
-async def operator(cluster: Cluster, api: Api, proxy: Proxy) -> AsyncIterator[Operator]:
+async def operator(cluster: Cluster, api: Api) -> AsyncIterator[Operator]:
     """An operator, not yet started, that never resyncs and so depends on its watches."""
-    operator = Operator(
-        cluster, api.namespace, user=REVOCABLE_USER, url=proxy.url, setup=SHORT_DELAYS
-    )
+    operator = Operator(cluster, api.namespace, user=REVOCABLE_USER, setup=SHORT_DELAYS)
     operator.environ |= {"GPO_RESYNC": "24h", "GPO_RESYNC_MOVING": "24h"}
     operator.environ["GPO_LEASE_DURATION"] = "60s"  # a new leader would reconcile everything
     yield operator
@@ -109,7 +107,7 @@ async def test_namespace_is_watched_again_and_does_not_affect_another(
 
 
 async def test_failing_kind_affects_no_other_and_missed_deletion_is_reconciled(
-    api: Api, proxy: Proxy, operator: Operator
+    cluster: Cluster, api: Api, proxy: Proxy, operator: Operator
 ) -> None:
     async def inject(fault: Fault, *, lists: bool = False) -> None:
         """Fail the watch requests or all requests for networks, and wait for a retry."""
@@ -134,7 +132,7 @@ async def test_failing_kind_affects_no_other_and_missed_deletion_is_reconciled(
         return not await is_known()
 
     await create_paused(api, "eth")
-    await operator.start()
+    await operator.start(KUBECONFIG=str(cluster.write_kubeconfig(REVOCABLE_USER, proxy.url)))
     await wait_down(operator)
     await eventually("the network is reconciled", is_known)
     error = json.dumps({"type": "ERROR", "object": {"code": 500}}).encode() + b"\n"
@@ -148,6 +146,8 @@ async def test_failing_kind_affects_no_other_and_missed_deletion_is_reconciled(
     proxy.rule = lambda _request: None
     await eventually("the deletion is reconciled", is_forgotten)
     await wait_down(operator)
+    await operator.stop()
+    assert operator.exit_code == 0
     assert "Traceback" not in operator.log.read_text()
 
 
@@ -179,11 +179,10 @@ async def test_crd_may_be_missing_at_startup_and_be_reinstalled(
 
 
 async def test_crash_inside_kopf_fails_liveness_and_does_not_block_shutdown(
-    proxy: Proxy, operator: Operator
+    operator: Operator,
 ) -> None:
-    # Recording any failure now raises TypeError in one of kopf's watchers.
-    operator.setup += "watch_health.Watch.record_failure = None\nwatch_health.DEAD_AFTER_S = 2"
-    proxy.rule = lambda one: Fault(500) if one.path.endswith("/jobs") else None
+    # Opening a stream now raises TypeError in kopf's watchers.
+    operator.setup += "watch_health.Watch.record_open = None\nwatch_health.DEAD_AFTER_S = 2"
     await operator.start()
 
     async def is_dead() -> bool:

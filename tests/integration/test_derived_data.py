@@ -8,6 +8,7 @@ import asyncio
 import json
 import math
 
+import asyncpg
 import pytest
 
 from gossip_price.adapters.postgres import packed_history, retention
@@ -222,6 +223,68 @@ async def test_day_that_an_older_release_began_to_delete_stays_expired(url, sql)
         f" DELETE FROM packed_reports WHERE round = {PACKED}"
     )
     assert (await repair(url), await sql.fetch(daily)) == ({}, candles)
+
+
+async def expire_all(sql, marker):
+    """Leave the daily candles as the only copy."""
+    await sql.execute(
+        "SET LOCAL gossip_price.maintenance = 'on'; DELETE FROM prices; DELETE FROM packed_reports;"
+        f" DELETE FROM packed_ids; DELETE FROM candles WHERE {BUCKET};"
+        f" UPDATE maintenance SET expired_before = {marker}"
+    )
+    return await sql.fetch("SELECT * FROM candles ORDER BY start, pair")
+
+
+async def test_recent_days_that_a_wrong_clock_expired_keep_their_candles(url, sql):
+    candles = await expire_all(sql, START)
+    job = Maintenance(lambda: url, Policy(), rest=0, check_s=math.inf, wall_s=lambda: EMPTY + 9)
+    await job.run_pass()
+    assert await sql.fetch("SELECT * FROM candles ORDER BY start, pair") == candles
+
+
+async def test_late_write_does_not_expose_later_expired_days(url, sql):
+    candles = await expire_all(sql, 0)
+    await store_rows(url, [NETWORK.document], ROWS[2:4])
+    await repair(url)
+    assert await sql.fetch(f"SELECT * FROM candles WHERE {DAILY} ORDER BY start, pair") == candles
+
+
+async def test_altered_candle_of_the_oldest_day_does_not_pass_for_expired(url, sql):
+    state = await read_state(sql)
+    await sql.execute(
+        f"UPDATE candles SET open = 1, count = count + 1 WHERE {DAILY} AND start = {PACKED}"
+    )
+    assert (await repair(url), await read_state(sql)) == ({"candles": 1}, state)
+
+
+async def test_pairs_that_are_lost_later_are_restored_before_any_candle(url, sql):
+    state = await read_state(sql)
+    await sql.execute("DELETE FROM packed_pairs")
+    await Maintenance(lambda: url, Policy(), rest=0, check_s=0).run_pass()
+    assert await read_state(sql) == state
+    check = sweep.Sweep(PACKED, RECENT - 1, lambda: asyncio.sleep(0), repairs=True)
+    async with sql.transaction():
+        assert await check.check_pairs(sql) == []
+    await sql.execute("DELETE FROM packed_pairs")
+    async with sql.transaction():
+        assert [fault.table for fault in await check.take_step(sql)] == ["packed_pairs"]
+    assert await read_state(sql) == state
+
+
+async def test_repair_that_is_rolled_back_is_repeated(url, sql, monkeypatch):
+    state = await read_state(sql)
+    await sql.execute(f"UPDATE candles SET low = 0 WHERE {BUCKET}")
+    check_buckets = sweep.check_buckets
+
+    async def conflict_once(*given, **options):
+        await check_buckets(*given, **options)
+        monkeypatch.setattr(sweep, "check_buckets", check_buckets)
+        raise asyncpg.SerializationError("conflict")
+
+    monkeypatch.setattr(sweep, "check_buckets", conflict_once)
+    job = Maintenance(lambda: url, Policy(), rest=0, check_s=math.inf)
+    assert [await job.run_pass(), await job.run_pass()] == [Outcome.BUSY, Outcome.DONE]
+    assert (job.has_checked_all, await read_state(sql)) == (True, state)
 
 
 async def test_owner_restores_the_row_of_markers(url, sql, capsys):

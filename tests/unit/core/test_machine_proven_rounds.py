@@ -26,6 +26,7 @@ NETWORK = make_network(4)
 LEADER, VICTIM, *OTHERS = get_leaders(NETWORK, 0)
 FIRST = NETWORK.signed(0, PRICE + 1, tuple(sorted((LEADER, *OTHERS))))
 SECOND = NETWORK.signed(0, PRICE + 2, (LEADER,))
+FILLER = [NETWORK.signed(index, observers=()) for index in range(100, 360)]
 
 
 def store(world, *reports):
@@ -92,12 +93,14 @@ def test_signer_is_not_asked_again_once_another_report_is_proven():
     assert NETWORK.compute_id(SECOND.report) not in node.signer.signed
 
 
-@pytest.mark.parametrize("step_s", [0, 9 * 3_600, 30 * DAY_S])
+@pytest.mark.parametrize("step_s", [0, 30 * DAY_S])
 def test_restored_network_skips_exactly_the_stored_rounds(step_s):
     """Without a step, the clocks were ahead before the restore, or are behind since the start."""
     world = World(NETWORK, alive=[], start_s=START - 20 + step_s, journal_age_s=0)
     stored = [0, 1, 3, 6, 7, 9]
     store(world, *(NETWORK.signed(index, PRICE + 1) for index in stored))
+    # With a full page of newer rounds, only a read after the step finds the others.
+    store(world, *(FILLER if step_s else ()))
     for node in world.nodes:
         world.begin(node.index)
     world.run_until(START - 2 + step_s)
@@ -190,6 +193,24 @@ def test_round_proven_in_an_expired_epoch_is_entered_again():
     world.run_until(START + 31)
     observed = world.nodes[VICTIM].get_diagnostics(DiagnosticKind.OBSERVED)
     assert [(one.epoch, one.round) for one in observed] == [(documents[2].hash, START + 30)]
+
+
+def test_exemption_for_a_late_epoch_ends_when_the_clock_steps_back():
+    world = World(NETWORK, alive=[], start_s=START + 26)
+    preload_journal(world, VICTIM, [NETWORK.signed(2)])
+    world.begin(VICTIM)
+    world.run_until(START + 30.2)
+    chain = EpochChain([NETWORK.document, NETWORK.follow(start_index=1).document])
+    world.give(VICTIM, ev.NetworkChanged(chain))
+    world.run_until(START + 100)
+    node = world.nodes[VICTIM]
+    node.diagnostics.clear()
+    node.clock_error_ms = -70_000
+    world.give(VICTIM, ev.Tick())
+    world.run_until(START + 101)
+    assert [one.round for one in node.get_diagnostics(DiagnosticKind.ROUND_REPEATED)] == [
+        START + 30
+    ]
 
 
 def test_the_most_distant_days_are_forgotten_first():

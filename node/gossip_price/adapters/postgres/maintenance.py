@@ -305,6 +305,8 @@ class Maintenance:
         except BaseException as error:
             self._expiring = None  # Its repairs may have been rolled back.
             if isinstance(error, asyncpg.TransactionRollbackError | asyncpg.UniqueViolationError):
+                if self._sweeps:
+                    self._sweeps[0].rewind()
                 raise _BusyError from error  # An audit or another node changed the same rows first.
             raise
         for fault in faults:

@@ -93,10 +93,14 @@ async def _find_hidden_day(
 
 async def _find_expired_end(connection: Connection, expired: int, now_s: int) -> int | None:
     """Return the end of the deleted prices, if the first day after the marker has lost some."""
-    day: int | None = await connection.fetchval(_FIND_EXPIRED, expired, now_s - RETENTION_MIN_S)
+    day: int | None = await connection.fetchval(_FIND_EXPIRED, expired, now_s - now_s % DAY_S)
     if day is None:
         return None
-    oldest = await find_oldest(connection, expired)
-    if (oldest is not None and oldest < day) or await connection.fetchval(_IS_WHOLE, day):
+    # The rest of a partly expired day may be a late write, which says nothing about later days.
+    oldest = await find_oldest(connection, max(0, expired + -expired % DAY_S))
+    if oldest is None or oldest >= day + DAY_S:
+        return day + DAY_S
+    # Retention deletes the oldest rounds first, and recent ones only by a clock that was ahead.
+    if oldest <= day or day >= now_s - RETENTION_MIN_S or await connection.fetchval(_IS_WHOLE, day):
         return None
-    return day + DAY_S if oldest is None else min(day + DAY_S, max(day + 1, oldest))
+    return oldest

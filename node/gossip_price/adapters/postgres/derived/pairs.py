@@ -10,7 +10,16 @@ from gossip_price.adapters.postgres.connection import Connection
 from gossip_price.adapters.postgres.derived.fault import Fault
 from gossip_price.network.document import Document
 
-_LIST_EPOCHS: Final = "SELECT DISTINCT epoch FROM packed_pairs"
+# An epoch may have lost all its rows, so the first packed report of each is looked up as well.
+_LIST_EPOCHS: Final = """
+SELECT epoch FROM packed_pairs
+UNION
+SELECT first.epoch FROM epochs AS e, LATERAL (
+    SELECT epoch FROM packed_reports WHERE round >= date_part('epoch', e.start_time)::bigint
+    ORDER BY round LIMIT 1
+) AS first
+WHERE isfinite(e.start_time)
+"""
 _FIND_WRONG: Final = """
 WITH given AS (
     SELECT epoch, string_to_array(pairs, ' ') AS pairs
@@ -31,7 +40,7 @@ _DELETE: Final = "DELETE FROM packed_pairs WHERE epoch = ANY ($1::bytea[])"
 
 
 async def list_epochs(connection: Connection) -> set[bytes]:
-    """Return the hashes of the epochs that have rows in `packed_pairs`."""
+    """Return the hashes of the epochs that have, or need, rows in `packed_pairs`."""
     return {epoch for (epoch,) in await connection.fetch(_LIST_EPOCHS)}
 
 

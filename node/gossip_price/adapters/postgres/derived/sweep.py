@@ -46,8 +46,8 @@ _LIST_USED: Final = "SELECT DISTINCT epoch FROM packed_reports WHERE round BETWE
 class Sweep:
     """Checks the days that have rows from `first`, the start of a day, to the time `last`.
 
-    Each step may run in its own transaction. If one is rolled back, its range stays unchecked.
-    `pause` is awaited during long computations.
+    Each step may run in its own transaction. If one is rolled back, its range stays unchecked
+    unless `rewind` is called. `pause` is awaited during long computations.
     """
 
     def __init__(
@@ -86,6 +86,11 @@ class Sweep:
             self._ids = None if ids.is_done else ids
         self.is_done |= self._ids is None and self._position > self.last
         return faults
+
+    def rewind(self) -> None:
+        """Return to the start of the current day, after a step was rolled back."""
+        self._position, self._ids, self.is_done = self._day[0], None, False
+        self._day = (self._position, self._position - 1)
 
     async def _check_candles(self, connection: Connection) -> list[Fault]:
         faults = []
@@ -131,7 +136,8 @@ class Sweep:
         return await find_last(connection, first, last, STEP_PRICES, reports)
 
     async def _check_epochs(self, connection: Connection, epochs: set[bytes]) -> list[Fault]:
-        checked = self._epochs or set()
+        # A repair must not trust an earlier transaction, because wrong pairs make candles look so.
+        checked = set() if self._repairs else self._epochs or set()
         if not (new := epochs - checked):
             return []
         if not new <= self._documents.keys():

@@ -96,7 +96,7 @@ class Arrival(NamedTuple):
 def test_newest_price_is_that_of_the_latest_round_in_any_order(
     reports: list[tuple[int, list[str], tuple[int, ...]]], prefers_higher: bool
 ) -> None:
-    newest: NewestPrices[Arrival] = NewestPrices(prefers_higher=prefers_higher)
+    newest: NewestPrices[Arrival] = NewestPrices(lambda: 4, prefers_higher=prefers_higher)
     offered: dict[str, list[tuple[int, Arrival]]] = {pair: [] for pair in PAIRS}
     for number, (round_, pairs, prices) in enumerate(reports):
         newest.add_report(pairs, prices, Arrival(round_, number))

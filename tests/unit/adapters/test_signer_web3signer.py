@@ -69,7 +69,7 @@ async def test_each_failure_is_one_attempt_and_names_its_cause(service, connect,
         (Response("", 404), "the key is loaded"),
         (Response("", 307, {"location": service.url}), "redirects are not followed"),
         (Response("<html>"), "not a signature"),
-        (Response("0" * (5 << 20)), "bytes"),
+        (Response("0" * (5 << 20)), "limit of 4 MiB"),
         (Response("0x" + "00" * 65), "does not recover"),
         (Response("0x" + "ff" * 65), "does not recover"),
     ]:

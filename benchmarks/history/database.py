@@ -113,7 +113,7 @@ class Database:
         If `compacts` is set, all rounds before the current quarter of an hour are due.
         """
         policy = Policy(compact_after_s=0 if compacts else None)
-        job = Maintenance(lambda: self.url, policy, rest=0, on_step=on_step)
+        job = Maintenance(lambda: self.url, policy, rest=0, check_s=0, on_step=on_step)
         outcome = asyncio.run(job.run_pass())
         assert outcome is Outcome.DONE, outcome
         return job.status.compacted_prices

@@ -16,7 +16,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: os._exit(128 + signal.SIGTERM))
     # pyarrow loads NumPy if it is installed. Nothing here needs it, and its OpenBLAS library exits
     # with code 1, that of an invalid price, if it cannot reserve memory.
-    sys.modules.setdefault("numpy", None)  # type: ignore[arg-type]
+    sys.modules.setdefault("numpy", None)  # type: ignore[arg-type]  # None blocks the import
     sys.exit(run(sys.argv[1:]))
 
 

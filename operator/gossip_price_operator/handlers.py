@@ -45,7 +45,7 @@ _CHUNK: Final = 50
 class Mark(Protocol):
     """Queues a network. `is_change` is true if a change event was received."""
 
-    def __call__(self, namespace: str, name: str, *, is_change: bool) -> None: ...  # noqa: D102
+    def __call__(self, namespace: str, name: str, *, is_change: bool) -> None: ...  # noqa: D102  # see the class
 
 
 class NoMemories(ResourceMemories):

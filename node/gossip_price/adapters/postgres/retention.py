@@ -4,6 +4,8 @@ Each batch deletes the oldest rounds of both tiers and moves `maintenance.expire
 end. Wherever the job stops, the retained prices therefore have no hole and the marker is exact.
 """
 
+# ruff: noqa: S608  # only constants are interpolated
+
 from __future__ import annotations
 
 from typing import Final
@@ -37,7 +39,7 @@ WITH RECURSIVE walk (at, age) AS (
     WHERE at IS NOT NULL AND age < $2
 )
 SELECT at + age - $2 FROM walk WHERE age >= $2
-"""  # noqa: S608  # only constants are interpolated
+"""
 
 _FIND_STALE: Final = """
 SELECT min(start) FROM stale_candles WHERE start >= (SELECT expired_before FROM maintenance)
@@ -46,11 +48,10 @@ _ADVANCE: Final = """
 UPDATE maintenance SET expired_before = greatest(expired_before, $1) RETURNING expired_before
 """
 _DELETE_PRICES: Final = tuple(
-    f"DELETE FROM {table} WHERE round < $1"  # noqa: S608  # constants
-    for table in ("prices", "packed_reports")
+    f"DELETE FROM {table} WHERE round < $1" for table in ("prices", "packed_reports")
 )
 _DELETE_DERIVED: Final = tuple(
-    f"DELETE FROM {table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM {table} WHERE {rows} LIMIT $2))"  # noqa: S608
+    f"DELETE FROM {table} WHERE ctid = ANY (ARRAY(SELECT ctid FROM {table} WHERE {rows} LIMIT $2))"
     for table, rows in (
         ("packed_ids", f"day < $1::bigint / {DAY_S}"),
         ("candles", f"seconds = {BUCKET_S} AND start <= $1::bigint - {BUCKET_S} ORDER BY start"),

@@ -4,6 +4,8 @@ A repair deletes the wrong rows and marks their period. Readers then compute it 
 until `refresh_candles` has stored it again.
 """
 
+# ruff: noqa: S608  # only constants are interpolated
+
 from __future__ import annotations
 
 from typing import Final
@@ -20,14 +22,14 @@ OTHER_LENGTHS: Final = (
     f"seconds > {DAY_S}",
 )
 _MALFORMED: Final = " UNION ALL ".join(
-    f"SELECT ctid FROM candles WHERE {condition} AND start BETWEEN $1 AND $2"  # noqa: S608
+    f"SELECT ctid FROM candles WHERE {condition} AND start BETWEEN $1 AND $2"
     for condition in (
         *OTHER_LENGTHS,
         *(f"seconds = {one} AND (start % {one} <> 0 OR start < 0)" for one in (BUCKET_S, DAY_S)),
     )
 )
 _HAS_MALFORMED: Final = f"SELECT EXISTS ({_MALFORMED})"
-_DELETE_MALFORMED: Final = f"DELETE FROM candles WHERE ctid = ANY (ARRAY({_MALFORMED}))"  # noqa: S608
+_DELETE_MALFORMED: Final = f"DELETE FROM candles WHERE ctid = ANY (ARRAY({_MALFORMED}))"
 
 _FIND_WRONG: Final = """
 WITH expected AS ({expected}), stored AS (
@@ -44,15 +46,15 @@ _FIND_WRONG_BUCKETS: Final = _FIND_WRONG.format(
     seconds=BUCKET_S,
     expected=f"""
     SELECT pair, round - round % {BUCKET_S} AS start, {FROM_PRICES} FROM price_history
-    WHERE round BETWEEN $1 AND $2 GROUP BY 1, 2""",  # noqa: S608  # only constants are interpolated
+    WHERE round BETWEEN $1 AND $2 GROUP BY 1, 2""",
 )
 _FIND_WRONG_DAY: Final = _FIND_WRONG.format(
     seconds=DAY_S,
     expected=f"""
     SELECT pair, $1::bigint AS start, {FROM_CANDLES} FROM candles
-    WHERE seconds = {BUCKET_S} AND start BETWEEN $1 AND $2 AND start % {BUCKET_S} = 0 GROUP BY 1""",  # noqa: S608
+    WHERE seconds = {BUCKET_S} AND start BETWEEN $1 AND $2 AND start % {BUCKET_S} = 0 GROUP BY 1""",
 )
-_DELETE_BUCKETS: Final = f"DELETE FROM candles WHERE seconds = {BUCKET_S} AND start = ANY ($1)"  # noqa: S608
+_DELETE_BUCKETS: Final = f"DELETE FROM candles WHERE seconds = {BUCKET_S} AND start = ANY ($1)"
 
 # A candle that counts more rounds than remain is forged, or is the only copy of prices that were
 # lost together with the marker of retention. No query can tell which, so it is kept in quarantine.
@@ -64,7 +66,7 @@ SELECT concat_ws(' ', 'candle', left(pair, 80), start), to_jsonb(moved), 'candle
 FROM moved WHERE count > (
     SELECT coalesce(sum(count), 0) FROM candles
     WHERE pair = moved.pair AND seconds = {BUCKET_S} AND start BETWEEN $1 AND $2)
-"""  # noqa: S608  # only constants are interpolated
+"""
 
 
 async def check_periods(

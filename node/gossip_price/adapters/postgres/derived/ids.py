@@ -4,6 +4,8 @@ The index is ordered by id and the reports by time. The check therefore first co
 entries in memory, and then compares them with the stored ones. Both take several steps.
 """
 
+# ruff: noqa: S608  # only constants are interpolated
+
 from __future__ import annotations
 
 from collections import defaultdict
@@ -33,12 +35,12 @@ _PAUSE_PRICES: Final = 100
 _SMALLINT_MAX: Final = 2**15 - 1
 
 _IN_DAY: Final = "packed_reports WHERE round >= $1 AND round <= $2"
-_COUNT_CELLS: Final = f"SELECT coalesce(sum(octet_length(prices) / width), 0) FROM {_IN_DAY}"  # noqa: S608
-_SUM_ROUNDS: Final = f"SELECT count(*), coalesce(sum(round), 0) FROM {_IN_DAY}"  # noqa: S608
+_COUNT_CELLS: Final = f"SELECT coalesce(sum(octet_length(prices) / width), 0) FROM {_IN_DAY}"
+_SUM_ROUNDS: Final = f"SELECT count(*), coalesce(sum(round), 0) FROM {_IN_DAY}"
 _READ: Final = f"""
 SELECT bucket, substr(entries, 1, {READ_BYTES}) FROM packed_ids
 WHERE day = $1::bigint AND bucket BETWEEN $2 AND $3
-"""  # noqa: S608  # only a constant is interpolated
+"""
 _DELETE: Final = "DELETE FROM packed_ids WHERE day = $1::bigint AND bucket = ANY ($2)"
 _INSERT: Final = "INSERT INTO packed_ids (day, bucket, entries) VALUES ($1, $2, $3)"
 

@@ -5,6 +5,8 @@ would rebuild daily candles that are the only copy. A day's candle counts its ro
 whether they are all still stored.
 """
 
+# ruff: noqa: S608  # only constants are interpolated
+
 from __future__ import annotations
 
 from typing import Final
@@ -21,7 +23,7 @@ _CREATE: Final = "INSERT INTO maintenance DEFAULT VALUES"
 _SET: Final = "UPDATE maintenance SET expired_before = $1, compacted_before = 0, unpackable = 0"
 
 _DAILY: Final = f"candles WHERE seconds = {DAY_S} AND start % {DAY_S} = 0"
-_HAS_DAILY: Final = f"SELECT EXISTS (SELECT FROM {_DAILY} AND start > $1 AND start < $2)"  # noqa: S608
+_HAS_DAILY: Final = f"SELECT EXISTS (SELECT FROM {_DAILY} AND start > $1 AND start < $2)"
 # One index probe per round, however many pairs it has.
 _IS_WHOLE: Final = f"""
 WITH RECURSIVE rounds (round) AS (
@@ -34,7 +36,7 @@ SELECT count(*) >= (SELECT coalesce(max(count), 0) FROM {_DAILY} AND start = $1)
     SELECT round FROM rounds WHERE round < $1 + {DAY_S}
     UNION SELECT round FROM packed_reports WHERE round >= $1 AND round < $1 + {DAY_S}
 ) AS stored
-"""  # noqa: S608  # only constants are interpolated
+"""
 # The first day in a range, if its candle begins with buckets that are gone, as after retention.
 _FIND_EXPIRED: Final = f"""
 SELECT day.start FROM (
@@ -47,7 +49,7 @@ SELECT day.start FROM (
       AND start >= day.start AND start < day.start + {DAY_S}
 ) AS buckets
 WHERE day.count > buckets.count AND day.open IS DISTINCT FROM buckets.open
-"""  # noqa: S608  # only constants are interpolated
+"""
 
 NO_ROW: Final = Fault("maintenance", "the table has no row, which only its owner can insert")
 

@@ -1,5 +1,7 @@
 """Check all derived data of a range of days, in steps of bounded size."""
 
+# ruff: noqa: S608  # only constants are interpolated
+
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
@@ -32,9 +34,9 @@ _FIND_NEXT: Final = "SELECT least({})".format(
         [
             "(SELECT min(round) FROM prices WHERE round >= $1)",
             "(SELECT min(round) FROM packed_reports WHERE round >= $1)",
-            f"(SELECT min(day)::bigint * {DAY_S} FROM packed_ids WHERE day >= $2::bigint)",  # noqa: S608
+            f"(SELECT min(day)::bigint * {DAY_S} FROM packed_ids WHERE day >= $2::bigint)",
             *(
-                f"(SELECT min(start) FROM candles WHERE {length} AND start >= $1)"  # noqa: S608
+                f"(SELECT min(start) FROM candles WHERE {length} AND start >= $1)"
                 for length in (f"seconds = {BUCKET_S}", f"seconds = {DAY_S}", *OTHER_LENGTHS)
             ),
         ]

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Final
 
 from gossip_price.core.types import PRICE_DECIMALS
 
 #: How much of an invalid value an error message repeats.
 QUOTED_CHARS_MAX: Final = 80
+_HASH: Final = re.compile("0x[0-9a-f]{64}")
 _DECIMAL: Final = re.compile(r"([0-9]{1,11})(?:\.([0-9]{1,18}))?")
 
 
+# The proofs of one report share most hashes. Invalid text raises, so it is never a key.
+@lru_cache(maxsize=4096)
 def parse_hash(text: str) -> bytes:
     """Parse a hash written as 0x and 64 lower-case hex digits. Raises ValueError."""
-    if len(text) != 66 or not text.startswith("0x") or set(text[2:]) - set("0123456789abcdef"):
+    if _HASH.fullmatch(text) is None:
         raise ValueError(
             f"expected 0x and 64 lower-case hex digits, got {text[:QUOTED_CHARS_MAX]!r}"
         )

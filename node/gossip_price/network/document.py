@@ -116,6 +116,11 @@ class Document(
         return {address: index for index, address in enumerate(self.addresses)}
 
     @cached_property
+    def pair_set(self) -> frozenset[str]:
+        """The pairs, for membership tests."""
+        return frozenset(self.pairs)
+
+    @cached_property
     def index_by_peer(self) -> dict[str, int]:
         """Member index by libp2p peer id."""
         return {member.peer_id: index for index, member in enumerate(self.members)}

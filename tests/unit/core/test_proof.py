@@ -230,11 +230,30 @@ def test_previously_verified_signatures_are_not_verified_again(
         return crypto.recover(digest, signature)
 
     monkeypatch.setattr(proof, "_recover", recover)
+    proof._verify_cached.cache_clear()
     signed = ROW.signatures
     signers = verify_row(claim(ROW), DOCUMENT, (signed[0], signed[2]))
     assert recovered == [signed[1][1]]
     assert signers == verify_row(claim(ROW), DOCUMENT)
     assert len(recovered) == 1 + 3
+    assert all(verify_row(claim(row), DOCUMENT) == signers for row in ROWS)
+    assert len(recovered) == 1 + 3
+
+
+def test_a_verified_report_does_not_vouch_for_another_price() -> None:
+    assert verify_price(GOOD, DOCUMENT)
+    replace, other = msgspec.structs.replace, read_row(claim(make_rows(index=1)[1]))
+    assert find_reason(replace(GOOD, signatures=GOOD.signatures[:2])) == "few_signers"
+    assert find_reason(replace(GOOD, id=other.id)) == "wrong_id"
+    assert find_reason(replace(GOOD, proof=GOOD.proof[1:])) == "wrong_root"
+    assert find_reason(replace(other, signatures=GOOD.signatures)) == "bad_signature"
+    assert find_reason(GOOD, replace(DOCUMENT, faulty=True)) == "wrong_epoch"
+
+
+def test_long_signature_text_is_parsed_but_not_cached() -> None:
+    proof._parse_cached.cache_clear()
+    assert proof.read_signatures(f"{claim(ROW).signatures:70000}") == GOOD.signatures
+    assert proof._parse_cached.cache_info().currsize == 0
 
 
 LEADERS = order_leaders(DOCUMENT, ROW.report.round)

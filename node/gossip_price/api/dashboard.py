@@ -17,7 +17,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from gossip_price.api.etags import make_etag, matches_etag
+from gossip_price.api.etags import accepts_gzip, make_etag, make_gzip_etag, matches_etag
 
 #: The directory of dashboard files, relative to this package.
 STATIC_DIRECTORY: Final = "static"
@@ -125,20 +125,11 @@ def _make_asset(path: str, content: bytes) -> Asset:
 
 
 def _make_response(request: Request, asset: Asset) -> Response:
-    packed = asset.packed if _accepts_gzip(request.headers.get("accept-encoding", "")) else None
-    etag = asset.etag if packed is None else f'{asset.etag[:-1]}-gzip"'
+    packed = asset.packed if accepts_gzip(request) else None
+    etag = asset.etag if packed is None else make_gzip_etag(asset.etag)
     headers = {**HEADERS, "content-type": asset.content_type, "etag": etag}
     if matches_etag(request, asset.etag):
         return Response(status_code=304, headers=headers)
     if packed is None:
         return Response(asset.content, headers=headers)
     return Response(packed, headers={**headers, "content-encoding": "gzip"})
-
-
-def _accepts_gzip(accepted: str) -> bool:
-    """Return whether an Accept-Encoding header lists gzip with a non-zero weight."""
-    for part in accepted.split(","):
-        name, _, weight = part.partition(";")
-        if name.strip().lower() == "gzip":
-            return weight.replace(" ", "") not in ("q=0", "q=0.0", "q=0.00", "q=0.000")
-    return False

@@ -1,4 +1,4 @@
-"""A JSON response with a list of prices, encoded and sent in small steps.
+"""A JSON response with a list of prices, encoded in small steps.
 
 Every price repeats its epoch document, which lists all pairs, so the latest prices of 2,000 pairs
 take about 50 MB. The parts of a response share one copy of each document until they are sent.
@@ -11,17 +11,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import msgspec
-from starlette.responses import Response
-from starlette.types import Receive, Scope, Send
 
+from gossip_price.api.cacheable import JsonBody, make_body
 from gossip_price.api.parameters import Parameters
+from gossip_price.core.proof import format_price
 from gossip_price.core.types import Report
 from gossip_price.evm.calldata import encode_update
+from gossip_price.formats.price_json import make_observed
 from gossip_price.readmodel.archive import FoundPrice
 
-#: Size of the writes. An ordinary response is one write, so its request ends without waiting for
-#: the client to read it.
-_CHUNK_BYTES: Final = 4 * 1024 * 1024
 #: Maximum prices in one contract call. A call for many more would not fit in a block.
 CALL_PRICES_MAX: Final = 100
 
@@ -55,12 +53,34 @@ def describe_price(price: FoundPrice, *, is_brief: bool = False) -> dict[str, An
 
 def encode_price(price: FoundPrice, *, is_brief: bool) -> Sequence[bytes]:
     """Return the parts of a price's JSON, which refer to the epoch document without copying it."""
-    mapping = describe_price(price, is_brief=is_brief)
-    if is_brief:
-        return (msgspec.json.encode(mapping),)
-    del mapping["document"]
-    opened = msgspec.json.encode(mapping).removesuffix(b"}")
-    return opened, b',"document":', price.document.canonical, b"}"
+    return next(encode_prices((price,), is_brief=is_brief))
+
+
+def encode_prices(prices: Iterable[FoundPrice], *, is_brief: bool) -> Iterator[Sequence[bytes]]:
+    """Yield `encode_price` of each price. What consecutive prices share is described once."""
+    mapping: dict[str, Any] = {}
+    described = None
+    for price in prices:
+        row = price.row
+        shared = (
+            row.report, row.signatures, row.last_signed_ms, row.writer,
+            price.is_settled, price.is_stored, price.stored_ms,
+        )  # fmt: skip
+        if shared != described:
+            described, mapping = shared, describe_price(price, is_brief=is_brief)
+            mapping.pop("document", None)
+        else:
+            mapping["id"] = "0x" + row.id.hex()
+            mapping["pair"] = row.pair
+            mapping["price"] = format_price(row.price)
+            mapping["proof"] = ["0x" + one.hex() for one in row.proof]
+            if not is_brief:
+                mapping["observed"] = make_observed(row.observed or ())
+        encoded = msgspec.json.encode(mapping)
+        if is_brief:
+            yield (encoded,)
+        else:
+            yield encoded[:-1], b',"document":', price.document.canonical, b"}"
 
 
 def encode_list(prices: Iterable[Sequence[bytes]], rest: Mapping[str, Any]) -> list[bytes]:
@@ -84,36 +104,12 @@ def iter_updates(prices: Iterable[FoundPrice]) -> Iterator[str]:
             yield "0x" + encode_update(document, rows, signatures).hex()
 
 
-async def make_list_response(
+async def make_list_body(
     prices: Iterable[FoundPrice], rest: Mapping[str, Any], *, is_brief: bool = False
-) -> Response:
-    """Return an uncacheable JSON object with `prices` and the fields of `rest`."""
+) -> JsonBody:
+    """Return a JSON object with `prices` and the fields of `rest`."""
     encoded = []
-    for price in prices:
-        encoded.append(encode_price(price, is_brief=is_brief))
+    for parts in encode_prices(prices, is_brief=is_brief):
+        encoded.append(parts)
         await asyncio.sleep(0)
-    return _PartsResponse(encode_list(encoded, rest))
-
-
-class _PartsResponse(Response):
-    """A response whose body is the concatenation of `parts`."""
-
-    def __init__(self, parts: list[bytes]) -> None:
-        headers = {"cache-control": "no-store", "content-length": str(sum(map(len, parts)))}
-        super().__init__(headers=headers, media_type="application/json")
-        self._parts = parts
-
-    async def __call__(self, scope: Scope, _receive: Receive, send: Send) -> None:
-        await send({"type": "http.response.start", "status": 200, "headers": self.raw_headers})
-        chunk: list[bytes] = []
-        size = 0
-        for part in () if scope["method"] == "HEAD" else self._parts:
-            chunk.append(part)
-            size += len(part)
-            if size >= _CHUNK_BYTES:
-                await send(
-                    {"type": "http.response.body", "body": b"".join(chunk), "more_body": True}
-                )
-                chunk, size = [], 0
-                await asyncio.sleep(0)
-        await send({"type": "http.response.body", "body": b"".join(chunk)})
+    return await make_body(encode_list(encoded, rest))

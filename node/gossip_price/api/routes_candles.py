@@ -10,9 +10,10 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from gossip_price.api.cacheable import encode_body, respond
 from gossip_price.api.parameters import Parameters
 from gossip_price.api.problems import ProblemError
-from gossip_price.api.routes_prices import RETRY_S, make_json_response
+from gossip_price.api.routes_prices import RETRY_S
 from gossip_price.core.proof import format_price
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.readmodel.candles import (
@@ -48,9 +49,9 @@ def make_candle_routes(
             described.append(_describe(candle))
             await asyncio.sleep(0)
         mapping = {"pair": pair, "resolution": resolution, "candles": described}
-        if chart.is_complete:
-            return make_json_response({**mapping, "complete": True})
-        return make_json_response({**mapping, "complete": False, "detail": explain_partial(chart)})
+        detail = {} if chart.is_complete else {"detail": explain_partial(chart)}
+        body = await encode_body({**mapping, "complete": chart.is_complete, **detail})
+        return await respond(request, body)
 
     return [Route("/api/v1/candles", candles, methods=["GET"])]
 

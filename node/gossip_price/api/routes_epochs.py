@@ -12,7 +12,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from gossip_price.api.etags import make_etag, matches_etag
+from gossip_price.api.cacheable import REVALIDATE, JsonBody, respond
+from gossip_price.api.etags import make_etag
 from gossip_price.api.parameters import Parameters
 from gossip_price.core.handovers import Handover
 from gossip_price.formats.price_json import make_epochs
@@ -27,19 +28,14 @@ def make_epochs_route(known: KnownEpochs) -> Route:
     async def epochs(request: Request) -> Response:
         Parameters(request, ())
         found = await known.read_list()
-        body, etag = encode(tuple(found.epochs.items()), is_partial=found.is_partial)
-        headers = {"cache-control": "no-cache", "etag": etag}
-        if matches_etag(request, etag):
-            return Response(status_code=304, headers=headers)
-        return Response(body, media_type="application/json", headers=headers)
+        body = encode(tuple(found.epochs.items()), is_partial=found.is_partial)
+        return await respond(request, body, REVALIDATE)
 
     return Route("/api/v1/epochs", epochs, methods=["GET"])
 
 
-def _encode(
-    epochs: tuple[tuple[Document, Handover | None], ...], *, is_partial: bool
-) -> tuple[bytes, str]:
+def _encode(epochs: tuple[tuple[Document, Handover | None], ...], *, is_partial: bool) -> JsonBody:
     body = msgspec.json.encode(
         make_epochs(dict(epochs)) | ({"partial": True} if is_partial else {})
     )
-    return body, make_etag(body)
+    return JsonBody((body,), make_etag(body), len(body))

@@ -6,20 +6,22 @@ They serve settled prices, unless `state=proven` also admits those that have not
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+import math
+from collections.abc import Sequence
 from typing import Any, Final
 
-import msgspec
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from gossip_price.api.body_cache import BodyCache, Built
+from gossip_price.api.cacheable import CURRENT, FINAL, NO_STORE, encode_body, respond
 from gossip_price.api.parameters import Parameters, format_cursor, format_pairs, get_id
 from gossip_price.api.price_list import (
     PriceOptions,
     describe_price,
     iter_updates,
-    make_list_response,
+    make_list_body,
     read_price_options,
 )
 from gossip_price.api.problems import ProblemError
@@ -47,10 +49,17 @@ RETRY_S: Final = "5"
 #: The preference (RFC 7240) with which a list includes rounds that are ahead. It is not a query
 #: parameter, because `export` also sends it to earlier releases, which refuse unknown ones.
 INCLUDE_FUTURE: Final = "include-future"
+#: Memory for encoded responses. Pages have their own, so that they cannot evict the latest prices.
+LATEST_CACHE_BYTES: Final = 24 * 1024 * 1024
+PAGE_CACHE_BYTES: Final = 8 * 1024 * 1024
+#: A response may be cached only if its prices stay within `maxAge` for this long. nginx counts
+#: whole seconds and ignores `Age`, so two of them and a browser can stretch one second to five.
+MAX_AGE_MARGIN_MS: Final = 5_000
 
 
 def make_price_routes(archive: Archive) -> list[BaseRoute]:
     """Return the `/api/v1/prices` and `/api/v1/epochs` routes, served from `archive`."""
+    cache = BodyCache(PAGE_CACHE_BYTES)
 
     async def prices(request: Request) -> Response:
         parameters = Parameters(request, ("pair", "from", "to", "limit", "cursor"))
@@ -60,16 +69,24 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
         before = (end, b"")
         cursor = parameters.get_cursor()
         before = before if cursor is None else min(before, cursor)
-        if INCLUDE_FUTURE not in map(str.strip, request.headers.get("prefer", "").split(",")):
+        has_future = INCLUDE_FUTURE in map(str.strip, request.headers.get("prefer", "").split(","))
+        if not has_future:
             before = min(before, archive.recent.get_end())
-        try:
-            page = await archive.read_page(pair, before, begin, limit)
-        except OlderUnavailableError as error:
-            raise _make_unavailable_error(error) from error
-        rest: dict[str, Any] = {"next": None if page.next is None else format_cursor(page.next)}
-        if page.unproven:
-            rest["unproven"] = page.unproven
-        return await make_list_response(page.prices, rest)
+
+        async def build() -> Built:
+            try:
+                page = await archive.read_page(pair, before, begin, limit)
+            except OlderUnavailableError as error:
+                raise _make_unavailable_error(error) from error
+            rest: dict[str, Any] = {"next": None if page.next is None else format_cursor(page.next)}
+            if page.unproven:
+                rest["unproven"] = page.unproven
+            return Built(await make_list_body(page.prices, rest))
+
+        query = bytes([has_future]) + request.scope["query_string"]
+        built = await cache.get(query, archive.get_version(), build)
+        # No page is final, because a price can settle or be recovered late.
+        return await respond(request, built.body, vary="prefer")
 
     return [
         make_epochs_route(archive.epochs),
@@ -82,22 +99,26 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
 
 
 def _make_latest_route(archive: Archive) -> Route:
+    cache = BodyCache(LATEST_CACHE_BYTES)
+
     async def latest(request: Request) -> Response:
         parameters = Parameters(request, ("pair", "encoding", "state", "maxAge", "brief"))
         pairs = parameters.get_pairs(archive.list_pairs())
         options = read_price_options(parameters)
         is_proven = _asks_for_proven(parameters)
-        prices, missing = await _find_latest(archive, pairs, options, is_proven=is_proven)
-        rest: dict[str, Any] = {"missing": missing} if missing else {}
-        if options.has_calldata:
-            rest["calldata"] = []
-            for call in iter_updates(prices):
-                rest["calldata"].append(call)
-                await asyncio.sleep(0)
-        elif len(pairs) == 1 and not options.is_brief:
-            # Clients of release c496f34 read the price at the top level.
-            rest |= describe_price(prices[0])
-        return await make_list_response(prices, rest, is_brief=options.is_brief)
+        now_ms = archive.proven.wall_ms()
+        # The prices that `maxAge` admits change when this does.
+        first_round = options.max_age_s and math.ceil(now_ms / 1000 - options.max_age_s)
+        body, oldest_round = await cache.get(
+            request.scope["query_string"],
+            (archive.get_version(), first_round),
+            lambda: _build_latest(archive, pairs, options, is_proven=is_proven),
+        )
+        if options.max_age_s is None:
+            return await respond(request, body)
+        is_ending = options.is_too_old(oldest_round, archive.proven.wall_ms() + MAX_AGE_MARGIN_MS)
+        lifetime = NO_STORE if is_ending else f"{CURRENT}, must-revalidate"
+        return await respond(request, body, lifetime)
 
     return Route("/api/v1/prices/latest", latest, methods=["GET"])
 
@@ -115,7 +136,8 @@ def _make_price_route(archive: Archive) -> Route:
         except InvalidRowError as error:
             raise _make_invalid_row_error(error) from error
         if found is not None:
-            return make_json_response({**describe_price(found), "verified": True})
+            body = await encode_body({**describe_price(found), "verified": True})
+            return await respond(request, body, FINAL if found.is_stored else CURRENT)
         if is_proven:
             raise ProblemError(404, f"no proven price has the id 0x{id_.hex()}")
         hint = "for a price that has not settled yet, add state=proven"
@@ -140,13 +162,31 @@ def _make_price_at_route(archive: Archive) -> Route:
             problem = f"{pair} has no settled price at or before {when}"
             raise ProblemError(404, f"{problem}, or retention has deleted it")
         final = archive.is_final(found, time_s)
-        return make_json_response({**describe_price(found), "final": final})
+        body = await encode_body({**describe_price(found), "final": final})
+        return await respond(request, body, FINAL if final and found.is_stored else CURRENT)
 
     return Route("/api/v1/prices/at", price_at, methods=["GET"])
 
 
 def _asks_for_proven(parameters: Parameters) -> bool:
     return parameters.get_choice("state", ("settled", "proven")) == "proven"
+
+
+async def _build_latest(
+    archive: Archive, pairs: Sequence[str], options: PriceOptions, *, is_proven: bool
+) -> Built:
+    prices, missing = await _find_latest(archive, pairs, options, is_proven=is_proven)
+    rest: dict[str, Any] = {"missing": missing} if missing else {}
+    if options.has_calldata:
+        rest["calldata"] = []
+        for call in iter_updates(prices):
+            rest["calldata"].append(call)
+            await asyncio.sleep(0)
+    elif len(pairs) == 1 and not options.is_brief:
+        # Clients of release c496f34 read the price at the top level.
+        rest |= describe_price(prices[0])
+    body = await make_list_body(prices, rest, is_brief=options.is_brief)
+    return Built(body, min(price.row.report.round for price in prices))
 
 
 async def _find_latest(
@@ -188,12 +228,3 @@ def _make_invalid_row_error(error: InvalidRowError) -> ProblemError:
 
 def _make_unavailable_error(error: OlderUnavailableError) -> ProblemError:
     return ProblemError(503, str(error), headers={"retry-after": RETRY_S})
-
-
-def make_json_response(mapping: Mapping[str, Any]) -> Response:
-    """Return an uncacheable 200 response with `mapping` as its JSON body."""
-    return Response(
-        msgspec.json.encode(mapping),
-        media_type="application/json",
-        headers={"cache-control": "no-store"},
-    )

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+import msgspec
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from gossip_price.api.cacheable import NO_STORE
 from gossip_price.api.parameters import Parameters
 from gossip_price.api.problems import ProblemError
-from gossip_price.api.routes_prices import make_json_response
 from gossip_price.readmodel.live import LiveBoard
 from gossip_price.readmodel.live.board import ALL_PAIRS_MAX
 
@@ -26,9 +27,10 @@ def make_round_routes(board: LiveBoard) -> list[BaseRoute]:
     async def rounds(request: Request) -> Response:
         parameters = Parameters(request, ("pair", "limit"))
         pair = select_pair(parameters, board.list_pairs())
-        return make_json_response(
+        body = msgspec.json.encode(
             board.describe_rounds(pair, parameters.get_limit(LIMIT_DEFAULT, LIMIT_MAX))
         )
+        return Response(body, headers={"cache-control": NO_STORE}, media_type="application/json")
 
     return [Route("/api/v1/rounds", rounds, methods=["GET"])]
 

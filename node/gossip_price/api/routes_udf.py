@@ -16,6 +16,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from gossip_price.api.cacheable import CURRENT, NO_STORE, encode_body, respond
 from gossip_price.api.problems import ECHO_CHARS_MAX, ProblemError
 from gossip_price.api.routes_candles import explain_partial
 from gossip_price.api.routes_prices import RETRY_S
@@ -85,24 +86,25 @@ def make_udf_routes(
     async def history(request: Request) -> object:
         return await _read_history(request, charts, _get_pair(request, list_pairs()))
 
-    handlers = (config, symbols, search, history, time)
-    return [_make_route(PREFIX + handler.__name__, handler) for handler in handlers]
+    lifetimes = dict.fromkeys((config, symbols, search, history), CURRENT) | {time: NO_STORE}
+    return [_make_route(handler, lifetime) for handler, lifetime in lifetimes.items()]
 
 
-def _make_route(path: str, handler: Callable[[Request], Awaitable[object]]) -> Route:
-    async def respond(request: Request) -> Response:
-        status, headers = 200, {"cache-control": "no-store"}
+def _make_route(handler: Callable[[Request], Awaitable[object]], lifetime: str) -> Route:
+    async def serve(request: Request) -> Response:
+        headers = {"cache-control": NO_STORE}
         try:
-            body = await handler(request)
+            return await respond(request, await encode_body(await handler(request)), lifetime)
         except ChartsBusyError as error:
-            status, body = 503, {"s": "error", "errmsg": str(error)}
+            status, detail = 503, str(error)
             headers["retry-after"] = RETRY_S
         except ProblemError as error:
-            status, body = error.status_code, {"s": "error", "errmsg": error.detail}
+            status, detail = error.status_code, error.detail
             headers.update(error.headers or {})
-        return Response(msgspec.json.encode(body), status, headers, "application/json")
+        body = msgspec.json.encode({"s": "error", "errmsg": detail})
+        return Response(body, status, headers, "application/json")
 
-    return Route(path, respond, methods=["GET"])
+    return Route(PREFIX + handler.__name__, serve, methods=["GET"])
 
 
 def _describe_symbol(pair: str, price: int | None) -> dict[str, Any]:

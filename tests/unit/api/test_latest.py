@@ -10,7 +10,7 @@ import httpx
 import pytest
 from msgspec.structs import replace
 
-from gossip_price.api import price_list, routes_prices
+from gossip_price.api import cacheable, routes_prices
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import make_price_tree
 from gossip_price.formats.rfc3339 import format_ms, format_s
@@ -148,7 +148,7 @@ async def test_latest_skips_an_unsettled_price_of_a_rarely_priced_pair(start: St
 async def test_latest_prices_of_many_pairs_need_one_tree_and_no_database(
     start: Start, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(price_list, "_CHUNK_BYTES", 100_000)
+    monkeypatch.setattr(cacheable, "_CHUNK_BYTES", 100_000)
     network = make_wide(200)
     node = start(network)
     node.settle(network.signed(prices=(0, *range(1, 200))))

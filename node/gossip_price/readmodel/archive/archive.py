@@ -119,6 +119,14 @@ class Archive:
         """Return the epochs in the network file."""
         return self._get_chain().documents
 
+    def get_version(self) -> object:
+        """Return a hashable value that changes whenever this node's own prices may have changed.
+
+        It also changes with each second of the clock, because the database sends no events and the
+        clock decides which rounds are ahead.
+        """
+        return self.recent.changes, self._get_chain().documents, self.proven.wall_ms() // 1000
+
     async def read_page(self, pair: str | None, before: Key, from_round: int, limit: int) -> Page:
         """Return the newest prices before the (round, ID) key `before`, back to `from_round`.
 

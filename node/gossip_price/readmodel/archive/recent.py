@@ -29,7 +29,7 @@ from gossip_price.readmodel.horizon import compute_horizon
 KEYS_MAX: Final = 4_096
 #: Maximum number of reports whose storage time is remembered.
 STORED_MAX: Final = 4_096
-#: Maximum entries (3 MB) in the index from price ID to report. Other IDs need a database query.
+#: Maximum entries (4 MB) in the index from price ID to report. Other IDs need a database query.
 IDS_MAX: Final = 16_384
 #: Maximum reports that a search reads in addition to those that it returns.
 LOOK_MAX: Final = 1_024
@@ -41,6 +41,19 @@ _BATCH: Final = 16
 #: A key after all others.
 END: Final[Key] = (INTEGER_MAX, b"")
 _NEVER: Final = INTEGER_MAX
+#: The events after which a read can give another result.
+_CHANGES: Final = frozenset(
+    {
+        DiagnosticKind.PROVEN,
+        DiagnosticKind.COSIGNED,
+        DiagnosticKind.SETTLED,
+        DiagnosticKind.STORED,
+        DiagnosticKind.CLOCK_STEPPED,
+    }
+)
+
+_Index = dict[bytes, tuple[bytes, str]]
+"""The report ID and pair by price ID."""
 
 
 class ReportJournal(Protocol):
@@ -104,14 +117,16 @@ class RecentPrices:
         self._wall_ms = wall_ms
         self._journal_created_s = -(-remembered.journal_created_ms // 1000)
         self.live_from = -(-wall_ms() // 1000)
+        #: Counts the changes to proven reports, the steps of the clock, and replayed reports.
+        self.changes = 0
         #: Proven reports that may still gain signers. Restored ones settle soon after startup.
         self._unsettled = {record.id for record in remembered.proven}
         #: The sorted (round, ID) keys of the reports that have settled since this process started.
         self._keys: list[Key] = []
         self._is_journal_readable = True
         self._stored_ms: dict[bytes, int] = {}
-        #: Report ID by price ID. The index is built on the first lookup.
-        self._reports: dict[bytes, bytes] | None = None
+        #: The index is built on the first lookup.
+        self._reports: _Index | None = None
         #: The reports that settled after the last lookup, as far as the index has room for them.
         self._unindexed: list[tuple[bytes, Document, bytes]] = []
         self._is_indexed = False
@@ -134,6 +149,7 @@ class RecentPrices:
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven, settled or stored."""
+        self.changes += diagnostic.kind in _CHANGES
         match diagnostic.kind:
             case DiagnosticKind.PROVEN:
                 self._unsettled.add(diagnostic.id)
@@ -237,7 +253,7 @@ class RecentPrices:
 
     async def find(self, id_: bytes) -> FoundPrice | None:
         """Return the settled price with this ID, or None if it is not among the recent ones."""
-        report_id = (await self._require_index()).get(id_)
+        report_id, pair = (await self._require_index()).get(id_, (None, ""))
         if report_id is None or report_id in self._unsettled:
             return None
         try:
@@ -245,7 +261,7 @@ class RecentPrices:
         except JournalError:
             found = None
         report = self._find_in_memory(report_id) if found is None else self._to_report(*found)
-        prices = report.list_prices() if report is not None else []
+        prices = report.list_prices((pair,)) if report is not None else []
         return next((price for price in prices if price.row.id == id_), None)
 
     async def _collect(
@@ -284,13 +300,13 @@ class RecentPrices:
                 break
         return None
 
-    async def _require_index(self) -> dict[bytes, bytes]:
+    async def _require_index(self) -> _Index:
         """Return the index from price ID to report ID, building it on the first call."""
         async with self._index_lock:
             if self._reports is None or not self._is_indexed:
                 # `observe` queues the reports that settle meanwhile.
                 self._reports = {}
-                newest_first: dict[bytes, bytes] = {}
+                newest_first: _Index = {}
                 for _, report in islice(self.walk(END, 0), LOOK_MAX):
                     if report is not None:
                         if (
@@ -335,12 +351,10 @@ def _take_priced(
         yield report, list(priced)
 
 
-def _index(
-    reports: dict[bytes, bytes], id_: bytes, document: Document, prices: tuple[int, ...]
-) -> None:
+def _index(reports: _Index, id_: bytes, document: Document, prices: tuple[int, ...]) -> None:
     for pair, price in zip(document.pairs, prices, strict=True):
         if price:
-            reports[compute_price_id(id_, compute_leaf(pair, price))] = id_
+            reports[compute_price_id(id_, compute_leaf(pair, price))] = id_, pair
     _trim(reports, IDS_MAX)
 
 

@@ -41,6 +41,7 @@ class Replay:
         else:
             reached = islice(self._recent.walk(self._end, before[0]), REPORTS_MAX)
             reports = [report for _, report in reached if report]
+        self._recent.changes += len(reports)
         for report in reversed(reports):
             for view in self._views:
                 view(report)

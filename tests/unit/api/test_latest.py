@@ -10,7 +10,7 @@ import httpx
 import pytest
 from msgspec.structs import replace
 
-from gossip_price.api import cacheable, routes_prices
+from gossip_price.api import routes_prices
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import make_price_tree
 from gossip_price.formats.rfc3339 import format_ms, format_s
@@ -145,10 +145,7 @@ async def test_latest_skips_an_unsettled_price_of_a_rarely_priced_pair(start: St
     assert list_indices(*(await get(node, "/latest")).json()["prices"]) == [9, 1]
 
 
-async def test_latest_prices_of_many_pairs_need_one_tree_and_no_database(
-    start: Start, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(cacheable, "_CHUNK_BYTES", 100_000)
+async def test_latest_prices_of_many_pairs_need_one_tree_and_no_database(start: Start) -> None:
     network = make_wide(200)
     node = start(network)
     node.settle(network.signed(prices=(0, *range(1, 200))))
@@ -156,7 +153,7 @@ async def test_latest_prices_of_many_pairs_need_one_tree_and_no_database(
     make_price_tree.cache_clear()
     response = await get(node, "/latest", encoding="evm")
     assert make_price_tree.cache_info().misses == 1
-    assert int(response.headers["content-length"]) == len(response.content)
+    assert int(response.headers["content-length"]) == response.num_bytes_downloaded
     body = response.json()
     assert [one["pair"] for one in body["prices"]] == list(network.document.pairs[1:])
     assert body["missing"] == [{"pair": "P0000-USD", "reason": "no_price"}]

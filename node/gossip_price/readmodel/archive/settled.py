@@ -2,19 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
 from gossip_price.core.events import ProvenRecord
+from gossip_price.core.leaders import order_leaders
+from gossip_price.core.merkle import PackedTree, compute_leaf
 from gossip_price.core.proof import make_rows
-from gossip_price.core.types import PRICE_BYTES, unpack_prices
+from gossip_price.core.types import (
+    PRICE_BYTES,
+    StoredRow,
+    compute_price_id,
+    make_price_tree,
+    unpack_prices,
+)
 from gossip_price.network.document import Document
 from gossip_price.readmodel.archive.found import FoundPrice
 
 #: Maximum total size of the Merkle trees built for one request or at startup. A proof needs the
 #: tree of its whole report, so this allows 500 reports of 200 pairs.
 LEAVES_MAX: Final = 100_000
+#: Maximum trees kept for one epoch, and their total leaves (10 MB). Both are above the size of a
+#: page, because otherwise each new report would make the next page evict the trees that it needs.
+_KEPT_TREES_MAX: Final = 625
+_KEPT_LEAVES_MAX: Final = 125_000
 #: Up to this many pairs, building their rows one by one is cheaper than building all rows.
 _FEW_PAIRS: Final = 16
 
@@ -52,11 +64,46 @@ class SettledReport(NamedTuple):
         """Return the prices of `pairs`, or all prices, with their proofs."""
         record, document = self.record, self.document
         if pairs is not None and len(pairs) <= _FEW_PAIRS:
-            rows = [row for pair in pairs for row in make_rows(record, document, b"", pair)]
+            rows = [self._make_row(pair) for pair in pairs if self.get_price(pair)]
         else:
             wanted = set(document.pairs if pairs is None else pairs)
             rows = [row for row in make_rows(record, document, b"") if row.pair in wanted]
         return [FoundPrice(row, document, self.is_stored, self.stored_ms) for row in rows]
+
+    def _make_row(self, pair: str) -> StoredRow:
+        """Return the row that `make_rows` builds for a priced pair, without reading other pairs."""
+        signed, document = self.record.signed, self.document
+        addresses, place = document.addresses, index_pairs(document)[pair]
+        price = read_packed_price(signed.prices, place)
+        leaf = compute_leaf(pair, price)
+        signatures = {addresses[one.member]: one.signature for one in signed.signatures}
+        observed = tuple(
+            (addresses[one.member], read_packed_price(one.prices, place))
+            for one in sorted(signed.observations, key=lambda one: one.member)
+        )
+        return StoredRow(
+            id=compute_price_id(self.record.id, leaf),
+            report=signed.report,
+            pair=pair,
+            price=price,
+            proof=_cache_trees(document)(signed.prices).make_proof(leaf),
+            signatures=tuple(sorted(signatures.items())),
+            first_signer=next(filter(signatures.get, order_leaders(document, self.round))),
+            observed=observed or None,
+            last_signed_ms=self.record.last_signed_ms,
+            writer=b"",
+        )
+
+
+@lru_cache(maxsize=2)
+def _cache_trees(document: Document) -> Callable[[bytes], PackedTree]:
+    """Return a cached function from an epoch's packed prices to their Merkle tree."""
+
+    @lru_cache(maxsize=min(_KEPT_TREES_MAX, _KEPT_LEAVES_MAX // len(document.pairs)))
+    def get_tree(prices: bytes) -> PackedTree:
+        return make_price_tree(document.pairs, prices).pack()
+
+    return get_tree
 
 
 def read_packed_price(prices: bytes, place: int) -> int:

@@ -113,6 +113,15 @@ async def test_highlights_outlier_without_changing_the_median(
     await expect_text(page, "#members [data-member='3'] .off", "3,082")
 
 
+async def test_says_that_a_listener_has_no_source_status(
+    node: FakeNode, open_page: OpenPage, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    response = node.describe_sources() | {"counted": {}, "available": False}
+    monkeypatch.setattr(node, "describe_sources", lambda: response)
+    page = await open_page(node.url)
+    await expect(page.locator("#sources")).to_contain_text("No source status", use_inner_text=True)
+
+
 async def test_shows_source_errors_and_highlights_outlier_sources(
     node: FakeNode, open_page: OpenPage
 ) -> None:

@@ -143,7 +143,7 @@ class Network(ResponseBody):
     role: Role
     simulated: Annotated[
         bool | None,
-        Meta(description="Whether this node uses simulated prices. Null on a bootstrap node."),
+        Meta(description="Whether this node uses simulated prices. Null if it has no sources."),
     ]
     epoch: EpochStart
     mode: Annotated[Literal["Rounds"], deprecated("there is only one mode")]

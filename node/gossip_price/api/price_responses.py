@@ -19,6 +19,7 @@ from gossip_price.network.status_response import (
     ResponseBody,
     Round,
     SourceCounts,
+    SourcesAvailable,
     deprecated,
 )
 from gossip_price.readmodel.archive import MissingReason
@@ -352,6 +353,7 @@ class SourceAnswers(ResponseBody):
             " omits it."
         ),
     ] = None
+    available: SourcesAvailable = None
 
 
 class Event(ResponseBody, omit_defaults=True):

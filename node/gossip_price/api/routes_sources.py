@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from typing import Final
 
 import msgspec
 from starlette.requests import Request
@@ -12,6 +13,11 @@ from starlette.routing import BaseRoute, Route
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.api.parameters import Parameters
+
+#: The response of a node without sources. It has every field that released clients require.
+_NO_SOURCES: Final = msgspec.json.encode(
+    {"askedAt": None, "needed": 1, "answers": [], "counted": {}, "warnings": [], "available": False}
+)
 
 
 class SourcesPage:
@@ -29,19 +35,20 @@ class SourcesPage:
             self._bodies.clear()
         body = self._bodies.get(pair)
         if body is None:
-            body = self._bodies[pair] = msgspec.json.encode(describe_sources(self._source, pair))
+            described = {**describe_sources(self._source, pair), "available": True}
+            body = self._bodies[pair] = msgspec.json.encode(described)
         return body
 
 
 def make_source_routes(
-    source: HttpPriceSource, list_pairs: Callable[[], Collection[str]]
+    source: HttpPriceSource | None, list_pairs: Callable[[], Collection[str]]
 ) -> list[BaseRoute]:
-    """Return the `/api/v1/sources` route, which reports the latest results of `source`."""
-    page = SourcesPage(source)
+    """Return the `/api/v1/sources` route. `source` is None on a node without a signing key."""
+    page = None if source is None else SourcesPage(source)
 
     async def sources(request: Request) -> Response:
         pair = Parameters(request, ("pair",)).get_pair(list_pairs())
-        headers = {"cache-control": "no-store"}
-        return Response(page.read(pair), media_type="application/json", headers=headers)
+        body = _NO_SOURCES if page is None else page.read(pair)
+        return Response(body, media_type="application/json", headers={"cache-control": "no-store"})
 
     return [Route("/api/v1/sources", sources, methods=["GET"])]

@@ -43,6 +43,13 @@ SourceCounts = Annotated[
         " has none. Earlier releases omit it."
     ),
 ]
+SourcesAvailable = Annotated[
+    bool | None,
+    Meta(
+        description="False if this node has no source status, because it has no signing key and"
+        " queries no price source. Earlier releases omit it."
+    ),
+]
 Role = Literal["member", "listener", "bootstrap"]
 
 
@@ -100,6 +107,7 @@ class StatusSources(ResponseBody):
     ]
     problem: Annotated[str | None, Meta(description="Why the first pair without a price has none.")]
     counted: SourceCounts = None
+    available: SourcesAvailable = None
 
 
 class DisagreeingPair(ResponseBody):

@@ -101,6 +101,10 @@ class StatusBoard:
         self._proven_epoch: Document | None = None
         self._store_up: bool | None = None
         self._store_problem: str | None = None
+        self.restore(settled)
+
+    def restore(self, settled: Iterable[FoundPrice]) -> None:
+        """Add prices that settled before this process started, unless newer ones are known."""
         for found in settled:
             row = found.row
             signed_s = row.last_signed_ms // 1000 or row.report.round
@@ -191,7 +195,7 @@ class StatusBoard:
             },
             prices=self._describe_prices(pairs),
             settled_round=self._prices.round,
-            sources=_describe_sources(self._get_seen()),
+            sources=_describe_sources(self._get_seen(), is_available=self._me.address is not None),
             database=StatusDatabase(reachable=self._store_up, problem=self._store_problem),
             degraded=[
                 StatusDegraded(**one) for one in (*self._find_degraded(), *self._find_duplicate())
@@ -223,7 +227,7 @@ class StatusBoard:
         return "member" if is_member else "listener"
 
 
-def _describe_sources(seen: Collection[SourcePrice]) -> StatusSources:
+def _describe_sources(seen: Collection[SourcePrice], *, is_available: bool) -> StatusSources:
     """Count the priced pairs and each pair's sources, and explain the first unpriced pair."""
     lacking = [one for one in seen if not one.price]
     problem = None
@@ -235,6 +239,7 @@ def _describe_sources(seen: Collection[SourcePrice]) -> StatusSources:
         priced=len(seen) - len(lacking) if seen else None,
         problem=problem,
         counted={one.pair: len(one.sources) for one in seen},
+        available=is_available,
     )
 
 

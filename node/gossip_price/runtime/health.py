@@ -10,6 +10,7 @@ from gossip_price.adapters.libp2p import LibP2pTransport
 from gossip_price.core.machine import Machine
 from gossip_price.engine import Engine
 from gossip_price.formats.rfc3339 import format_ms
+from gossip_price.runtime.listener import Reception
 
 #: Liveness fails after this many seconds without an engine loop iteration. A healthy engine runs
 #: one at least every `engine.IDLE_MAX_S` seconds.
@@ -17,9 +18,19 @@ STALLED_S: Final = 150
 
 
 class NodeHealth:
-    """Liveness and readiness checks for a member or listener."""
+    """Liveness and readiness checks for a member or listener.
 
-    def __init__(self, transport: LibP2pTransport, machine: Machine, engine: Engine) -> None:
+    A node without a signing key passes `reception`, because it is of no use until it receives.
+    """
+
+    def __init__(
+        self,
+        transport: LibP2pTransport,
+        machine: Machine,
+        engine: Engine,
+        reception: Reception | None = None,
+    ) -> None:
+        self._reception = reception
         self._transport = transport
         self._machine = machine
         self._engine = engine
@@ -53,6 +64,8 @@ class NodeHealth:
         problems = {}
         if not self._transport.get_peers():
             problems["peers"] = "not connected to any peer; check GP_BOOTSTRAPADDR"
+        elif self._reception is not None and (problem := self._reception.find_problem()):
+            problems["peers"] = problem
         clock = self._machine.find_clock_problem(self._clock.now())
         if clock is not None:
             problems["clock"] = clock

@@ -42,8 +42,8 @@ class HistorySite:
         def list_pairs() -> list[str]:
             return sorted({pair for one in get_chain().documents for pair in one.pairs})
 
-        latest = {one.row.pair: Point(one.row.report.round, one.row.price) for one in newest}
-        window, stored = PriceWindow(journal, latest, get_chain, wall_s), PostgresSummaries(history)
+        window = self._window = PriceWindow(journal, _to_points(newest), get_chain, wall_s)
+        stored = PostgresSummaries(history)
         charts = Charts(window, stored.read_candles)
         board = PairBoard(
             window, stored.read_first_prices, get_chain=get_chain, get_seen=get_seen, wall_s=wall_s
@@ -55,3 +55,11 @@ class HistorySite:
             *make_pair_routes(board),
             *make_udf_routes(charts, list_pairs, wall_s),
         )
+
+    def restore(self, newest: Iterable[FoundPrice]) -> None:
+        """Add prices that settled before this process started, unless newer ones are known."""
+        self._window.add_latest(_to_points(newest))
+
+
+def _to_points(prices: Iterable[FoundPrice]) -> dict[str, Point]:
+    return {one.row.pair: Point(one.row.report.round, one.row.price) for one in prices}

@@ -10,11 +10,9 @@ import asyncio
 import logging
 import os
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 from typing import Final
-
-from prometheus_client import CollectorRegistry
 
 from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
@@ -34,7 +32,7 @@ from gossip_price.engine import Engine, Stepper, watch_store
 from gossip_price.legacy.documents import find_price_bounds, list_format1
 from gossip_price.legacy.journal import resume
 from gossip_price.network.admission import find_roles
-from gossip_price.network.document import Document, NetworkFile
+from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.problems import Problem
@@ -55,6 +53,7 @@ from gossip_price.runtime.app import (
     wait_for_shutdown,
 )
 from gossip_price.runtime.health import NodeHealth
+from gossip_price.runtime.listener import NoSources, Reception
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.runtime.site import NodeContext, read_wall_ms
@@ -108,7 +107,8 @@ async def _run(
     stop: asyncio.Event,
 ) -> None:
     peer_id = compute_peer_id(identity)
-    address = None if settings.get_signer() is None else signer.address
+    is_keyless = settings.get_signer() is None
+    address = None if is_keyless else signer.address
     now = (clock := SystemClock()).now()
     role = find_roles(chain, address, peer_id, now.wall_ms // 1000)[0]
     journal = _open_journal(settings, chain, signer.address, now.wall_ms)
@@ -122,28 +122,19 @@ async def _run(
         restored=restored,
         now=now,
     )
-    source = _make_source(settings, network)
-    store = _make_store(settings, chain)
-    maintenance = Maintenance(
-        _make_database_url(settings), Policy(settings.compact_after_s, settings.retention_s)
-    )
-
-    def admit(author: str, data: bytes) -> bool:
-        """Return whether a gossip message is well formed and may be relayed.
-
-        A malformed message is still delivered to the state machine, which penalises its author.
-        """
-        if is_well_formed(data):
-            return True
-        asyncio.get_running_loop().call_soon(engine.deliver, author, data)
-        return False
-
+    # Without a signing key, the node has no sources and may have only read access to the database.
+    source = None if is_keyless else _make_source(settings, network)
+    is_simulated = any(one.simulated for one in settings.sources)
+    database_url = _make_database_url(settings)
+    store = _make_store(database_url, chain, is_writer=not is_keyless)
+    maintenance = Maintenance(database_url, Policy(settings.compact_after_s, settings.retention_s))
     transport = load_transport(settings.transport)(
         configure_transport(settings, network, chain, identity, journal.load_peers()),
-        admit_message=admit,
+        admit_message=lambda author, data: _admit(engine, author, data),
         learned=_make_peer_saver(journal),
     )
-    registry, metrics = _make_metrics(chain.list_live(now.wall_ms // 1000), signer.address, source)
+    registry, live = make_registry(), chain.list_live(now.wall_ms // 1000)
+    metrics = NodeMetrics(registry, live, me=signer.address, is_simulated=is_simulated)
     notes = DiagnosticLogger(signer.address)
 
     def take(changed: EpochChain) -> None:
@@ -176,8 +167,9 @@ async def _run(
         machine=machine,
         journal=journal,
         restored=restored,
-        database_url=_make_database_url(settings),
+        database_url=database_url,
         source=source,
+        is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,
     )
     del restored  # would otherwise keep a week of ids and the backlog in memory
@@ -186,7 +178,7 @@ async def _run(
         Stepper(machine, journal, signer if isinstance(signer, LocalSigner) else None),
         remote_signer=None if isinstance(signer, LocalSigner) else signer,
         transport=transport,
-        source=source,
+        source=source or NoSources(),
         store=store,
         clock=clock,
         observers=(
@@ -197,17 +189,13 @@ async def _run(
             *site.observers,
         ),
     )
-    health = NodeHealth(transport, machine, engine)
+    reception = Reception(lambda: watch.chain, transport.get_peers, clock.now)
+    health = NodeHealth(transport, machine, engine, reception if is_keyless else None)
     http = make_http(settings, health, registry, site.routes, is_agreeing=site.is_agreeing)
 
     register(
         registry,
-        SourceCollector(
-            source.get_counters,
-            source.get_failing_since,
-            source.list_outcomes,
-            source.count_expected,
-        ),
+        _make_source_collector(source),
         TransportCollector(transport.get_counters, transport.get_peers),
         EpochCollector(lambda: watch.chain, signer.address, lambda: clock.now().wall_ms // 1000),
         backlog,
@@ -223,17 +211,20 @@ async def _run(
         JumpCollector(site.get_jumps),
         HealthCollector(health.find_ready_problems, lambda: engine.dropped),
     )
-    await transport.start(engine.deliver, engine.respond)
-    # A listener runs no maintenance, because it may have only read access to the database.
-    jobs = () if address is None else (maintenance.run(random.random),)
-    runs = (engine.run(), watch.run(site.poll), *jobs)
-    loops = [asyncio.create_task(run) for run in runs]
-    startup = [
-        asyncio.create_task(_check_sources(source, chain, signer.address)),
-        asyncio.create_task(
-            store_format1_backlog(journal, format1, _make_database_url(settings), signer.address)
-        ),
-    ]
+    await transport.start(
+        reception.watch(engine.deliver) if is_keyless else engine.deliver, engine.respond
+    )
+    jobs = () if is_keyless else (maintenance.run(random.random),)
+    loops = [asyncio.create_task(run) for run in (engine.run(), watch.run(site.poll), *jobs)]
+    chores = (
+        (site.restore_latest(),)
+        if source is None
+        else (
+            _check_sources(source, chain, signer.address),
+            store_format1_backlog(journal, format1, database_url, signer.address),
+        )
+    )
+    startup = [asyncio.create_task(chore) for chore in chores]
     try:
         await http.start()
         fields = {"address": format_address(signer.address), "transport": settings.transport.value}
@@ -245,9 +236,20 @@ async def _run(
     finally:
         for task in (*loops, *startup):
             task.cancel()
-        await close_all(*(part.aclose() for part in (transport, store, site, http, source)))
+        await close_all(*(part.aclose() for part in (transport, store, site, http, source) if part))
         notes.flush()
         journal.close()
+
+
+def _admit(engine: Engine, author: str, data: bytes) -> bool:
+    """Return whether a gossip message is well formed and may be relayed.
+
+    A malformed message is still delivered to the state machine, which penalises its author.
+    """
+    if is_well_formed(data):
+        return True
+    asyncio.get_running_loop().call_soon(engine.deliver, author, data)
+    return False
 
 
 async def _wait_until_stopped(
@@ -301,8 +303,8 @@ def _open_journal(
     )
 
 
-def _make_store(settings: Settings, chain: EpochChain) -> PostgresStore:
-    store = PostgresStore(_make_database_url(settings), jitter=random.random)
+def _make_store(url: Callable[[], str], chain: EpochChain, *, is_writer: bool) -> PostgresStore:
+    store = PostgresStore(url, jitter=random.random, is_writer=is_writer)
     store.set_epochs(chain.documents)
     return store
 
@@ -350,12 +352,12 @@ def _apply_epochs(
     engine.offer(NetworkChanged(chain))
 
 
-def _make_metrics(
-    documents: Sequence[Document], me: bytes, source: HttpPriceSource
-) -> tuple[CollectorRegistry, NodeMetrics]:
-    registry = make_registry()
-    metrics = NodeMetrics(registry, documents, me=me, is_simulated=source.simulated)
-    return registry, metrics
+def _make_source_collector(source: HttpPriceSource | None) -> SourceCollector:
+    if source is None:
+        return SourceCollector(lambda: ({}, {}), dict)
+    return SourceCollector(
+        source.get_counters, source.get_failing_since, source.list_outcomes, source.count_expected
+    )
 
 
 def _make_database_url(settings: Settings) -> Callable[[], str]:
@@ -370,6 +372,8 @@ def _make_database_url(settings: Settings) -> Callable[[], str]:
             raise StoreUnavailableError(
                 "GP_DATABASEURL is not set; this node signs and journals reports but does not"
                 " write them to the database"
+                if settings.get_signer()
+                else "GP_DATABASEURL is not set; this node serves only the prices in its journal"
             )
         return url
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 from starlette.routing import BaseRoute
 
@@ -23,9 +23,16 @@ from gossip_price.api import (
 )
 from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
+from gossip_price.core.types import SourcePrice
 from gossip_price.ports import Observer
 from gossip_price.readmodel.agreement import Agreement
-from gossip_price.readmodel.archive import Archive, ProvenPrices, RecentPrices, Replay
+from gossip_price.readmodel.archive import (
+    Archive,
+    LatestSearch,
+    ProvenPrices,
+    RecentPrices,
+    Replay,
+)
 from gossip_price.readmodel.live import EventRing, Jumps, LiveBoard, PresenceWatch
 from gossip_price.runtime.history_site import HistorySite
 from gossip_price.runtime.site import NodeContext, gather, make_status, read_wall_ms
@@ -35,7 +42,8 @@ class NodeSite:
     """The read models and HTTP routes of a member or listener. Call `aclose` at shutdown.
 
     `database_url` returns the current Postgres URL. `restored` is the state loaded from the journal
-    at startup.
+    at startup. `source` is None on a node without a signing key, and `is_simulated` then says
+    whether the members' prices are simulated, if that is known.
     """
 
     def __init__(
@@ -46,7 +54,8 @@ class NodeSite:
         journal: SqliteJournal,
         restored: RestoredState,
         database_url: Callable[[], str],
-        source: HttpPriceSource,
+        source: HttpPriceSource | None,
+        is_simulated: bool | None = None,
         first_epoch: int = 1,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
@@ -75,12 +84,16 @@ class NodeSite:
         newest = recent.list_latest(get_chain().newest.pairs)
         jumps = Jumps(newest, get_chain, lambda: read_wall_ms() / 1000)
         self.get_jumps = jumps.get_counts
-        summaries = HistorySite(
+
+        def get_seen() -> Collection[SourcePrice]:
+            return () if source is None else source.seen
+
+        summaries = self._summaries = HistorySite(
             journal,
             self._history,
             newest,
             get_chain=get_chain,
-            get_seen=lambda: source.seen,
+            get_seen=get_seen,
             wall_ms=read_wall_ms,
         )
         agreement = Agreement(get_chain, read_wall_ms)
@@ -91,21 +104,29 @@ class NodeSite:
                 context,
                 machine,
                 live.get_deviations(),
-                is_simulated=source.simulated,
+                is_simulated=is_simulated if source is None else source.simulated,
                 describe_observations=live.describe_observations,
                 disagreement=live.get_disagreement(),
             )
 
         network = NetworkPage(gather_all)
-        status = make_status(
+        status = self._status = make_status(
             context,
             newest,
-            get_seen=lambda: source.seen,
+            get_seen=get_seen,
             find_degraded=network.find_degraded,
             get_disagreement=live.get_disagreement,
         )
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)
+        self._archive = Archive(
+            recent,
+            self._proven,
+            self._history,
+            get_chain=get_chain,
+            get_handover=machine.get_handover,
+            first_epoch=first_epoch,
+        )
 
         self.observers: tuple[Observer, ...] = (
             self._proven.observe,
@@ -118,16 +139,7 @@ class NodeSite:
         )
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
-            *make_price_routes(
-                Archive(
-                    recent,
-                    self._proven,
-                    self._history,
-                    get_chain=get_chain,
-                    get_handover=machine.get_handover,
-                    first_epoch=first_epoch,
-                )
-            ),
+            *make_price_routes(self._archive),
             *summaries.routes,
             *make_round_routes(live),
             *make_event_routes(self._events, live.list_pairs),
@@ -136,6 +148,16 @@ class NodeSite:
             *make_docs_routes(),
             *make_page_routes(),
         )
+
+    async def restore_latest(self) -> None:
+        """Show the database's latest prices in the status and `/pairs`, if it is available.
+
+        With a new journal, both would otherwise be empty until a round settles.
+        """
+        search = LatestSearch(self._archive, self._archive.get_documents()[-1].pairs)
+        await search.run()
+        self._status.restore(search.prices.values())
+        self._summaries.restore(search.prices.values())
 
     def poll(self) -> None:
         """Follow presence and the clock, which change without a diagnostic event.

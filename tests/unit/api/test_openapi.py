@@ -193,6 +193,7 @@ async def test_sources_response_matches_schema_and_is_cached_until_next_query() 
     name = find_response_schema("/api/v1/sources", 200)
     for response in (before, first, second):
         check(name, response)
+    assert before.pop("available") is True
     assert before == {"askedAt": None, "needed": 1, "answers": [], "counted": {}, "warnings": []}
     assert second["counted"] == {PAIR: 1}
     assert second["askedAt"] == "2023-11-14T22:13:35.000Z"

@@ -113,6 +113,17 @@ def test_prints_healthy_network(node: Node, capsys: pytest.CaptureFixture[str]) 
     assert "\x1b" not in out  # No colour codes when output is not a terminal.
 
 
+def test_says_that_a_listener_has_no_source_status(
+    node: Node, capsys: pytest.CaptureFixture[str]
+) -> None:
+    responses = make_responses()
+    responses["/api/v1/network"]["role"] = "listener"
+    responses["/api/v1/status"]["sources"]["available"] = False
+    node.serve(responses)
+    code, out = run_status(node, capsys)
+    assert (code, "no source status" in out) == (HEALTHY, True)
+
+
 def test_highlights_stopped_member(node: Node, capsys: pytest.CaptureFixture[str]) -> None:
     node.serve(STOPPED_RESPONSES)
     code, out = run_status(node, capsys)

@@ -12,7 +12,9 @@ export function drawSources(state) {
   const shown = (direct.length > 0 ? direct : all).toSorted(
     (a, b) => (a.reason === null) - (b.reason === null),
   );
-  find("sources").hidden = shown.length === 0;
+  const isUnavailable = sources?.available === false;
+  find("sources").hidden = shown.length === 0 && !isUnavailable;
+  find("sources-none").hidden = !isUnavailable;
   if (shown.length === 0) return;
   const healthy = shown.filter(({ reason }) => reason === null).length;
   const counted = sources.counted?.[pair];

@@ -33,6 +33,7 @@ _STATUS_DECODER: Final = make_status_decoder(
         "database.reachable",
         "degraded",
         "sources.counted",
+        "sources.available",
         "disagreement",
     ),
     limits={"disagreement.pairs": msgspec.Meta(min_length=1)},

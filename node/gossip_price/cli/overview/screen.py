@@ -244,6 +244,11 @@ def _show_disagreement(overview: Overview, console: Console) -> None:
 
 def _show_sources(overview: Overview, console: Console) -> None:
     """Print the pairs grouped by their number of sources, so that long lists stay short."""
+    if overview.status.sources.available is False and overview.network.role == "listener":
+        console.print()
+        console.print(Text("no source status", style="bold"))
+        console.print("  this listener queries no price source; set --url to a member")
+        return
     by_count: dict[int, list[str]] = {}
     for pair, count in (overview.status.sources.counted or {}).items():
         by_count.setdefault(count, []).append(pair)

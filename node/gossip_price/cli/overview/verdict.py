@@ -43,7 +43,10 @@ def _find_in_node(overview: Overview) -> Iterator[str]:
     for problem, text in overview.network.problems.items():
         yield f"this node is not ready: {problem}: {text}"
     if overview.status.database.reachable is False:
-        yield "this node cannot reach its database; unstored prices are kept in the journals"
+        effect = "unstored prices are kept in the journals"
+        if overview.network.role == "listener":
+            effect = "it serves only the prices in its journal"
+        yield f"this node cannot reach its database; {effect}"
     if overview.network.role == "bootstrap" and not overview.network.connections.members:
         yield (
             "no member is connected to this bootstrap node, so new nodes cannot discover "

@@ -71,13 +71,18 @@ class PriceWindow:
         self._entries: list[_Entry] = []
         self._size = 0
         self._latest: NewestPrices[_Origin] = NewestPrices(wall_s, prefers_higher=True)
-        for pair, (round_, price) in latest.items():
-            self._latest.add(pair, price, _Origin(round_))
         self.changes = 0
+        self.add_latest(latest)
         # The engine reports a failing journal. The window then fills as rounds settle.
         with suppress(JournalError):
             self._restore_reports(journal)
         self._restore_latest()
+
+    def add_latest(self, latest: Mapping[str, Point]) -> None:
+        """Add the pairs' latest prices from before the restart, unless newer ones are known."""
+        for pair, (round_, price) in latest.items():
+            self._latest.add(pair, price, _Origin(round_))
+        self.changes += 1
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Add a report when it settles."""

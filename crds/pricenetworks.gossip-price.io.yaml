@@ -3607,6 +3607,419 @@ spec:
                 default:
                   mode: Private
                   peers: {}
+              api:
+                type: object
+                description: Trusted proxies and limits of the HTTP API. Changing them restarts the nodes
+                  and read replicas one at a time.
+                properties:
+                  trustedProxies:
+                    type: array
+                    description: Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` identifies
+                      the client. By default, read replicas behind a route trust the private ranges, and
+                      nodes trust none.
+                    maxItems: 64
+                    items:
+                      type: string
+                      pattern: ^[0-9a-fA-F:.]+(/[0-9]{1,3})?$
+                      maxLength: 49
+                      description: An entry of `trustedProxies`.
+                  rateLimit:
+                    type: integer
+                    description: Requests per second for one client. Defaults to 20.
+                    minimum: 1
+                    maximum: 100000
+                  maxStreams:
+                    type: integer
+                    description: Open price streams per pod. Defaults to 2048.
+                    minimum: 1
+                    maximum: 20000
+              readReplicas:
+                type: object
+                description: Listeners without a signing key, to which `ingress` and `httpRoute` point
+                  instead of the members. Only the operator starts them. By default, there are none.
+                properties:
+                  resources:
+                    type: object
+                    description: Resource requests and limits, in the format of a container's `resources`.
+                    properties:
+                      requests:
+                        type: object
+                        maxProperties: 16
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: the suffix m means thousandths of a byte; use a memory quantity
+                                such as 384Mi
+                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
+                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
+                              message: is less than a megabyte, because a number without a unit means
+                                bytes; add a unit, as in 512Mi or 10Gi
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
+                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
+                              message: is less than a megabyte, because a number without a unit means
+                                bytes; add a unit, as in 512Mi or 10Gi
+                        x-kubernetes-preserve-unknown-fields: true
+                      limits:
+                        type: object
+                        maxProperties: 16
+                        properties:
+                          cpu:
+                            x-kubernetes-preserve-unknown-fields: true
+                            pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                            minimum: 0
+                          memory:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                            - rule: type(self) == int || !self.endsWith('m')
+                              message: the suffix m means thousandths of a byte; use a memory quantity
+                                such as 384Mi
+                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
+                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
+                              message: is less than a megabyte, because a number without a unit means
+                                bytes; add a unit, as in 512Mi or 10Gi
+                          ephemeral-storage:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            maxLength: 32
+                            x-kubernetes-validations:
+                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
+                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
+                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
+                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
+                              message: is less than a megabyte, because a number without a unit means
+                                bytes; add a unit, as in 512Mi or 10Gi
+                        x-kubernetes-preserve-unknown-fields: true
+                      claims:
+                        type: array
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                  affinity:
+                    type: object
+                    description: Affinity rules, in the format of a Pod's `spec.affinity`.
+                    properties:
+                      nodeAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      podAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      podAntiAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                  tolerations:
+                    type: array
+                    description: Tolerations, in the format of a Pod's `spec.tolerations`.
+                    maxItems: 64
+                    items:
+                      type: object
+                      description: A pod's toleration of a node taint.
+                      properties:
+                        key:
+                          type: string
+                        operator:
+                          type: string
+                          enum:
+                          - Exists
+                          - Equal
+                        value:
+                          type: string
+                        effect:
+                          type: string
+                          enum:
+                          - NoSchedule
+                          - PreferNoSchedule
+                          - NoExecute
+                        tolerationSeconds:
+                          type: integer
+                  priorityClassName:
+                    type: string
+                    description: Name of the pods' PriorityClass.
+                    minLength: 1
+                    maxLength: 1024
+                  podTemplate:
+                    type: object
+                    description: Pod `metadata` and `spec` to merge into the generated pod template.
+                    properties:
+                      metadata:
+                        type: object
+                        properties:
+                          labels:
+                            type: object
+                            additionalProperties:
+                              type: string
+                          annotations:
+                            type: object
+                            additionalProperties:
+                              type: string
+                          finalizers:
+                            type: array
+                            items:
+                              type: string
+                      spec:
+                        type: object
+                        description: The fields of a PodSpec that a workload's pod template may set.
+                        properties:
+                          affinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          automountServiceAccountToken:
+                            type: boolean
+                          containers:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          dnsConfig:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          dnsPolicy:
+                            type: string
+                          enableServiceLinks:
+                            type: boolean
+                          hostAliases:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          hostIPC:
+                            type: boolean
+                          hostNetwork:
+                            type: boolean
+                          hostPID:
+                            type: boolean
+                          hostUsers:
+                            type: boolean
+                          hostname:
+                            type: string
+                          imagePullSecrets:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          initContainers:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          nodeName:
+                            type: string
+                          nodeSelector:
+                            type: object
+                            additionalProperties:
+                              type: string
+                          os:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          overhead:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          preemptionPolicy:
+                            type: string
+                          priority:
+                            type: integer
+                          priorityClassName:
+                            type: string
+                          readinessGates:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          resourceClaims:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          resources:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          restartPolicy:
+                            type: string
+                          runtimeClassName:
+                            type: string
+                          schedulerName:
+                            type: string
+                          schedulingGates:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          securityContext:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          serviceAccount:
+                            type: string
+                          serviceAccountName:
+                            type: string
+                          setHostnameAsFQDN:
+                            type: boolean
+                          shareProcessNamespace:
+                            type: boolean
+                          subdomain:
+                            type: string
+                          terminationGracePeriodSeconds:
+                            type: integer
+                          tolerations:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          topologySpreadConstraints:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          volumes:
+                            type: array
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    type: string
+                    description: Container image. Defaults to the nodes' image.
+                    minLength: 1
+                    maxLength: 1024
+                  topologySpreadConstraints:
+                    type: array
+                    description: Topology spread constraints, in the format of a Pod's `spec.topologySpreadConstraints`.
+                      An omitted `labelSelector` selects all pods of this component.
+                    maxItems: 16
+                    items:
+                      type: object
+                      description: A topology spread constraint.
+                      properties:
+                        maxSkew:
+                          type: integer
+                          minimum: 1
+                        topologyKey:
+                          type: string
+                        whenUnsatisfiable:
+                          type: string
+                          enum:
+                          - DoNotSchedule
+                          - ScheduleAnyway
+                        labelSelector:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        matchLabelKeys:
+                          type: array
+                          items:
+                            type: string
+                        minDomains:
+                          type: integer
+                        nodeAffinityPolicy:
+                          type: string
+                          enum:
+                          - Honor
+                          - Ignore
+                        nodeTaintsPolicy:
+                          type: string
+                          enum:
+                          - Honor
+                          - Ignore
+                      required:
+                      - maxSkew
+                      - topologyKey
+                      - whenUnsatisfiable
+                  count:
+                    type: integer
+                    description: 'Number of replicas. It cannot be 0: remove `readReplicas` to route to
+                      the members again, or remove the route to stop serving.'
+                    minimum: 1
+                    maximum: 16
+                  databaseSecretName:
+                    type: string
+                    description: Secret whose key `reader-url` has a read-only URL of the managed database.
+                      Only a database that release c496f34 created needs it.
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    minLength: 1
+                    maxLength: 63
+                  extraEgress:
+                    type: array
+                    description: Additional NetworkPolicy egress rules for the replicas. The network's
+                      own peers, PostgreSQL and DNS are already allowed.
+                    maxItems: 32
+                    items:
+                      type: object
+                      description: A NetworkPolicy egress rule, which allows the listed ports at the listed
+                        destinations.
+                      properties:
+                        ports:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              port:
+                                x-kubernetes-int-or-string: true
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: '[a-z]'
+                                minimum: 1
+                                maximum: 65535
+                              endPort:
+                                type: integer
+                              protocol:
+                                type: string
+                                enum:
+                                - TCP
+                                - UDP
+                                - SCTP
+                        to:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              ipBlock:
+                                type: object
+                                properties:
+                                  cidr:
+                                    type: string
+                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                  except:
+                                    type: array
+                                    items:
+                                      type: string
+                                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                required:
+                                - cidr
+                              namespaceSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              podSelector:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                required:
+                - count
               ingress:
                 type: object
                 description: Publishes the API and dashboard through an Ingress. By default, there is
@@ -3775,7 +4188,7 @@ spec:
                 properties:
                   podMonitor:
                     type: boolean
-                    description: Whether to create PodMonitors that scrape every node and pusher.
+                    description: Whether to create PodMonitors that scrape every node, replica and pusher.
                     default: false
                   rules:
                     type: boolean
@@ -3829,6 +4242,9 @@ spec:
             - rule: '!has(self.backup) || has(self.postgres.managed)'
               message: backup requires postgres.managed; back up an external database with its own tools,
                 and a CloudNativePG Cluster with a ScheduledBackup
+            - rule: '!has(self.readReplicas) || !has(self.readReplicas.databaseSecretName) || has(self.postgres.managed)'
+              message: readReplicas.databaseSecretName is only for a managed database; add the key reader-url
+                to an external database's Secret, or the reader role to a CloudNativePG Cluster
             - rule: '!has(self.documentRef) || !has(dyn(self).pairs)'
               message: pairs cannot be combined with documentRef, whose document defines it
             - rule: '!has(self.documentRef) || !has(dyn(self).price.interval)'
@@ -3853,7 +4269,8 @@ spec:
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,
                   BootstrapReady, NodesReady, PeersConnected, PricesFlowing and Degraded give detail.
                   StorageSufficient warns of volumes that will fill. RouteReady describes `ingress` and
-                  `httpRoute`. PushersReady summarises `pushers` and does not affect Ready.
+                  `httpRoute`, and ReplicasReady `readReplicas`. PushersReady summarises `pushers` and
+                  does not affect Ready.
                 maxItems: 32
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
@@ -3969,6 +4386,19 @@ spec:
                     type: string
                     format: date-time
                     description: When the next dump will be overdue.
+              readReplicas:
+                type: object
+                description: The state of `spec.readReplicas`. The condition ReplicasReady gives the cause
+                  of a failure and does not affect Ready.
+                properties:
+                  count:
+                    type: integer
+                    format: int64
+                    description: The number of replicas in the spec.
+                  ready:
+                    type: integer
+                    format: int64
+                    description: The number of ready replicas.
               pushers:
                 type: array
                 description: The state of each entry of `spec.pushers`.

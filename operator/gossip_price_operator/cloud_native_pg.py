@@ -17,7 +17,8 @@ _DEFAULT_DATABASE: Final = "app"
 class Cluster:
     """What a network needs from a Cluster. The `*_secret` fields are names of Secrets.
 
-    `writer_secret` belongs to a managed role with the privileges of `writer_role`, if there is one.
+    `writer_secret` belongs to a managed role with the privileges of `writer_role`, if there is one,
+    and `reader_secret` to the managed role `reader_role`.
     `created_roles` are the managed roles that exist in Postgres.
     """
 
@@ -27,6 +28,7 @@ class Cluster:
     owner: str
     owner_secret: str
     writer_secret: str | None
+    reader_secret: str | None
     ca_secret: str
     created_roles: frozenset[str]
 
@@ -34,6 +36,11 @@ class Cluster:
     def writer_role(self) -> str:
         """The role to which migrations grant the nodes' privileges."""
         return f"{self.database}_writer"
+
+    @property
+    def reader_role(self) -> str:
+        """The role to which migrations grant read-only privileges."""
+        return f"{self.database}_reader"
 
     def make_url(self, username: str, password: str) -> str:
         """Return the URL of the application database on the primary."""
@@ -80,6 +87,7 @@ def read_cluster(live: Manifest) -> Cluster:
         or _get_name(bootstrap, "secret")
         or get_app_secret(name),
         writer_secret=_get_name(writer, "passwordSecret"),
+        reader_secret=_get_name(roles.get(f"{database}_reader", {}), "passwordSecret"),
         ca_secret=(spec.get("certificates") or {}).get("serverCASecret") or f"{name}-ca",
         created_roles=frozenset((*states.get("reconciled", ()), *states.get("not-managed", ()))),
     )

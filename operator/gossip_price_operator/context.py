@@ -12,6 +12,7 @@ from gossip_price_operator.gather import (
     Gathered,
 )
 from gossip_price_operator.pusher_status import ObservedPusher
+from gossip_price_operator.replica_status import ObservedReplicas
 from gossip_price_operator.route_status import ObservedRoute
 from gossip_price_operator.values import (
     Blocker,
@@ -48,6 +49,8 @@ class Context:
     pod_errors: Mapping[str, str] = field(default_factory=dict)
     #: The result of `find_image_waits`.
     image_waits: Mapping[str | None, Wait] = field(default_factory=dict)
+    replica_health: Mapping[int, NodeHealth] = field(default_factory=dict)
+    replicas: ObservedReplicas | None = None
     pushers: Sequence[ObservedPusher] = ()
     routes: Sequence[ObservedRoute] = ()
 

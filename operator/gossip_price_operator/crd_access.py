@@ -1,4 +1,4 @@
-"""The admission rules of `spec.access`, `spec.ingress` and `spec.httpRoute`."""
+"""The admission rules of `spec.access`, the routes and `spec.readReplicas`."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from typing import Final
 
 from gossip_price.network.spec_access import READER_FORM, READER_TOO_WIDE
 from gossip_price.network.spec_ingress import HOST_ALLOWED, HOST_PATTERN
+from gossip_price.network.spec_serving import SECRET_NEEDS_MANAGED
 from gossip_price_operator.crd_unions import Schema
 
 
@@ -14,6 +15,12 @@ def _is_narrow(selector: str) -> str:
     return "(" + " || ".join(f"(has({field}) && size({field}) > 0)" for field in fields) + ")"
 
 
+#: The rule for the whole spec.
+READER_SECRET_RULE: Final[Schema] = {
+    "rule": "!has(self.readReplicas) || !has(self.readReplicas.databaseSecretName) ||"
+    " has(self.postgres.managed)",
+    "message": SECRET_NEEDS_MANAGED,
+}
 #: CEL rules by field path within the spec.
 ACCESS_RULES: Final[dict[str, list[Schema]]] = {
     "access.databaseReaders[]": [

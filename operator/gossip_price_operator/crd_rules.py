@@ -12,7 +12,7 @@ from gossip_price.network.history_limits import (
     RETENTION_MIN_S,
     format_age,
 )
-from gossip_price_operator.crd_access import ACCESS_RULES
+from gossip_price_operator.crd_access import ACCESS_RULES, READER_SECRET_RULE
 from gossip_price_operator.crd_backup import BACKUP_RULES, MANAGED_RULE
 from gossip_price_operator.crd_keys import KEY_RULES
 from gossip_price_operator.crd_pushers import PUSHER_RULES
@@ -60,7 +60,9 @@ _MEMORY_RULE: Final = _rule(
 _SIZE_RULE: Final = _rule(_HAS_UNIT, _UNIT_RULE["message"])
 _VOLUMES: Final = ("nodes.storage", "postgres.managed.storage", "backup.storage")
 #: Spec sections that share the same pod fields.
-POD_PARTS: Final = ("nodes", "bootstrap", "postgres.managed", "migration", "backup", "pushers[]")
+POD_PARTS: Final = (
+    "nodes", "bootstrap", "postgres.managed", "migration", "backup", "pushers[]", "readReplicas",
+)  # fmt: skip
 _DURATION_RULE: Final = _rule(
     "type(self) == int || (self.matches('^[0-9]{1,9}$') ?"
     " int(self) >= 1 && int(self) <= 86400 :"
@@ -133,6 +135,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
         ),
         make_unique_rule("pairs"),
         MANAGED_RULE,
+        READER_SECRET_RULE,
         *(
             _rule(
                 f"!has(self.documentRef) || !has(dyn(self).{path})",

@@ -25,7 +25,15 @@ from gossip_price_operator.resources.postgres import (
     make_managed_database,
     make_postgres_secret,
 )
-from gossip_price_operator.values import Database, Inputs, Wait
+from gossip_price_operator.values import (
+    READER_KEY,
+    READER_MISSING,
+    Blocker,
+    Database,
+    Inputs,
+    Manifest,
+    Wait,
+)
 from gossip_price_operator.workloads import get_labels, is_crash_looping, read_workload
 
 
@@ -64,11 +72,29 @@ async def ensure_database(
     database = _choose_template(database, inputs, managed, gathered)
     if secret is None:
         return Storage(database, held)  # Postgres must not start before its passwords exist
+    database = await _add_reader(kube, inputs, database, secret)
     image = get_image(replace(inputs, database=database), managed)
     problem = find_version_problem(image, name, database.major)
     if problem is None:
         return Storage(database)
     return Storage(database, held, (Wait(problem.reason, problem.message, is_stalled=True),))
+
+
+async def _add_reader(kube: Kube, inputs: Inputs, database: Database, secret: Manifest) -> Database:
+    """Add the Secret key with the read replicas' URL to a managed database with this Secret."""
+    if (part := inputs.spec.read_replicas) is None:
+        return database
+    name = part.database_secret_name or database.secret_name
+    if part.database_secret_name is not None:
+        secret = await kube.get(k.SECRET, inputs.namespace, name) or {}
+    if READER_KEY in (secret.get("data") or {}):
+        return replace(database, reader=Database(name, READER_KEY))
+    message = (
+        f"there is no key {READER_KEY} in Secret {name}; remedy: create the role prices_reader and"
+        f" a Secret with its URL in {READER_KEY}, and set spec.readReplicas.databaseSecretName (see"
+        " docs/networking.md)"
+    )
+    return replace(database, reader_problem=Blocker(READER_MISSING, message))
 
 
 def _choose_template(

@@ -22,8 +22,9 @@ from gossip_price_operator import names
 from gossip_price_operator.backup_status import BACKUP_SUCCEEDED
 from gossip_price_operator.postgres_status import WARNING
 from gossip_price_operator.pusher_status import PUSHERS_READY
+from gossip_price_operator.replica_status import REPLICAS_READY
 from gossip_price_operator.resources.metadata import compute_hash
-from gossip_price_operator.route_status import ROUTE_READY
+from gossip_price_operator.route_status import AWAITING_REPLICAS, ROUTE_READY
 from gossip_price_operator.storage_status import STORAGE_SUFFICIENT
 from gossip_price_operator.values import Manifest
 
@@ -38,7 +39,10 @@ _HEALTHY_STATUS: Final[Mapping[str, str]] = {
     PUSHERS_READY: "True",
     BACKUP_SUCCEEDED: "True",
     ROUTE_READY: "True",
+    REPLICAS_READY: "True",
 }
+#: Conditions of optional parts, which do not affect Ready.
+_PARTS: Final = (PUSHERS_READY, ROUTE_READY, REPLICAS_READY)
 #: Conditions that are healthy when False.
 _FALSE_IS_GOOD: Final = frozenset({"Stalled", "Degraded"})
 #: Reasons that indicate normal progress and so produce no Warning event.
@@ -82,9 +86,9 @@ def _find_events(
         is_first = old is None or (old["status"] == "Unknown" and item["type"] in _FALSE_IS_GOOD)
         if is_first and is_good and item["type"] != "Ready":
             continue  # a condition that starts out healthy needs no event
-        # Two conditions also produce an event when only the reason changes, as the user must act.
+        # These conditions also produce an event when only the reason changes, as the user must act.
         has_transitioned = old is None or old["status"] != item["status"]
-        is_other = item["type"] in ("Stalled", PUSHERS_READY) and not is_good and old is not None
+        is_other = item["type"] in ("Stalled", PUSHERS_READY, REPLICAS_READY) and not is_good
         if has_transitioned or (is_other and old is not None and old["reason"] != item["reason"]):
             # Use the previous transition time, which stays the same if this write is retried.
             since = f"{item['type']} {item['status']} {(old or {}).get('lastTransitionTime')}"
@@ -167,12 +171,12 @@ def _is_expected(
     """Return whether an unhealthy condition is normal for a new or updating network."""
     if item["type"] in _FALSE_IS_GOOD:
         return False
-    if item["type"] in (PUSHERS_READY, ROUTE_READY):
-        return item["reason"] in _PROGRESS_REASONS
+    if item["type"] in _PARTS:
+        return item["reason"] in (*_PROGRESS_REASONS, AWAITING_REPLICAS)
     if old is None or item["reason"] in _PROGRESS_REASONS:
         return True
     # If only Ready is False, the operator is still carrying out a requested change.
-    ignored = {"Ready", "Reconciling", STORAGE_SUFFICIENT, ROUTE_READY, PUSHERS_READY}
+    ignored = {"Ready", "Reconciling", STORAGE_SUFFICIENT, *_PARTS}
     if any(one["type"] == "Reconciling" and one["reason"] in _NODE_CHANGES for one in conditions):
         ignored.add("NodesReady")
     is_bad = any(

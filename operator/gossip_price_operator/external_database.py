@@ -1,7 +1,8 @@
 """Resolve a database that the operator does not run: an external one or a CloudNativePG Cluster.
 
 A problem with an object that the spec references stalls the network, but changes nothing for its
-pods: they keep the credentials that they have, and never fall back to unverified TLS.
+pods: they keep the credentials that they have, and never fall back to unverified TLS. A
+problem with the reader's URL affects only the read replicas.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import base64
 import re
 import ssl
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
@@ -30,7 +31,16 @@ from gossip_price_operator.resources.database_secret import (
     make_connection_secret,
 )
 from gossip_price_operator.resources.metadata import compute_hash
-from gossip_price_operator.values import OWNER_KEY, POSTGRES_PORT, Database, Inputs, Wait
+from gossip_price_operator.values import (
+    OWNER_KEY,
+    POSTGRES_PORT,
+    READER_KEY,
+    READER_MISSING,
+    Blocker,
+    Database,
+    Inputs,
+    Wait,
+)
 from gossip_price_operator.workloads import get_number
 
 _CERTIFICATE: Final = re.compile(
@@ -40,6 +50,8 @@ _CERTIFICATE: Final = re.compile(
 _APP_URL_KEY: Final = "uri"
 _MISSING: Final = "DatabaseSecretMissing"
 _INVALID: Final = "DatabaseSecretInvalid"
+#: The reader's URL, why there is none, or None if the spec has no read replicas.
+_Reader = str | Blocker | None
 
 
 class UnresolvedError(Exception):
@@ -74,11 +86,16 @@ class ExternalDatabase:
         try:
             why = "spec.postgres.external references it"
             data = await self._read_secret(part.secret_name, (part.key,), why, "the database URL")
+            url, owner_url = _decode(data[part.key]), _decode(data.get(OWNER_KEY, ""))
+            reader = self._check_reader(
+                _decode(data.get(READER_KEY, "")),
+                (url, owner_url),
+                f"add the read-only role's URL to Secret {part.secret_name} as {READER_KEY}",
+            )
             if part.ca is None:
-                return _describe_plain(plain, data), None
+                return _add_reader(_describe_plain(plain, data), reader), None
             ca = await self._read_ca(part.ca, "spec.postgres.external.ca references it")
-            url = _decode(data[part.key])
-            return await self._publish(url, _decode(data.get(OWNER_KEY, "")) or url, ca), None
+            return await self._publish(url, owner_url or url, ca, reader), None
         except UnresolvedError as error:
             is_plain = part.ca is None or self._is_mounted(plain)
             return plain if is_plain else self._get_connection(), error.wait
@@ -94,7 +111,9 @@ class ExternalDatabase:
                     "nodes use the database's owner role and do not verify the server; remedy: set"
                     " spec.postgres.cloudNativePG.writerSecretName (see docs/database.md)"
                 )
-                return replace(_describe_plain(plain, data), warnings=(warning,)), None
+                reader = Blocker(READER_MISSING, f"there is no reader URL while {warning}")
+                database = replace(_describe_plain(plain, data), warnings=(warning,))
+                return _add_reader(database, reader), None
         try:
             return await self._follow(part, await self._read_cluster(part.cluster_name)), None
         except UnresolvedError as error:
@@ -125,17 +144,47 @@ class ExternalDatabase:
             ca = await self._read_ca(CaPart(kind=CaKind.SECRET, name=cluster.ca_secret), why)
         else:
             ca = await self._read_ca(part.ca, "spec.postgres.cloudNativePG.ca references it")
-        database = await self._publish(
-            cluster.make_url(*login), cluster.make_url(owner, password), ca
-        )
+        urls = cluster.make_url(*login), cluster.make_url(owner, password)
+        database = await self._publish(*urls, ca, await self._find_reader(part, cluster, urls))
         # A migration grants privileges only to roles that exist, so it runs again when one appears.
-        roles = cluster.created_roles & {cluster.writer_role, f"{cluster.database}_reader"}
+        roles = cluster.created_roles & {cluster.writer_role, cluster.reader_role}
         fingerprint = compute_hash([database.fingerprint, cluster.uid, sorted(roles)])
         return replace(database, fingerprint=fingerprint, warnings=tuple(warnings))
 
-    async def _publish(self, url: str, owner_url: str, ca: str) -> Database:
+    async def _find_reader(
+        self, part: CloudNativePG, cluster: Cluster, others: Sequence[str]
+    ) -> _Reader:
+        """Return the URL of a Cluster's reader role, or why the read replicas have none."""
+        url = ""
+        if self.inputs.spec.read_replicas is not None and cluster.reader_secret is not None:
+            why = f"Cluster {part.cluster_name} uses it for the reader role"
+            try:
+                url = cluster.make_url(*await self._read_login(cluster.reader_secret, why))
+            except UnresolvedError as error:
+                return Blocker(READER_MISSING, error.wait.message)
+        remedy = (
+            f"add {cluster.reader_role} with login and its own passwordSecret to managed.roles of"
+            f" Cluster {part.cluster_name}"
+        )
+        return self._check_reader(url, others, remedy)
+
+    def _check_reader(self, url: str, others: Sequence[str], remedy: str) -> _Reader:
+        """Return `url` if read replicas need it, and its role is not that of the `others`."""
+        if self.inputs.spec.read_replicas is None:
+            return None
+        problem = "the database has no reader URL"
+        if url and _get_user(url) is None:
+            problem = "the reader URL is malformed or names no role"
+        elif url and _get_user(url) in map(_get_user, others):
+            problem = "the reader URL has the role of the nodes or the owner"
+        elif url:
+            return url
+        return Blocker(READER_MISSING, f"{problem}; remedy: {remedy}")
+
+    async def _publish(self, url: str, owner_url: str, ca: str, reader: _Reader) -> Database:
         """Write the connection Secret. The writer reports a failed write."""
-        wanted = make_connection_secret(self.inputs, url, owner_url, ca)
+        reader_url = reader if isinstance(reader, str) else ""
+        wanted = make_connection_secret(self.inputs, url, owner_url, ca, reader_url)
         name = wanted["metadata"]["name"]
         await gather_named(self.kube, self.gathered, [(k.SECRET, name)])
         live = self.gathered.get(k.SECRET, name)
@@ -146,10 +195,11 @@ class ExternalDatabase:
             if live is None:
                 await self.writer.create(wanted, "pods need the database's URLs and CA")
             await self.writer.apply(wanted)
-        return replace(
+        database = replace(
             _add_servers(self._get_connection(), url, owner_url),
             fingerprint=compute_hash(["gossip-price database", wanted["data"]]),
         )
+        return _add_reader(database, reader)
 
     def _get_connection(self) -> Database:
         name = names.connection(self.inputs.name)
@@ -233,6 +283,23 @@ def _describe_plain(database: Database, data: Mapping[str, str]) -> Database:
         fingerprint=compute_hash(["gossip-price database", raw, owner_raw]),
         owner_key=None if owner_raw is None else OWNER_KEY,
     )
+
+
+def _get_user(url: str) -> str | None:
+    try:
+        return DatabaseUrl.parse(url).user or None
+    except ValueError:
+        return None
+
+
+def _add_reader(database: Database, reader: _Reader) -> Database:
+    """Add the reader's URL, which is in the same Secret as the nodes'."""
+    if not isinstance(reader, str):
+        return replace(database, reader_problem=reader)
+    mounted = Database(database.secret_name, READER_KEY, has_ca=database.has_ca)
+    # The role may be newer than the last migration, which must run again to grant its privileges.
+    fingerprint = compute_hash([database.fingerprint, _get_user(reader)])
+    return replace(database, reader=_add_servers(mounted, reader), fingerprint=fingerprint)
 
 
 def _add_servers(database: Database, *urls: str) -> Database:

@@ -17,7 +17,7 @@ from gossip_price_operator import names
 from gossip_price_operator.applying import get_key
 from gossip_price_operator.context import Context
 from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
-from gossip_price_operator.values import Inputs, JobState, Manifest, Wait
+from gossip_price_operator.values import REPLICAS_FIELD, Inputs, JobState, Manifest, Wait
 from gossip_price_operator.workloads import (
     find_migration_problem,
     get_labels,
@@ -31,9 +31,9 @@ _FIELDS_NAMED_MAX: Final = 3
 
 @dataclass(frozen=True)
 class _Check:
-    """The `settings` of the pusher with this name, or of the nodes, and the image to check."""
+    """The `settings` of some pods, and the image to check. See `find_image_waits` for `key`."""
 
-    pusher: str | None
+    key: str | None
     part: PodPart
     image: str
     image_field: str
@@ -46,7 +46,7 @@ def is_image_check(live: Manifest) -> bool:
 
 
 def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
-    """Return why settings cannot be applied, by pusher name, or under None for the nodes.
+    """Return why settings cannot be applied, by pusher name, REPLICAS_FIELD or None (the nodes).
 
     A wait is stalled once the image is known to be too old.
     """
@@ -64,7 +64,7 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
                 f"image {check.image} does not support {settings}; remedy: set {check.image_field}"
                 f" to an image of version {SETTINGS_VERSION} or later, or remove the settings"
             )
-            waits[check.pusher] = Wait("SettingsUnsupported", message, is_stalled=True)
+            waits[check.key] = Wait("SettingsUnsupported", message, is_stalled=True)
             continue
         message = (
             f"waiting for Job {key[1]} to confirm that image {check.image} supports {settings}"
@@ -72,7 +72,7 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
         refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
         if problem := refusal or find_migration_problem(key[1], ctx.gathered.pods):
             message += f": {problem}"
-        waits[check.pusher] = Wait("CheckingImage", message)
+        waits[check.key] = Wait("CheckingImage", message)
     return waits
 
 
@@ -94,6 +94,9 @@ async def ensure_image_checks(ctx: Context) -> None:
 def _list_checks(inputs: Inputs) -> Iterator[_Check]:
     if settings := list_new_settings(inputs.spec):
         yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings)
+    if (replicas := inputs.spec.read_replicas) is not None:
+        image = replicas.image or inputs.node_image
+        yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", [REPLICAS_FIELD])
     for part in inputs.spec.pushers:
         if part.large_move_max_fee is not None:
             image = part.image or inputs.defaults.node_image

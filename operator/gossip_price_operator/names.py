@@ -39,7 +39,7 @@ PART_OF: Final = "app.kubernetes.io/part-of"
 NODE_LABEL: Final = f"{GROUP}/node"
 #: Pod label with the pusher's name.
 PUSHER_LABEL: Final = f"{GROUP}/pusher"
-#: Pusher pod annotation with a hash of its URL and key, so that a change restarts the pod.
+#: Annotation on pusher and replica pods that changes with their Secrets, and so restarts them.
 SECRETS_HASH: Final = f"{GROUP}/secrets-hash"
 #: Workload annotation with the hash of its rendered pod template. A new hash means a rollout.
 TEMPLATE_HASH: Final = f"{GROUP}/template-hash"
@@ -66,6 +66,7 @@ POSTGRES: Final = "postgres"
 MIGRATION: Final = "migration"
 IMAGE_CHECK: Final = "image-check"
 PUSHER: Final = "pusher"
+REPLICA: Final = "replica"
 BACKUP: Final = "backup"
 #: The `component` label value of objects that belong to the whole network.
 NETWORK: Final = "network"
@@ -107,6 +108,11 @@ def pusher(network: str, name: str) -> str:
 def pushers(network: str) -> str:
     """Return the name of the pushers' ServiceAccount and PodMonitor."""
     return make_name(network, "pushers")
+
+
+def replicas(network: str) -> str:
+    """Return the name of the read replicas' objects, such as their StatefulSet and Service."""
+    return make_name(network, "replicas", STATEFUL_SET_LENGTH_MAX)
 
 
 def member_api(network: str, index: int) -> str:

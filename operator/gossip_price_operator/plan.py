@@ -380,13 +380,17 @@ def _make_peers(
         for number in sorted({*desired.numbers, *observed.nodes} - set(removed))
         if number in identities
     ]
+    replicas = desired.inputs.replicas
+    # The given peers may be a copy of an earlier file, with replicas that have since been removed.
+    listeners = [peer for peer in given.listeners if peer not in replicas.peer_ids]
+    listeners += [*spec.access.peers.listeners, *replicas.peer_ids[: replicas.count]]
     admitted = (*given.admitted, *spec.access.peers.admitted, *ours)
     return Peers(
         bootstrap=_unique(
             (*desired.bootstrap_addresses, *given.bootstrap, *spec.access.peers.bootstrap)
         ),
         admitted=_unique(peer for peer in admitted if peer not in members),
-        listeners=_unique((*given.listeners, *spec.access.peers.listeners)),
+        listeners=_unique(listeners),
         announced=tuple(
             address for _, found in sorted(desired.inputs.addresses.items()) for address in found
         ),

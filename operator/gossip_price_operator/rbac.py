@@ -54,12 +54,15 @@ NETWORKS: Final = (
         "apps",
         ("deployments", "statefulsets"),
         (*_READ, *_APPLY, "delete"),
-        "Run nodes, bootstraps, pushers and managed Postgres.",
+        "Run nodes, bootstraps, read replicas, pushers and managed Postgres.",
     ),
     Permission("batch", ("jobs",), (*_READ, "create", "delete"), "Run database migrations."),
     Permission("batch", ("cronjobs",), (*_READ, *_APPLY, "delete"), "Schedule database dumps."),
     Permission(
-        "policy", ("poddisruptionbudgets",), (*_READ, *_APPLY), "Keep a quorum during drains."
+        "policy",
+        ("poddisruptionbudgets",),
+        (*_READ, *_APPLY, "delete"),
+        "Keep a quorum and the read replicas available during drains.",
     ),
     Permission(
         "networking.k8s.io",

@@ -63,6 +63,13 @@ from gossip_price_operator.plan import Desired, make_plan
 from gossip_price_operator.probe_failures import add_probe_failures
 from gossip_price_operator.pusher_status import PUSHERS_READY
 from gossip_price_operator.pushers import Pushers, find_pusher_addresses, is_pusher_object
+from gossip_price_operator.replica_status import REPLICAS_READY
+from gossip_price_operator.replicas import (
+    ensure_replica_keys,
+    find_replica_addresses,
+    is_replica_object,
+    reconcile_replicas,
+)
 from gossip_price_operator.resources import render
 from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
 from gossip_price_operator.resources.expose import find_multiaddresses
@@ -77,8 +84,9 @@ from gossip_price_operator.resources.network_file import (
 from gossip_price_operator.resources.network_policy import keep_old_egress
 from gossip_price_operator.resources.node import make_node
 from gossip_price_operator.resources.postgres import make_managed_database
+from gossip_price_operator.resources.replicas import list_replica_pods
 from gossip_price_operator.route_status import ROUTE_READY
-from gossip_price_operator.routes import Routes
+from gossip_price_operator.routes import Routes, fetch_backends
 from gossip_price_operator.status import View, compute_status
 from gossip_price_operator.values import (
     Blocker,
@@ -167,8 +175,9 @@ class Reconciler:
         ctx = await self._gather(resource, network, memory)
         await self._ensure_secrets(ctx)
         async with slot.lend():  # an unresponsive node must not delay other networks
-            ctx.health, pusher_health = await asyncio.gather(
+            ctx.health, ctx.replica_health, pusher_health = await asyncio.gather(
                 self._health.fetch(find_addresses(ctx.gathered.pods)),
+                self._health.fetch(find_replica_addresses(ctx.inputs.name, ctx.gathered.pods)),
                 self._health.fetch_pushers(find_pusher_addresses(ctx.gathered.pods)),
             )
         await add_probe_failures(
@@ -176,7 +185,8 @@ class Reconciler:
         )
         services = ctx.gathered.find(k.SERVICE)
         addresses = find_multiaddresses(ctx.inputs, services, ctx.gathered.pods)
-        ctx.inputs = replace(ctx.inputs, addresses=addresses)
+        backends = await fetch_backends(self._kube, ctx.inputs)
+        ctx.inputs = replace(ctx.inputs, addresses=addresses, backends=backends)
         # Compute the desired state and the next safe step towards it.
         deployments = {number: make_node(ctx.inputs, number) for number in ctx.inputs.nodes}
         desired = Desired(
@@ -210,6 +220,7 @@ class Reconciler:
             self._kube, ctx.inputs, ctx.gathered, ctx.writer, may_write, ctx.image_waits
         )
         ctx.pushers = await pushers.reconcile(pusher_health)
+        ctx.replicas = await reconcile_replicas(self._kube, ctx, observed)
         routes = Routes(self._kube, ctx.inputs, ctx.gathered, ctx.writer, memory, ctx.may_write)
         ctx.routes = await routes.reconcile()
         # Report the result.
@@ -217,8 +228,12 @@ class Reconciler:
         status = await self._report(ctx, observed, replace(plan, waits=waits))
         rechecks = [at for at in (plan.recheck_s, ctx.writer.recheck_s) if at is not None]
         # Users' Secrets and routes are not watched, so these parts are rechecked until ready.
-        parts = {PUSHERS_READY: ctx.pushers, ROUTE_READY: ctx.routes}
+        parts = {PUSHERS_READY: ctx.pushers, ROUTE_READY: ctx.routes, REPLICAS_READY: ctx.replicas}
         are_parts_ready = all(is_true(status, name) for name in parts if parts[name])
+        # The previous backend of a route that has just moved is closed by the next reconciliation.
+        are_parts_ready &= all(
+            ctx.inputs.choose_backend(kind) == at for kind, at in backends.items()
+        )
         return Outcome(
             exists=True,
             is_settled=plan.is_done and is_true(status, "Ready") and are_parts_ready,
@@ -291,6 +306,7 @@ class Reconciler:
             self._kube, ctx.writer, ctx.gathered, ctx.inputs, may_create=ctx.may_write
         )
         ctx.inputs = replace(ctx.inputs, database=storage.database)
+        ctx.inputs = replace(ctx.inputs, replicas=await ensure_replica_keys(self._kube, ctx))
         ctx.can_migrate = not (storage.held or storage.waits)
         # A Secret with the wrong keys must not be annotated with the member's identity.
         others = {(k.SECRET, identities.nodes[number].secret_name) for number in identities.lost}
@@ -369,9 +385,10 @@ class Reconciler:
         keys = set(map(get_key, wanted))
         for key, live in list(ctx.gathered.objects.items()):
             # Node Deployments are deleted by `_delete`, Jobs by `_migrate` and
-            # `ensure_image_checks`, and pushers' objects by `Pushers`.
+            # `ensure_image_checks`, and the objects of pushers and replicas by their modules.
             is_node = key[0] == k.DEPLOYMENT and get_number(live) is not None
-            is_kept = is_node or key[0] in (*_KEPT_KINDS, k.JOB) or is_pusher_object(live)
+            is_separate = is_pusher_object(live) or is_replica_object(live)
+            is_kept = is_node or is_separate or key[0] in (*_KEPT_KINDS, k.JOB)
             if key not in keys and not is_kept and is_owned(live, ctx.inputs.uid):
                 await ctx.writer.delete(live, "the spec no longer requires it")
 
@@ -383,8 +400,17 @@ class Reconciler:
         written = ctx.gathered.get(k.CONFIG_MAP, names.network_file(ctx.inputs.name))
         is_changed = mounted is not None and mounted.get("data") != (written or {}).get("data")
         detail = {"network": f"{ctx.inputs.namespace}/{ctx.inputs.name}"}
+        newest = ctx.file.epochs[-1].epoch if ctx.file else 0
+        replicas = list_replica_pods(ctx.inputs.name)
+        late = [
+            replicas[n] for n, one in ctx.replica_health.items() if (one.known_epoch or 0) < newest
+        ]
         for reminder in make_reminders(
-            ctx.gathered.pods, plan.remind, int(self._wall_s()), is_changed=is_changed
+            ctx.gathered.pods,
+            plan.remind,
+            int(self._wall_s()),
+            is_changed=is_changed,
+            late_pods=late,
         ):
             pod = reminder["metadata"]["name"]
             try:
@@ -447,6 +473,7 @@ class Reconciler:
             identities=ctx.inputs.nodes,
             pushers=ctx.pushers,
             routes=ctx.routes,
+            replicas=ctx.replicas,
             backup=observe_backup(ctx.resource, ctx.gathered, ctx.pod_errors),
         )
         return await self._write_status(ctx.resource, view)

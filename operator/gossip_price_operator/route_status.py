@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price_operator import names
 from gossip_price_operator.conditions import (
     Condition,
     Truth,
@@ -17,17 +18,23 @@ from gossip_price_operator.conditions import (
 from gossip_price_operator.values import Blocker, Manifest
 
 ROUTE_READY: Final = "RouteReady"
+AWAITING_REPLICAS: Final = "AwaitingReplicas"
 _condition: Final = make_condition_factory(ROUTE_READY)
 #: The conditions that a Gateway's controller sets on each route that names the Gateway.
 _REQUIRED: Final = ("Accepted", "ResolvedRefs")
+_SEE_REPLICAS: Final = "; remedy: if this lasts, see the ReplicasReady condition"
 
 
 @dataclass(frozen=True)
 class ObservedRoute:
-    """A route of the spec: its URL, and either the current object or why there is none."""
+    """A route of the spec: its URL, and either the current object or why there is none.
+
+    `backend` is the component to which the current object points.
+    """
 
     url: str
     found: Manifest | Blocker
+    backend: str = ""
 
 
 def find_urls(spec: NetworkSpec) -> dict[str, str]:
@@ -41,13 +48,27 @@ def find_urls(spec: NetworkSpec) -> dict[str, str]:
     return urls
 
 
-def check_routes(routes: Sequence[ObservedRoute]) -> list[Condition]:
+def check_routes(
+    spec: NetworkSpec, routes: Sequence[ObservedRoute], replicas_ready: int
+) -> list[Condition]:
     """Return RouteReady, or nothing for a network without routes."""
     problems = [one for route in routes for one in _find_problems(route.found)]
+    backends = {route.backend for route in routes}
+    if spec.read_replicas is not None and names.NODE in backends:
+        message = f"the route points to the members until a read replica is ready{_SEE_REPLICAS}"
+        problems.append(_condition(Truth.FALSE, AWAITING_REPLICAS, message))
+    elif spec.read_replicas is not None and routes and not replicas_ready:
+        message = f"no read replica is ready, so requests fail{_SEE_REPLICAS}"
+        problems.append(_condition(Truth.FALSE, AWAITING_REPLICAS, message))
     if problems:
         return [min(problems, key=lambda one: one.truth is not Truth.FALSE)]
     urls = " and ".join(dict.fromkeys(route.url for route in routes))
     message = f"the API and dashboard are published at {urls}"
+    if spec.read_replicas is None and not spec.sets_trusted_proxies:
+        message += (
+            "; all clients of a proxy share one rate limit; to serve many, set spec.readReplicas,"
+            " or set spec.api.trustedProxies to the proxies' addresses"
+        )
     return [_condition(Truth.TRUE, "Published", message)] if routes else []
 
 

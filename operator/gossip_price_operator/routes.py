@@ -12,9 +12,10 @@ from typing import Final
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Memory, Writer, get_key
+from gossip_price_operator.drift import is_ours
 from gossip_price_operator.gather import Gathered, gather_named
 from gossip_price_operator.kube import Kind, Kube, KubeError
-from gossip_price_operator.resources.ingress import make_http_route, make_ingress
+from gossip_price_operator.resources.ingress import make_http_route, make_ingress, read_backend
 from gossip_price_operator.route_status import ObservedRoute, find_urls
 from gossip_price_operator.values import Blocker, Inputs, Manifest
 from gossip_price_operator.workloads import is_owned
@@ -27,6 +28,27 @@ _NO_GATEWAY_API: Final = Blocker(
 _SUSPENDED: Final = Blocker(
     "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
 )
+
+
+async def fetch_backends(kube: Kube, inputs: Inputs) -> dict[str, str]:
+    """Return the component to which each route points, if there are or were read replicas.
+
+    A route that cannot be read is omitted, and reported by `Routes`. Raises KubeError only for
+    failures that affect all objects.
+    """
+    backends: dict[str, str] = {}
+    for kind, part in ((k.INGRESS, inputs.spec.ingress), (k.HTTP_ROUTE, inputs.spec.http_route)):
+        if part is None or not inputs.replicas.count:
+            continue
+        try:
+            live = await kube.get(kind, inputs.namespace, names.nodes(inputs.name))
+        except KubeError as error:
+            if error.is_general:
+                raise
+            continue
+        if live is not None and is_ours(live):
+            backends[kind.kind] = read_backend(inputs.name, live)
+    return backends
 
 
 @dataclass(frozen=True)
@@ -57,7 +79,9 @@ class Routes:
             if manifest is not None:
                 self.memory.absent_routes.discard(kind)
                 url = find_urls(spec)[kind.kind]
-                observed.append(ObservedRoute(url, await self._update(manifest)))
+                found = await self._update(manifest)
+                backend = "" if isinstance(found, Blocker) else read_backend(inputs.name, found)
+                observed.append(ObservedRoute(url, found, backend))
             elif self.may_write and kind not in self.memory.absent_routes:
                 await self._remove(kind)
         return observed

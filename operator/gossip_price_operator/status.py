@@ -47,6 +47,7 @@ from gossip_price_operator.pusher_status import (
     mark_unchecked,
     summarize_pushers,
 )
+from gossip_price_operator.replica_status import REPLICAS_READY, check_replicas, describe_replicas
 from gossip_price_operator.route_status import check_routes, describe_routes
 from gossip_price_operator.status_view import View
 from gossip_price_operator.storage_status import STORAGE_SUFFICIENT, check_storage
@@ -93,7 +94,8 @@ def compute_status(
         *domain,
         check_storage(spec, observed.file, observed),
     ]
-    conditions += check_routes(view.routes)
+    conditions += check_routes(spec, view.routes, view.replicas.ready if view.replicas else 0)
+    conditions += check_replicas(view.replicas, document.epoch if document else 0)
     pushers = add_pusher_hints(view.name, spec, describe_pushers(view.pushers))
     conditions += summarize_pushers(pushers)
     backup, backup_conditions = describe_backup(spec.backup, view.backup, now, previous)
@@ -105,6 +107,7 @@ def compute_status(
             conditions, view.generation, now, previous.get("conditions")
         ),
         **describe_routes(view.routes),
+        **describe_replicas(view.replicas),
         "nodes": len(observed.nodes),
         "readyNodes": sum(workload.is_ready for workload in observed.nodes.values()),
         "selector": names.format_selector(names.make_selector(view.name, names.NODE)),
@@ -148,6 +151,8 @@ def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -
     pushers = mark_unchecked(previous.get("pushers") or (), reason)
     if pushers:
         conditions.append(Condition(PUSHERS_READY, Truth.UNKNOWN, reason, "not checked"))
+    if "readReplicas" in previous:
+        conditions.append(Condition(REPLICAS_READY, Truth.UNKNOWN, reason, "not checked"))
     return {
         **previous,
         **({"pushers": pushers} if pushers else {}),

@@ -45,7 +45,7 @@ def make_status_schema() -> Schema:
                 "description": "Ready, Reconciling and Stalled follow the kstatus convention."
                 " PostgresReady, BootstrapReady, NodesReady, PeersConnected, PricesFlowing and"
                 " Degraded give detail. StorageSufficient warns of volumes that will fill."
-                " RouteReady describes `ingress` and `httpRoute`."
+                " RouteReady describes `ingress` and `httpRoute`, and ReplicasReady `readReplicas`."
                 " PushersReady summarises `pushers` and does not affect Ready.",
                 "maxItems": 32,
                 "x-kubernetes-list-type": "map",
@@ -104,6 +104,15 @@ def make_status_schema() -> Schema:
                 "properties": {
                     "lastSuccessTime": _time("When the latest dump finished."),
                     "overdueTime": _time("When the next dump will be overdue."),
+                },
+            },
+            "readReplicas": {
+                "type": "object",
+                "description": "The state of `spec.readReplicas`. The condition ReplicasReady gives"
+                " the cause of a failure and does not affect Ready.",
+                "properties": {
+                    "count": _integer("The number of replicas in the spec."),
+                    "ready": _integer("The number of ready replicas."),
                 },
             },
             "pushers": _make_pushers_schema(),

@@ -9,6 +9,7 @@ from types import MappingProxyType
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price_operator.backup_status import ObservedBackup
 from gossip_price_operator.pusher_status import ObservedPusher
+from gossip_price_operator.replica_status import ObservedReplicas
 from gossip_price_operator.route_status import ObservedRoute
 from gossip_price_operator.values import Blocker, Identity, Observed, Plan
 
@@ -33,3 +34,4 @@ class View:
     pushers: Sequence[ObservedPusher] = ()
     backup: ObservedBackup | None = None
     routes: Sequence[ObservedRoute] = ()
+    replicas: ObservedReplicas | None = None

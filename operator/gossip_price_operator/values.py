@@ -16,6 +16,7 @@ from gossip_price.network.document import Member, NetworkFile
 from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
 from gossip_price.network.status_response import Disagreement
+from gossip_price_operator import names
 
 Manifest = dict[str, Any]
 
@@ -24,6 +25,12 @@ HTTP_PORT: Final = 8080
 POSTGRES_PORT: Final = 5432
 #: Optional key in a database Secret that holds the URL for migrations.
 OWNER_KEY: Final = "owner-url"
+#: Key in a database Secret that holds the read-only URL.
+READER_KEY: Final = "reader-url"
+#: The reason why read replicas do not start without a read-only URL.
+READER_MISSING: Final = "ReaderMissing"
+#: The key of the read replicas among the image checks. No pusher can have this name.
+REPLICAS_FIELD: Final = "spec.readReplicas"
 #: Directory of the alert runbooks, relative to the repository root.
 RUNBOOKS: Final = "docs/runbooks"
 
@@ -115,6 +122,9 @@ class Database:
     needs_script_filter: bool = False
     #: Advice that does not affect readiness.
     warnings: tuple[str, ...] = ()
+    #: What read replicas mount, or why there is no read-only URL for them.
+    reader: Database | None = None
+    reader_problem: Blocker | None = None
 
 
 @dataclass(frozen=True)
@@ -129,6 +139,19 @@ class PusherAccess:
     rpc_port: int
     rpc_namespace: str | None
     fingerprint: str
+
+
+@dataclass(frozen=True)
+class Replicas:
+    """The identities of all possible read replicas by ordinal, or the `blocker` if there are none.
+
+    The first `count` are wanted or still running. `is_serving` means that at least one is ready.
+    """
+
+    peer_ids: tuple[str, ...] = ()
+    count: int = 0
+    is_serving: bool = False
+    blocker: Blocker | None = None
 
 
 @dataclass(frozen=True)
@@ -152,6 +175,9 @@ class Inputs:
     has_supplied: bool = False
     #: The network file carries price bounds from release c496f34, which the spec must override.
     has_format1_bounds: bool = False
+    replicas: Replicas = Replicas()
+    #: The component to which each existing route points, by the route's kind.
+    backends: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
 
     @property
     def name(self) -> str:
@@ -172,6 +198,15 @@ class Inputs:
     def node_image(self) -> str:
         """The image of every node."""
         return self.spec.nodes.image or self.defaults.node_image
+
+    def choose_backend(self, kind: str) -> str:
+        """Return the component to which the route of this kind must point.
+
+        A route that already serves from the members does so until a replica is ready. No route
+        returns to the members while the spec has replicas.
+        """
+        is_waiting = self.backends.get(kind) == names.NODE and not self.replicas.is_serving
+        return names.NODE if self.spec.read_replicas is None or is_waiting else names.REPLICA
 
     def has_external_members(self, file: NetworkFile | None) -> bool:
         """Return whether the newest epoch has members that this resource does not manage."""

@@ -17,6 +17,15 @@ async def test_wide_readers_and_malformed_hosts_are_refused(api: Api) -> None:
         *(({"access": {"databaseReaders": [one]}}, text) for one, text in BAD_READERS),
         *(({"ingress": {"host": host}}, "a DNS name") for host in BAD_HOSTS),
         ({"httpRoute": {**HTTP_ROUTE, "parentRefs": []}}, "parentRefs"),
+        ({"readReplicas": {"count": 0}}, "readReplicas.count"),
+        ({"api": {"trustedProxies": ["proxy.example"]}}, "trustedProxies"),
+        (
+            {
+                "readReplicas": {"count": 1, "databaseSecretName": "own"},
+                "postgres": {"external": {"secretName": "db"}},
+            },
+            "only for a managed database",
+        ),
     ]
     for spec, text in cases:
         response = await api.client.post(api.path("pricenetworks"), json=make_network(**spec))

@@ -72,6 +72,7 @@ async def test_every_permission_is_used(cluster: Cluster, api: Api, kubelet: Kub
             kubelet.broken_images = {"postgres:71"}
             network = make_network(count=5, monitoring=monitoring, postgres=mistyped)
             network["spec"] |= {"ingress": INGRESS, "httpRoute": HTTP_ROUTE}
+            network["spec"]["readReplicas"] = {"count": 1}
             network["spec"]["backup"] = {"schedule": "@daily"}
             await api.create("pricenetworks", network)
 
@@ -93,6 +94,7 @@ async def test_every_permission_is_used(cluster: Cluster, api: Api, kubelet: Kub
                 "monitoring": {"podMonitor": False, "rules": False},
                 "nodes": {"count": 4},
                 "backup": None,
+                "readReplicas": None,
                 "ingress": None,
                 "httpRoute": None,
             }

@@ -57,6 +57,7 @@ from gossip_price.network.price_bounds import make_bounds_variables
 from gossip_price.network.spec import make_price_variables, make_resource
 from gossip_price.network.spec_history import make_history_variables
 from gossip_price.network.spec_parts import PriceNetwork, PricePart
+from gossip_price.network.spec_serving import make_api_variables
 
 #: Default round length of a local network. A deployed network defaults to 10 minutes.
 INTERVAL_S: Final = 15
@@ -217,6 +218,7 @@ class Launch:
                 **prices.variables,
                 **make_bounds_variables(bounds, even_if_empty=True),
                 **make_history_variables(wanted.spec.history),
+                **make_api_variables(wanted.spec.api),
             },
             access=wanted.spec.access.mode.value,
             transport=wanted.spec.transport,

@@ -34,6 +34,7 @@ from gossip_price.network.spec import (
 )
 from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
 from gossip_price.network.spec_pushers import warn_of_local_pushers
+from gossip_price.network.spec_serving import warn_of_local_replicas
 from gossip_price.network.spec_transport import TransportChoice, TransportName
 from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
@@ -229,7 +230,7 @@ class Overrides:
         return [text for path, text in _compare(wanted, existing) if path in self.given]
 
     def _warn(self, spec: NetworkSpec) -> None:
-        local = warn_of_local_pushers(spec.pushers)
+        local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
         sources = (*find_unpriced(spec), *find_provider_warnings(spec))
         for warning in (*find_deprecations(spec), *sources, *local):
             print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)

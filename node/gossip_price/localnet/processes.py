@@ -66,7 +66,7 @@ def make_node_children(
 ) -> list[Child]:
     """Describe the processes of the bootstrap node and then of each node, in order.
 
-    `prices` holds the GP_* variables that configure the nodes' price sources, bounds and history.
+    `prices` holds the GP_* variables for the nodes' price sources, bounds, history and API.
     """
     bootstrap_address = f"{layout.get_listen(0)}/p2p/{network.bootstrap_peer_id}"
     common = {

@@ -57,6 +57,7 @@ from gossip_price.network.spec_parts import (
     PricePart,
 )
 from gossip_price.network.spec_pushers import find_pusher_problems
+from gossip_price.network.spec_serving import SECRET_NEEDS_MANAGED, list_api_settings
 from gossip_price.network.spec_values import Part
 from gossip_price.network.strict_yaml import load_resource
 
@@ -103,7 +104,7 @@ def list_new_settings(spec: NetworkSpec) -> list[str]:
     ]
     for index, source in enumerate(spec.price.sources):
         paths += (f"spec.price.sources[{index}].{name}" for name in list_new_fields(source))
-    return paths
+    return [*paths, *list_api_settings(spec.api)]
 
 
 def _check_bounds(spec: NetworkSpec) -> list[Problem]:
@@ -140,6 +141,9 @@ def parse_network(raw: object) -> PriceNetwork:
         problems += find_pusher_problems(spec.pushers)
         if spec.backup is not None and spec.postgres.managed is None:
             problems.append(Problem("spec.backup", None, NEEDS_MANAGED, is_sentence=True))
+        replicas = spec.read_replicas
+        if replicas and replicas.database_secret_name and spec.postgres.managed is None:
+            problems.append(Problem("spec", None, SECRET_NEEDS_MANAGED, is_sentence=True))
         problems += _check_bounds(spec)
     given = raw.get("spec") if isinstance(raw, Mapping) else None
     if isinstance(given, Mapping):

@@ -45,6 +45,7 @@ from gossip_price.network.spec_keys import KeysPart, NetworkId
 from gossip_price.network.spec_pods import PodPart, SpreadPart, Storage
 from gossip_price.network.spec_postgres import Managed, PostgresPart
 from gossip_price.network.spec_pushers import PUSHERS_MAX, PusherPart
+from gossip_price.network.spec_serving import ApiPart, ReadReplicasPart
 from gossip_price.network.spec_transport import TransportChoice
 from gossip_price.network.spec_values import (
     SOURCES_MAX,
@@ -288,7 +289,7 @@ class MonitoringPart(Part):
 
     pod_monitor: StrictBool = Field(
         default=False,
-        description="Whether to create PodMonitors that scrape every node and pusher.",
+        description="Whether to create PodMonitors that scrape every node, replica and pusher.",
     )
     rules: StrictBool = Field(
         default=False, description="Whether to create a PrometheusRule with the alerting rules."
@@ -381,6 +382,16 @@ class NetworkSpec(Part):
         default=AccessPart(),
         description="Which peers may connect, and what the NetworkPolicies allow.",
     )
+    api: ApiPart | None = Field(
+        default=None,
+        description="Trusted proxies and limits of the HTTP API. Changing them restarts the nodes"
+        " and read replicas one at a time.",
+    )
+    read_replicas: ReadReplicasPart | None = Field(
+        default=None,
+        description="Listeners without a signing key, to which `ingress` and `httpRoute` point"
+        " instead of the members. Only the operator starts them. By default, there are none.",
+    )
     ingress: IngressPart | None = Field(
         default=None,
         description="Publishes the API and dashboard through an Ingress. By default, there is"
@@ -414,6 +425,16 @@ class NetworkSpec(Part):
     def pairs(self) -> tuple[str, ...]:
         """The names of the pairs."""
         return tuple(entry if isinstance(entry, str) else entry.name for entry in self.pair_entries)
+
+    @property
+    def has_route(self) -> bool:
+        """Whether the API is published through an Ingress or an HTTPRoute."""
+        return self.ingress is not None or self.http_route is not None
+
+    @property
+    def sets_trusted_proxies(self) -> bool:
+        """Whether `api.trustedProxies` is set, even if only to an empty list."""
+        return self.api is not None and self.api.trusted_proxies is not None
 
     @property
     def price_bounds(self) -> dict[str, PriceBounds]:

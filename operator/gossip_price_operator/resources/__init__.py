@@ -2,8 +2,8 @@
 
 `render` returns the manifests that are kept up to date with server-side apply. It omits objects
 that are only created once: the key Secrets (`keys`), the database Secret
-(`postgres.make_postgres_secret`) and the migration Job (`migration`). It also omits the pushers'
-objects (`pusher`), which are reconciled separately.
+(`postgres.make_postgres_secret`) and the migration Job (`migration`). It also omits the objects
+of pushers (`pusher`) and read replicas (`replicas`), which are reconciled separately.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from gossip_price.network.document import NetworkFile
 from gossip_price_operator import names
 from gossip_price_operator.resources.backup import make_backup
 from gossip_price_operator.resources.bootstrap import make_bootstrap, make_bootstrap_service
-from gossip_price_operator.resources.disruption import make_bootstrap_budget, make_nodes_budget
+from gossip_price_operator.resources.disruption import make_nodes_budget, make_single_budget
 from gossip_price_operator.resources.expose import make_exposing_services
 from gossip_price_operator.resources.keys import make_secret_metadata
 from gossip_price_operator.resources.monitoring import make_pod_monitor, make_rules
@@ -67,7 +67,7 @@ def _render(
     yield from make_backup(inputs)
     yield from make_exposing_services(inputs, deployments)
     yield make_bootstrap_service(inputs)
-    yield make_bootstrap_budget(inputs)
+    yield make_single_budget(inputs, names.bootstrap(inputs.name), names.BOOTSTRAP)
     yield make_bootstrap(inputs)
     yield make_nodes_service(inputs)
     yield make_nodes_budget(inputs, file, now)

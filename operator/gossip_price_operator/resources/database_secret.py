@@ -20,7 +20,7 @@ from gossip_price.network.database_url import (
 )
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import OWNER_KEY, Database, Inputs, Manifest
+from gossip_price_operator.values import OWNER_KEY, READER_KEY, Database, Inputs, Manifest
 
 DATABASE_PATH: Final = "/etc/gossip-price/database"
 DATABASE_VOLUME: Final = "database"
@@ -28,12 +28,18 @@ URL_KEY: Final = "url"
 CA_KEY: Final = "ca.crt"
 
 
-def make_connection_secret(inputs: Inputs, url: str, owner_url: str, ca: str) -> Manifest:
-    """Return the connection Secret for the nodes' URL, the migrations' URL and PEM certificates."""
+def make_connection_secret(
+    inputs: Inputs, url: str, owner_url: str, ca: str, reader_url: str = ""
+) -> Manifest:
+    """Return the connection Secret for the URLs of nodes, migrations and any read replicas.
+
+    `ca` holds PEM certificates.
+    """
     data = {
         URL_KEY: _require_verification(url),
         OWNER_KEY: _require_verification(owner_url),
         CA_KEY: ca,
+        **({READER_KEY: _require_verification(reader_url)} if reader_url else {}),
     }
     return {
         "apiVersion": "v1",

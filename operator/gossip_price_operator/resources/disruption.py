@@ -38,15 +38,15 @@ def make_nodes_budget(inputs: Inputs, file: NetworkFile, now: int) -> Manifest:
     }
 
 
-def make_bootstrap_budget(inputs: Inputs) -> Manifest:
-    """Return a budget that allows one bootstrap to be evicted at a time."""
+def make_single_budget(inputs: Inputs, name: str, component: str) -> Manifest:
+    """Return a budget that allows one pod of a component to be evicted at a time."""
     return {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
-        "metadata": make_metadata(inputs, names.bootstrap(inputs.name), names.BOOTSTRAP),
+        "metadata": make_metadata(inputs, name, component),
         "spec": {
             "maxUnavailable": 1,
-            "selector": {"matchLabels": names.make_selector(inputs.name, names.BOOTSTRAP)},
+            "selector": {"matchLabels": names.make_selector(inputs.name, component)},
             "unhealthyPodEvictionPolicy": "AlwaysAllow",
         },
     }

@@ -15,8 +15,8 @@ FILES: Final = ("/", "/openapi.json", "/docs.css", "/docs.svg")
 
 
 def make_ingress(inputs: Inputs, part: IngressPart) -> Manifest:
-    """Return the Ingress for the nodes' Service."""
-    backend = {"service": {"name": names.nodes(inputs.name), "port": {"number": HTTP_PORT}}}
+    """Return the Ingress for the Service of the nodes or the read replicas."""
+    backend = {"service": {"name": _get_service(inputs, "Ingress"), "port": {"number": HTTP_PORT}}}
     # ingress-nginx refuses a path with a dot unless its type is ImplementationSpecific.
     types = {path: "ImplementationSpecific" if "." in path else "Exact" for path in FILES}
     types |= dict.fromkeys(PREFIXES, "Prefix")
@@ -35,11 +35,11 @@ def make_ingress(inputs: Inputs, part: IngressPart) -> Manifest:
 
 
 def make_http_route(inputs: Inputs, part: HttpRoutePart) -> Manifest:
-    """Return the HTTPRoute for the nodes' Service."""
+    """Return the HTTPRoute for the Service of the nodes or the read replicas."""
     types = dict.fromkeys(FILES, "Exact") | dict.fromkeys(PREFIXES, "PathPrefix")
     rule: Manifest = {
         "matches": [{"path": {"type": kind, "value": path}} for path, kind in types.items()],
-        "backendRefs": [{"name": names.nodes(inputs.name), "port": HTTP_PORT}],
+        "backendRefs": [{"name": _get_service(inputs, "HTTPRoute"), "port": HTTP_PORT}],
     }
     if part.request_timeout is not None:
         rule["timeouts"] = {"request": part.request_timeout}
@@ -50,6 +50,21 @@ def make_http_route(inputs: Inputs, part: HttpRoutePart) -> Manifest:
         "metadata": _make_metadata(inputs, part),
         "spec": {"parentRefs": parents, "hostnames": [part.host], "rules": [rule]},
     }
+
+
+def read_backend(network: str, live: Manifest) -> str:
+    """Return the component to which a route points: the nodes only if all its paths do."""
+    services = set()
+    for rule in live["spec"].get("rules") or ():
+        paths = (rule.get("http") or {}).get("paths") or ()
+        backends = [path["backend"].get("service") or {} for path in paths]
+        services |= {one.get("name") for one in (*backends, *rule.get("backendRefs", ()))}
+    return names.NODE if services == {names.nodes(network)} else names.REPLICA
+
+
+def _get_service(inputs: Inputs, kind: str) -> str:
+    is_replica = inputs.choose_backend(kind) == names.REPLICA
+    return names.replicas(inputs.name) if is_replica else names.nodes(inputs.name)
 
 
 def _make_metadata(inputs: Inputs, part: RoutePart) -> Manifest:

@@ -50,16 +50,16 @@ def make_pod_monitor(inputs: Inputs) -> Manifest:
     }
 
 
-def make_pusher_monitor(inputs: Inputs) -> Manifest:
-    """Return the PodMonitor of the pushers, whose own job keeps them out of the nodes' queries."""
+def make_own_monitor(inputs: Inputs, name: str, component: str, *labels: str) -> Manifest:
+    """Return a component's PodMonitor, whose own job keeps it out of the nodes' queries."""
     monitor = make_pod_monitor(inputs)
     return {
         **monitor,
-        "metadata": _make_metadata(inputs, names.pushers(inputs.name), names.PUSHER),
+        "metadata": _make_metadata(inputs, name, component),
         "spec": {
             **monitor["spec"],
-            "selector": {"matchLabels": names.make_selector(inputs.name, names.PUSHER)},
-            "podTargetLabels": [names.INSTANCE, names.COMPONENT, names.PUSHER_LABEL],
+            "selector": {"matchLabels": names.make_selector(inputs.name, component)},
+            "podTargetLabels": [names.INSTANCE, names.COMPONENT, *labels],
         },
     }
 

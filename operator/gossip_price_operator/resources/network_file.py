@@ -20,7 +20,7 @@ from gossip_price_operator.values import Inputs, Manifest
 
 FILE_KEY: Final = "network.json"
 #: The components whose pods mount the network file.
-_READERS: Final = (names.NODE, names.BOOTSTRAP)
+_READERS: Final = (names.NODE, names.BOOTSTRAP, names.REPLICA)
 #: Minimum delay between refresh requests for one pod. The kubelet and the node each need about two
 #: seconds, and every request triggers another reconciliation.
 _REFRESH_RETRY_S: Final = 10
@@ -62,14 +62,19 @@ def is_supplied(record: Mapping[str, Any] | None) -> bool:
 
 
 def make_reminders(
-    pods: Iterable[Manifest], late: Collection[int], now: int, *, is_changed: bool
+    pods: Iterable[Manifest],
+    late: Collection[int],
+    now: int,
+    *,
+    is_changed: bool,
+    late_pods: Collection[str] = (),
 ) -> list[Manifest]:
     """Return pod annotation patches that make kubelets refresh the mounted network file.
 
     A kubelet refreshes a pod's volumes as soon as the pod changes, and otherwise only every minute
     or two. Annotating a pod does not restart it. If `is_changed`, every pod that mounts the file is
-    annotated. The node numbers in `late` are annotated again after a delay, because their kubelet
-    may have seen the pod change before the ConfigMap change.
+    annotated. The node numbers in `late` and the names in `late_pods` are annotated again after a
+    delay, because their kubelet may have seen the pod change before the ConfigMap change.
     """
     reminders = []
     for pod in pods:
@@ -80,6 +85,7 @@ def make_reminders(
         requested_at = (metadata.get("annotations") or {}).get(names.FILE_SYNC_REQUESTED, "")
         was_just_requested = requested_at.isdecimal() and now < int(requested_at) + _REFRESH_RETRY_S
         is_late = labels.get(names.NODE_LABEL) in {str(number) for number in late}
+        is_late |= metadata["name"] in late_pods
         if is_changed or (is_late and not was_just_requested):
             # The UID prevents the apply from recreating a deleted pod.
             identity = {key: metadata[key] for key in ("name", "namespace", "uid")}

@@ -17,6 +17,7 @@ from gossip_price.network.document import NetworkFile
 from gossip_price.network.multiaddrs import parse_multiaddr
 from gossip_price.network.signer_uri import SignerUri
 from gossip_price.network.spec_pushers import PusherPart
+from gossip_price.network.spec_serving import ReadReplicasPart
 from gossip_price_operator import names
 from gossip_price_operator.endpoints import Endpoint, locate, locate_url
 from gossip_price_operator.resources.metadata import make_metadata
@@ -24,6 +25,7 @@ from gossip_price_operator.values import (
     HTTP_PORT,
     P2P_PORT,
     POSTGRES_PORT,
+    Database,
     Inputs,
     Manifest,
     PusherAccess,
@@ -48,7 +50,7 @@ _NODE_PORTS: Final = {"port": 30000, "endPort": 32767, "protocol": "TCP"}
 
 
 def make_network_policies(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
-    """Return all NetworkPolicies of a network, except those of its pushers."""
+    """Return all NetworkPolicies of a network, except those of its pushers and read replicas."""
     return list(_make_policies(inputs, file)) if inputs.spec.access.has_policies else []
 
 
@@ -63,14 +65,23 @@ def _make_policies(inputs: Inputs, file: NetworkFile) -> Iterator[Manifest]:
     yield _make_policy(inputs, "sources", nodes, egress=_allow(inputs, _list_sources(inputs)))
     http = [_make_http_ingress()]
     yield _make_policy(inputs, "http", _select(inputs, _P2P_COMPONENTS), ingress=http)
-    if spec.ingress is not None or spec.http_route is not None:
-        # Cloud load balancers and controllers on the host network belong to no namespace.
-        yield _make_policy(inputs, "route", nodes, ingress=[{"ports": [_port(HTTP_PORT)]}])
+    if spec.has_route:
+        yield _make_route(inputs)
     yield from _make_database(inputs)
     if signers := _allow_signers(inputs, (one.signer_uri for one in spec.keys.existing)):
         yield _make_policy(inputs, "signers", nodes, egress=signers)
     if extra := [dict(rule) for rule in spec.access.extra_egress]:
         yield _make_policy(inputs, "extra", _select(inputs, _DATABASE_COMPONENTS), egress=extra)
+
+
+def _make_route(inputs: Inputs) -> Manifest:
+    """Return the policy that opens the pods to which a route points, now or after its update."""
+    wanted = names.NODE if inputs.spec.read_replicas is None else names.REPLICA
+    components = sorted({wanted, *inputs.backends.values()})
+    is_moving = len(components) > 1
+    pods = _select(inputs, components) if is_moving else names.make_selector(inputs.name, wanted)
+    # Cloud load balancers and controllers on the host network belong to no namespace.
+    return _make_policy(inputs, "route", pods, ingress=[{"ports": [_port(HTTP_PORT)]}])
 
 
 def keep_old_egress(
@@ -121,6 +132,30 @@ def make_pusher_policy(inputs: Inputs, part: PusherPart, access: PusherAccess) -
     return {**policy, "metadata": make_metadata(inputs, name, names.PUSHER)}
 
 
+def make_replica_policy(inputs: Inputs, part: ReadReplicasPart, reader: Database) -> Manifest:
+    """Return the policy that lets read replicas serve HTTP and reach our peers and the database.
+
+    Unlike the nodes, they get no whole namespace for an external database, and no ports for
+    external peers, because a signer or a source could be there.
+    """
+    peers = [{"podSelector": _select(inputs, _add_replicas(inputs, _P2P_COMPONENTS))}]
+    database: Manifest = {"ports": [_port(port) for port in reader.ports]}
+    if server := _select_server(inputs):
+        database["to"] = [{"podSelector": {"matchLabels": server}}]
+    policy = _make_policy(
+        inputs,
+        names.REPLICA,
+        names.make_selector(inputs.name, names.REPLICA),
+        ingress=[_make_http_ingress(), {"from": peers, "ports": [_port(P2P_PORT)]}],
+        egress=[{"to": peers, "ports": [_port(P2P_PORT)]}, database, *map(dict, part.extra_egress)],
+    )
+    return {**policy, "metadata": make_metadata(inputs, policy["metadata"]["name"], names.REPLICA)}
+
+
+def _add_replicas(inputs: Inputs, components: Sequence[str]) -> Sequence[str]:
+    return (*components, names.REPLICA) if inputs.replicas.count else components
+
+
 def _allow(
     inputs: Inputs, endpoints: Sequence[Endpoint], *, is_database: bool = False
 ) -> list[Manifest]:
@@ -168,7 +203,7 @@ def _list_other_ports(excluded: Iterable[int]) -> list[Manifest]:
 
 
 def _make_p2p(inputs: Inputs, file: NetworkFile) -> Manifest:
-    ours = [{"podSelector": _select(inputs, _P2P_COMPONENTS)}]
+    ours = [{"podSelector": _select(inputs, _add_replicas(inputs, _P2P_COMPONENTS))}]
     ports = [_port(P2P_PORT)]
     ingress: list[Manifest] = [{"from": ours, "ports": ports}]
     egress: list[Manifest] = [{"to": ours, "ports": ports}]
@@ -186,6 +221,7 @@ def _make_p2p(inputs: Inputs, file: NetworkFile) -> Manifest:
 def _is_shared(inputs: Inputs, file: NetworkFile) -> bool:
     """Return whether peers outside this PriceNetwork may connect."""
     ours = {identity.peer_id for identity in (*inputs.nodes.values(), *inputs.bootstraps.values())}
+    ours.update(inputs.replicas.peer_ids)
     peers = file.peers
     theirs = {*peers.admitted, *peers.listeners}
     theirs |= {parse_multiaddr(address).peer_id or "" for address in peers.bootstrap}
@@ -214,22 +250,20 @@ def _list_sources(inputs: Inputs) -> list[Endpoint]:
 
 
 def _make_database(inputs: Inputs) -> Iterator[Manifest]:
-    postgres, database = inputs.spec.postgres, inputs.database
+    database, server = inputs.database, _select_server(inputs)
     clients = _select(inputs, _DATABASE_COMPONENTS)
-    if postgres.managed is not None:
-        server = names.make_selector(inputs.name, names.POSTGRES)
+    if inputs.spec.postgres.managed is not None:
+        ours = [{"podSelector": _select(inputs, _add_replicas(inputs, _DATABASE_COMPONENTS))}]
         readers = [
             reader.model_dump(mode="json", by_alias=True, exclude_defaults=True)
             for reader in inputs.spec.access.database_readers
         ]
         # Readers have their own policy, so that a rejected selector cannot lock out the nodes.
-        for purpose, peers in (("clients", [{"podSelector": clients}]), ("readers", readers)):
+        for purpose, peers in (("clients", ours), ("readers", readers)):
             if peers:
                 ingress = [{"from": peers, "ports": [_port(POSTGRES_PORT)]}]
                 yield _make_policy(inputs, purpose, server, ingress=ingress)
-    elif postgres.cloud_native_pg is not None:
-        server = {"cnpg.io/cluster": postgres.cloud_native_pg.cluster_name}
-    else:
+    elif not server:
         endpoints = [Endpoint(port) for port in database.ports]
         endpoints += [locate(host, port, inputs.namespace) for host, port in database.hosts]
         egress = _allow(inputs, endpoints, is_database=True)
@@ -238,6 +272,14 @@ def _make_database(inputs: Inputs) -> Iterator[Manifest]:
     to = [{"podSelector": {"matchLabels": server}}]
     rule = {"ports": [_port(port) for port in database.ports], "to": to}
     yield _make_policy(inputs, "postgres", clients, egress=[rule])
+
+
+def _select_server(inputs: Inputs) -> dict[str, str]:
+    """Return the labels of the database's pods, or none for an external database."""
+    postgres = inputs.spec.postgres
+    if postgres.cloud_native_pg is not None:
+        return {"cnpg.io/cluster": postgres.cloud_native_pg.cluster_name}
+    return {} if postgres.managed is None else names.make_selector(inputs.name, names.POSTGRES)
 
 
 def _select(inputs: Inputs, components: Sequence[str]) -> Manifest:

@@ -18,6 +18,7 @@ from gossip_price.network.spec_ca import CaKind
 from gossip_price.network.spec_history import make_history_variables
 from gossip_price.network.spec_keys import KeySecret
 from gossip_price.network.spec_parts import PricePart
+from gossip_price.network.spec_serving import make_api_variables
 from gossip_price.network.spec_transport import make_transport_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
@@ -172,7 +173,7 @@ def make_volume_claim(metadata: Manifest, size: str, storage_class: str | None) 
 
 
 def make_address_env(inputs: Inputs) -> list[Manifest]:
-    """Return the environment variables shared by node and bootstrap containers.
+    """Return the environment variables shared by node, bootstrap and replica containers.
 
     libp2p listens on the pod IP, because a host that listens on all interfaces would announce
     0.0.0.0. POD_IP and POD_NAME have no GP_ prefix because a node rejects unknown GP_ variables.
@@ -207,6 +208,7 @@ def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
     )
     variables |= make_history_variables(inputs.spec.history)
     variables |= make_transport_variables(inputs.spec.transport, number)
+    variables |= make_api_variables(inputs.spec.api)
     return [
         *make_address_env(inputs),
         *_make_signer_env(inputs.spec.keys.get(number)),

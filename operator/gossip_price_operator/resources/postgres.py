@@ -36,13 +36,14 @@ from gossip_price_operator.resources.pods import (
 from gossip_price_operator.values import (
     OWNER_KEY,
     POSTGRES_PORT,
+    READER_KEY,
     Database,
     Inputs,
     Manifest,
 )
 
 #: The Secret key of each role's URL. Nodes use `url`, which every database Secret has.
-URL_KEYS: Final = {"writer": "url", "owner": OWNER_KEY, "reader": "reader-url"}
+URL_KEYS: Final = {"writer": "url", "owner": OWNER_KEY, "reader": READER_KEY}
 ROLES_SCRIPT: Final = "roles.sql"
 #: The UID of `postgres` in the official image.
 _POSTGRES_USER: Final = 999

@@ -14,7 +14,7 @@ from gossip_price.network.spec_keys import list_secret_keys
 from gossip_price.network.spec_pushers import PusherPart, strip_gwei
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
-from gossip_price_operator.resources.monitoring import make_pusher_monitor
+from gossip_price_operator.resources.monitoring import make_own_monitor
 from gossip_price_operator.resources.network_policy import make_pusher_policy
 from gossip_price_operator.resources.pods import (
     NODE_GRACE_S,
@@ -51,7 +51,7 @@ def render_shared(inputs: Inputs) -> Iterator[Manifest]:
         number = index % inputs.spec.nodes.count
         yield make_http_service(inputs, names.member_api(inputs.name, index), names.PUSHER, number)
     if inputs.spec.monitoring.pod_monitor and inputs.capabilities.pod_monitor:
-        yield make_pusher_monitor(inputs)
+        yield make_own_monitor(inputs, names.pushers(inputs.name), names.PUSHER, names.PUSHER_LABEL)
 
 
 def render_pusher(inputs: Inputs, part: PusherPart, access: PusherAccess) -> list[Manifest]:

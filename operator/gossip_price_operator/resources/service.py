@@ -12,6 +12,13 @@ def make_nodes_service(inputs: Inputs) -> Manifest:
     return make_http_service(inputs, names.nodes(inputs.name), names.NODE)
 
 
+def make_replicas_service(inputs: Inputs) -> Manifest:
+    """Return the Service that routes API and dashboard requests to any ready read replica."""
+    service = make_http_service(inputs, names.replicas(inputs.name), names.REPLICA)
+    selector = names.make_selector(inputs.name, names.REPLICA)
+    return {**service, "spec": {**service["spec"], "selector": selector}}
+
+
 def make_http_service(
     inputs: Inputs, name: str, component: str, number: int | None = None
 ) -> Manifest:

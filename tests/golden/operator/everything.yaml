@@ -366,6 +366,7 @@ spec:
           values:
           - node
           - bootstrap
+          - replica
     ports: *id001
   - ports:
     - port: 8000
@@ -466,7 +467,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: gossip-price
       app.kubernetes.io/instance: treasury
-      app.kubernetes.io/component: node
+      app.kubernetes.io/component: replica
   policyTypes:
   - Ingress
   ingress:
@@ -513,6 +514,7 @@ spec:
           - node
           - migration
           - backup
+          - replica
     ports:
     - port: 5432
       protocol: TCP
@@ -818,7 +820,8 @@ data:
     \  \"bootstrap\": [\n   \"/dns/treasury-bootstrap-0.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
     ,\n   \"/dns/treasury-bootstrap-1.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAm5yYWL7ZPX4duDTmaic39iScYBfmnt23PjUR7i6P1y3vE\"\
     ,\n   \"/dns4/bootstrap.partner.example/tcp/8000/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq\"\
-    \n  ],\n  \"admitted\": [],\n  \"listeners\": [],\n  \"announced\": []\n }\n}\n"
+    \n  ],\n  \"admitted\": [],\n  \"listeners\": [\n   \"16Uiu2HAkvjv2YEcFyjkCTXDbdXqYcVGzAY4XaEfgaq9rZzdq98kt\"\
+    ,\n   \"16Uiu2HAmNjwtP1Smxc2NJdBTMrtzJLpAm4ATNYHeqS3oRYLs5aA9\"\n  ],\n  \"announced\": []\n }\n}\n"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -855,7 +858,8 @@ data:
     \  \"bootstrap\": [\n   \"/dns/treasury-bootstrap-0.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
     ,\n   \"/dns/treasury-bootstrap-1.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAm5yYWL7ZPX4duDTmaic39iScYBfmnt23PjUR7i6P1y3vE\"\
     ,\n   \"/dns4/bootstrap.partner.example/tcp/8000/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq\"\
-    \n  ],\n  \"admitted\": [],\n  \"listeners\": [],\n  \"announced\": []\n }\n}\n"
+    \n  ],\n  \"admitted\": [],\n  \"listeners\": [\n   \"16Uiu2HAkvjv2YEcFyjkCTXDbdXqYcVGzAY4XaEfgaq9rZzdq98kt\"\
+    ,\n   \"16Uiu2HAmNjwtP1Smxc2NJdBTMrtzJLpAm4ATNYHeqS3oRYLs5aA9\"\n  ],\n  \"announced\": []\n }\n}\n"
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -1932,7 +1936,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: db693943da3d2ed1
+    gossip-price.io/template-hash: dff34ad29bd227d9
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2024,6 +2028,12 @@ spec:
           value: 730d
         - name: GP_TRANSPORT
           value: py-libp2p
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2203,7 +2213,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: 6209cbcc852fe3ef
+    gossip-price.io/template-hash: 975458fc811cd55c
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2293,6 +2303,12 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2471,7 +2487,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: e19a29fd0a676100
+    gossip-price.io/template-hash: 5c73c3b68528a620
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2563,6 +2579,12 @@ spec:
           value: 730d
         - name: GP_TRANSPORT
           value: py-libp2p
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2742,7 +2764,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: 524cd71db8f79ddb
+    gossip-price.io/template-hash: 43da01ca7131356a
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2832,6 +2854,12 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3010,7 +3038,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: 94e5c590e8231e4b
+    gossip-price.io/template-hash: 4a376f544a471cc0
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3102,6 +3130,12 @@ spec:
           value: 730d
         - name: GP_TRANSPORT
           value: py-libp2p
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3281,7 +3315,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: ed1007c793763a3d
+    gossip-price.io/template-hash: 9904293404a08f6f
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3371,6 +3405,12 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3549,7 +3589,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: 307924cd6c53ebbe
+    gossip-price.io/template-hash: 510c3de874895c78
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3641,6 +3681,12 @@ spec:
           value: 730d
         - name: GP_TRANSPORT
           value: py-libp2p
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -4582,6 +4628,374 @@ spec:
                   app.kubernetes.io/component: pusher
       serviceAccountName: treasury-pushers
       terminationGracePeriodSeconds: 30
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: treasury-allow-replica
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: replica
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: replica
+  policyTypes:
+  - Ingress
+  - Egress
+  ingress:
+  - from:
+    - namespaceSelector: {}
+    ports:
+    - port: 8080
+      protocol: TCP
+  - from: &id001
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/name: gossip-price
+          app.kubernetes.io/instance: treasury
+        matchExpressions:
+        - key: app.kubernetes.io/component
+          operator: In
+          values:
+          - node
+          - bootstrap
+          - replica
+    ports:
+    - port: 8000
+      protocol: TCP
+  egress:
+  - to: *id001
+    ports:
+    - port: 8000
+      protocol: TCP
+  - ports:
+    - port: 5432
+      protocol: TCP
+    to:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/name: gossip-price
+          app.kubernetes.io/instance: treasury
+          app.kubernetes.io/component: postgres
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: treasury-replicas
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: replica
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: treasury-replicas
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: replica
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/component: replica
+  ports:
+  - name: http
+    port: 8080
+    targetPort: http
+    protocol: TCP
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: treasury-replicas
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: replica
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+  annotations:
+    gossip-price.io/template-hash: ace0ed4890bfead9
+spec:
+  replicas: 2
+  revisionHistoryLimit: 2
+  serviceName: treasury-replicas
+  podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: replica
+  template:
+    metadata:
+      annotations:
+        gossip-price.io/secrets-hash: 5b7c0f0e39ac1c3a
+      labels:
+        app.kubernetes.io/name: gossip-price
+        app.kubernetes.io/instance: treasury
+        app.kubernetes.io/component: replica
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+      - name: replica
+        image: ghcr.io/gossip-price/node:0.2.0
+        imagePullPolicy: IfNotPresent
+        args:
+        - node
+        env:
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: GP_CONNECTIONADDR
+          value: /ip4/$(POD_IP)/tcp/8000
+        - name: GP_HTTPADDR
+          value: 0.0.0.0:8080
+        - name: GP_NETWORK_FILE
+          value: /etc/gossip-price/network/network.json
+        - name: GP_ACCESS
+          value: Private
+        - name: GP_LOGFORMAT
+          value: json
+        - name: GP_IDENTITYKEY_FILE
+          value: /etc/gossip-price/keys/$(POD_NAME)
+        - name: GP_JOURNAL_FILE
+          value: /var/lib/gossip-price/journal.sqlite
+        - name: GP_JOURNAL_MAX_SIZE
+          value: 256Mi
+        - name: GP_DATABASEURL_FILE
+          value: /etc/gossip-price/database/url
+        - name: GP_TRUSTEDPROXIES
+          value: 10.0.0.0/8
+        - name: GP_RATELIMIT
+          value: '50'
+        - name: GP_MAXSTREAMS
+          value: '4096'
+        ports:
+        - name: http
+          containerPort: 8080
+          protocol: TCP
+        - name: p2p
+          containerPort: 8000
+          protocol: TCP
+        resources:
+          requests:
+            cpu: 100m
+            memory: 192Mi
+          limits:
+            memory: 512Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - '5'
+        volumeMounts:
+        - name: keys
+          mountPath: /etc/gossip-price/keys
+          readOnly: true
+        - name: network
+          mountPath: /etc/gossip-price/network
+          readOnly: true
+        - name: database
+          mountPath: /etc/gossip-price/database
+          readOnly: true
+        - name: journal
+          mountPath: /var/lib/gossip-price
+        - name: tmp
+          mountPath: /tmp
+        startupProbe:
+          httpGet:
+            path: /livez
+            port: http
+          periodSeconds: 2
+          timeoutSeconds: 5
+          failureThreshold: 60
+        livenessProbe:
+          httpGet:
+            path: /livez
+            port: http
+          periodSeconds: 20
+          timeoutSeconds: 5
+          failureThreshold: 3
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: http
+          periodSeconds: 5
+          timeoutSeconds: 5
+          failureThreshold: 2
+      volumes:
+      - name: keys
+        secret:
+          secretName: treasury-replicas
+          defaultMode: 288
+      - name: network
+        configMap:
+          name: treasury-network
+      - name: database
+        secret:
+          secretName: treasury-postgres
+          items:
+          - key: reader-url
+            path: url
+          defaultMode: 288
+          optional: true
+      - name: journal
+        emptyDir:
+          sizeLimit: 512Mi
+      - name: tmp
+        emptyDir:
+          sizeLimit: 64Mi
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - weight: 100
+            podAffinityTerm:
+              topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: gossip-price
+                  app.kubernetes.io/instance: treasury
+                  app.kubernetes.io/component: replica
+          - weight: 50
+            podAffinityTerm:
+              topologyKey: topology.kubernetes.io/zone
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/name: gossip-price
+                  app.kubernetes.io/instance: treasury
+                  app.kubernetes.io/component: replica
+      serviceAccountName: treasury-replicas
+      terminationGracePeriodSeconds: 30
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: treasury-replicas
+  namespace: prices
+  labels:
+    app.kubernetes.io/component: replica
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: replica
+  unhealthyPodEvictionPolicy: AlwaysAllow
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: treasury-replicas
+  namespace: prices
+  labels:
+    release: prometheus
+    app.kubernetes.io/component: replica
+    app.kubernetes.io/instance: treasury
+    app.kubernetes.io/managed-by: gossip-price-operator
+    app.kubernetes.io/name: gossip-price
+    app.kubernetes.io/part-of: gossip-price
+  ownerReferences:
+  - apiVersion: gossip-price.io/v1alpha1
+    kind: PriceNetwork
+    name: treasury
+    uid: 7e0c2f4e-0000-4000-8000-000000000001
+    controller: true
+    blockOwnerDeletion: false
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: gossip-price
+      app.kubernetes.io/instance: treasury
+      app.kubernetes.io/component: replica
+  podTargetLabels:
+  - app.kubernetes.io/instance
+  - app.kubernetes.io/component
+  podMetricsEndpoints:
+  - port: http
+    path: /metrics
+    interval: 30s
 ---
 apiVersion: batch/v1
 kind: Job

@@ -182,10 +182,11 @@ class FakeCluster:
             if kind == k.DEPLOYMENT:
                 self._run(live, name)
             if kind in (k.DEPLOYMENT, k.STATEFUL_SET):
+                count = live["spec"].get("replicas", 1)
                 live["status"] = {
                     "observedGeneration": live["metadata"]["generation"],
-                    "updatedReplicas": 1,
-                    "readyReplicas": int(name not in self.down),
+                    "updatedReplicas": count,
+                    "readyReplicas": 0 if name in self.down else count,
                 }
                 server.touch(live)
             if kind == k.JOB and name not in self.down:

@@ -27,6 +27,7 @@ from gossip_price_operator.values import (
     NodeHealth,
     Observed,
     Plan,
+    Replicas,
     Workload,
 )
 
@@ -69,6 +70,7 @@ def make_inputs(
 ) -> Inputs:
     network = parse_network(make_raw(name, spec))
     count = network.spec.nodes.count if identities is None else identities
+    replicas = network.spec.read_replicas.count if network.spec.read_replicas else 0
     return Inputs(
         network=network,
         uid="7e0c2f4e-0000-4000-8000-000000000001",
@@ -84,6 +86,9 @@ def make_inputs(
             for ordinal in range(network.spec.bootstrap.replicas)
         },
         capabilities=capabilities,
+        replicas=Replicas(
+            tuple(compute_peer_id(make_secret(3000 + n)) for n in range(replicas)), replicas
+        ),
     )
 
 

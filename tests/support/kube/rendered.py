@@ -18,7 +18,9 @@ from gossip_price_operator.resources.migration import make_migration
 from gossip_price_operator.resources.node import make_node
 from gossip_price_operator.resources.postgres import make_postgres_secret
 from gossip_price_operator.resources.pusher import render_pusher, render_shared
+from gossip_price_operator.resources.replicas import render_replicas
 from gossip_price_operator.values import (
+    READER_KEY,
     Capabilities,
     Database,
     Defaults,
@@ -128,6 +130,9 @@ def render_all(inputs: Inputs) -> list[Manifest]:
     deployments = {number: make_node(inputs, number) for number in plan.keep}
     pushers = [one for part in inputs.spec.pushers for one in render_pusher(inputs, part, ACCESS)]
     applied = [*render(inputs, plan.file, deployments, START), *render_shared(inputs), *pushers]
+    if (replicas := inputs.spec.read_replicas) is not None:
+        reader = Database(inputs.database.secret_name, READER_KEY)
+        applied += render_replicas(inputs, replicas, reader)
     return [*create_only, *applied, make_migration(inputs)]
 
 

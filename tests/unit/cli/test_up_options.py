@@ -36,6 +36,7 @@ from gossip_price.network.problems import ProblemsError
 from gossip_price.network.spec import make_price_variables
 from gossip_price.network.spec_history import make_history_variables
 from gossip_price.network.spec_parts import PriceNetwork, PricePart
+from gossip_price.network.spec_serving import make_api_variables
 from gossip_price.settings import load_settings
 
 COMMAND = ("gossip-price",)
@@ -459,6 +460,21 @@ def test_price_bounds_are_kept_until_a_manifest_changes_them(tmp_path: Path) -> 
         load_or_create(parse("--data", str(tmp_path), *(("-f", str(file)) if file else ())))
         with closing(DataDirectory.open(tmp_path)) as directory:
             assert directory.read_bounds() == expected
+
+
+def test_api_limits_apply_and_read_replicas_are_ignored(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    spec = {"api": {"rateLimit": 5}, "readReplicas": {"count": 2}}
+    options = parse("--data", str(tmp_path), "-f", str(write_resource(tmp_path / "a.yaml", spec)))
+
+    async def load() -> PriceNetwork:
+        with closing(DataDirectory.open(tmp_path)) as directory:
+            return Launch(options)._load_or_create_network(directory)[1]
+
+    for _ in ("new", "existing"):
+        assert make_api_variables(asyncio.run(load()).spec.api) == {"GP_RATELIMIT": "5"}
+        assert "spec.readReplicas: ignored" in capsys.readouterr().err
 
 
 def test_history_options_apply_to_an_existing_network(tmp_path: Path) -> None:

@@ -40,7 +40,8 @@ def test_published_crd_is_up_to_date() -> None:
 
 
 def test_crd_fits_into_last_applied_annotation() -> None:
-    assert len(json.dumps(make_crd())) < 262_144 / 2
+    # kubectl writes compact JSON.
+    assert len(json.dumps(make_crd(), separators=(",", ":"))) < 262_144 / 2
 
 
 def test_every_field_is_described_and_typed() -> None:

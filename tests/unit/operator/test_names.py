@@ -4,6 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price_operator import names
+from gossip_price_operator.resources.replicas import list_replica_pods
 
 NAMES = st.from_regex(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?", fullmatch=True)
 LONG = "a" * 63
@@ -20,6 +21,9 @@ def list_names(network: str) -> list[str]:
         names.epochs_record(network),
         names.migration(network, "0123456789"),
         names.pushers(network),
+        names.replicas(network),
+        *list_replica_pods(network),
+        names.network_policy(network, names.REPLICA),
         names.member_api(network, 0),
         *(names.pusher(network, name) for name in ("base", "0", "a" * 30)),
         *(
@@ -59,4 +63,5 @@ def test_long_names_with_common_prefix_stay_distinct() -> None:
 def test_statefulset_names_leave_room_for_revision_label() -> None:
     assert len(names.bootstrap(LONG)) <= 52
     assert len(names.postgres(LONG)) <= 52
+    assert len(names.replicas(LONG)) <= 52
     assert names.bootstrap("eth") == "eth-bootstrap"

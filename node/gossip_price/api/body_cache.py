@@ -13,9 +13,8 @@ from gossip_price.api.cacheable import JsonBody
 #: How long a request waits for another to build the same body. That one may be delayed by its
 #: client's time budget, which must not hold up other clients.
 WAIT_S: Final = 1.0
-#: Approximate memory that an entry and each part of its body take in addition to their content.
+#: Approximate memory that an entry takes in addition to its body.
 _ENTRY_BYTES: Final = 2_048
-_PART_BYTES: Final = 16
 
 
 class Built(NamedTuple):
@@ -26,8 +25,8 @@ class Built(NamedTuple):
 
     @property
     def memory(self) -> int:
-        """The bytes that this takes at most, including the body's gzip encoding."""
-        return _ENTRY_BYTES + 2 * self.body.distinct_size + _PART_BYTES * len(self.body.parts)
+        """The bytes that this takes in a cache."""
+        return _ENTRY_BYTES + self.body.memory
 
 
 class BodyCache:

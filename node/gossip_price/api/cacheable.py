@@ -23,6 +23,8 @@ CURRENT: Final = "max-age=1"
 FINAL: Final = "max-age=3600"
 REVALIDATE: Final = "no-cache"
 NO_STORE: Final = "no-store"
+#: CORS headers depend on `Origin`. Some versions of Starlette say so only if the request has one.
+_VARY: Final = "accept-encoding, origin"
 #: Smaller bodies are not compressed.
 GZIP_BYTES_MIN: Final = 4 * 1024
 #: Bytes that are hashed or compressed in one step, which takes about a millisecond.
@@ -30,6 +32,10 @@ _STEP_BYTES: Final = 32 * 1024
 #: Size of the writes. An ordinary response is one write, so its request ends without waiting for
 #: the client to read it.
 _CHUNK_BYTES: Final = 4 * 1024 * 1024
+#: A body up to this size is joined once. A larger one keeps its parts, which share their memory.
+_JOINED_BYTES_MAX: Final = 2 * 1024 * 1024
+#: Memory that a part takes in addition to its content.
+_PART_BYTES: Final = 16
 #: Makes zlib write the gzip format, with no timestamp.
 _GZIP_WBITS: Final = 31
 
@@ -37,19 +43,22 @@ _GZIP_WBITS: Final = 31
 class JsonBody:
     """JSON that is the concatenation of `parts`.
 
-    `distinct_size` counts each repeated part once. The gzip encoding is never larger than that.
+    `distinct_size` counts each repeated part once, and limits the size of the gzip encoding.
+    `memory` is the most that the body takes in both encodings.
     """
 
     def __init__(self, parts: Sequence[bytes], etag: str, distinct_size: int) -> None:
-        self.parts = parts
         self.etag = etag
         self.size = sum(map(len, parts))
-        self.distinct_size = distinct_size
+        is_joined = self.size <= _JOINED_BYTES_MAX
+        self.parts = (b"".join(parts),) if is_joined else parts
+        held = self.size if is_joined else distinct_size + _PART_BYTES * len(parts)
+        self.memory = held + distinct_size
         self._packed: bytes | None = None
-        self._packing = _pack(parts, distinct_size) if self.size >= GZIP_BYTES_MIN else iter(())
+        self._packing = _pack(self.parts, distinct_size)
 
     async def compress(self) -> bytes | None:
-        """Return the gzip encoding, or None if it is not worth having.
+        """Return the gzip encoding, or None if it would exceed `distinct_size`.
 
         Concurrent callers take turns at the same work, so none of them waits for another.
         """
@@ -83,11 +92,9 @@ async def respond(
 
     `lifetime` is the Cache-Control value. `vary` names a request header that selected the body.
     """
-    packed = await body.compress() if accepts_gzip(request) else None
-    headers = {
-        "cache-control": lifetime,
-        "vary": f"accept-encoding, {vary}" if vary else "accept-encoding",
-    }
+    is_packed = body.size >= GZIP_BYTES_MIN and accepts_gzip(request)
+    packed = await body.compress() if is_packed else None
+    headers = {"cache-control": lifetime, "vary": f"{_VARY}, {vary}" if vary else _VARY}
     # After a 304, nginx would keep its copy for that copy's lifetime, whatever the new one is.
     if lifetime != NO_STORE:
         headers["etag"] = body.etag if packed is None else make_gzip_etag(body.etag)

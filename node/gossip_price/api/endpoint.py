@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 
 class Parameter(NamedTuple):
@@ -13,6 +13,15 @@ class Parameter(NamedTuple):
     schema: dict[str, Any]
     location: str = "query"
     required: bool = False
+
+
+#: An endpoint with this parameter is described as cacheable.
+IF_NONE_MATCH: Final = Parameter(
+    "If-None-Match",
+    "The `ETag` of an earlier response. The status is 304 if nothing has changed.",
+    {"type": "string"},
+    "header",
+)
 
 
 class Endpoint(NamedTuple):

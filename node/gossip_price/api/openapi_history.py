@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.api import history_responses, routes_candles, routes_udf
-from gossip_price.api.endpoint import Endpoint, Parameter
+from gossip_price.api.endpoint import IF_NONE_MATCH, Endpoint, Parameter
 from gossip_price.api.parameters import TIME_FORMAT
 from gossip_price.readmodel.candles import CANDLES_MAX, RESOLUTIONS
 
@@ -52,6 +52,7 @@ HISTORY_ENDPOINTS: Final = (
                     "default": routes_candles.LIMIT_DEFAULT,
                 },
             ),
+            IF_NONE_MATCH,
         ),
         (400, 404, 429, 503),
     ),
@@ -62,7 +63,8 @@ HISTORY_ENDPOINTS: Final = (
         "Every pair of the current epoch, without proofs. This endpoint also works while the"
         " database is unavailable.",
         history_responses.PairList,
-        problems=(400, 404, 429),
+        (IF_NONE_MATCH,),
+        (400, 404, 429),
     ),
     Endpoint(
         routes_udf.PREFIX + "config",
@@ -71,7 +73,8 @@ HISTORY_ENDPOINTS: Final = (
         "The endpoints under `/api/v1/udf` are a data feed for TradingView's charting library."
         " They ignore unknown parameters.",
         history_responses.UdfConfig,
-        problems=(404, 429),
+        (IF_NONE_MATCH,),
+        (404, 429),
     ),
     Endpoint(
         routes_udf.PREFIX + "symbols",
@@ -79,7 +82,7 @@ HISTORY_ENDPOINTS: Final = (
         "Describe a pair for TradingView",
         "`pricescale` is chosen to show six significant digits of the latest price.",
         history_responses.UdfSymbol,
-        (_SYMBOL,),
+        (_SYMBOL, IF_NONE_MATCH),
         (400, 404, 429, 503),
     ),
     Endpoint(
@@ -97,6 +100,7 @@ HISTORY_ENDPOINTS: Final = (
                 f"Maximum number of results. At most {routes_udf.SEARCH_MAX} are returned.",
                 {"type": "integer", "default": routes_udf.SEARCH_DEFAULT},
             ),
+            IF_NONE_MATCH,
         ),
         (400, 404, 429),
     ),
@@ -123,6 +127,7 @@ HISTORY_ENDPOINTS: Final = (
                 "to", "Only candles that start before this Unix time.", _INTEGER, required=True
             ),
             Parameter("countback", "The number of candles. If set, `from` is ignored.", _INTEGER),
+            IF_NONE_MATCH,
         ),
         (400, 404, 429, 503),
     ),

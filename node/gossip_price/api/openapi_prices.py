@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.api import price_responses, routes_prices
-from gossip_price.api.endpoint import Endpoint, Parameter
+from gossip_price.api.endpoint import IF_NONE_MATCH, Endpoint, Parameter
 from gossip_price.api.parameters import TIME_FORMAT
 from gossip_price.api.price_list import CALL_PRICES_MAX
 from gossip_price.core.epoch_book import AHEAD_MAX_S
@@ -81,6 +81,7 @@ PRICE_ENDPOINTS: Final = (
                 {"type": "string"},
                 "header",
             ),
+            IF_NONE_MATCH,
         ),
         (400, 404, 429, 503),
     ),
@@ -92,7 +93,7 @@ PRICE_ENDPOINTS: Final = (
         "The request fails only if no pair has one. `/api/v1/pairs` is far smaller, but has no "
         "proofs.",
         price_responses.LatestPrices,
-        (*_LATEST, _STATE),
+        (*_LATEST, _STATE, IF_NONE_MATCH),
         (400, 404, 429, 502, 503),
         (price_responses.LatestPrice, price_responses.BriefPrices),
     ),
@@ -120,6 +121,7 @@ PRICE_ENDPOINTS: Final = (
         (
             Parameter("pair", "One of the network's pairs.", {"type": "string"}, required=True),
             Parameter("time", f"The time, as {TIME_FORMAT}.", _TIME, required=True),
+            IF_NONE_MATCH,
         ),
         (400, 404, 429, 502, 503),
     ),
@@ -140,6 +142,7 @@ PRICE_ENDPOINTS: Final = (
                 "path",
             ),
             _STATE,
+            IF_NONE_MATCH,
         ),
         (400, 404, 429, 502, 503),
     ),
@@ -150,14 +153,7 @@ PRICE_ENDPOINTS: Final = (
         "`gossip-price verify --trust HASH` uses the handovers to extend trust from one"
         " epoch to later ones. A handover is listed as soon as the node has its signatures.",
         price_responses.EpochList,
-        (
-            Parameter(
-                "If-None-Match",
-                "The `ETag` of an earlier response. The status is 304 if nothing has changed.",
-                {"type": "string"},
-                "header",
-            ),
-        ),
+        (IF_NONE_MATCH,),
         (400, 404, 429),
     ),
 )

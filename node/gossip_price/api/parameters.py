@@ -55,7 +55,9 @@ class Parameters:
     def get_pairs(self, pairs: Collection[str]) -> list[str]:
         """Return the comma-separated pairs in the `pair` parameter, or all `pairs` if omitted."""
         text = self._values.get("pair")
-        named = list(pairs) if text is None else list(dict.fromkeys(text.split(",")))
+        if text is None:
+            return list(pairs)
+        named = list(dict.fromkeys(text.split(",")))
         for pair in named:
             if pair not in pairs:
                 raise _make_pair_error(_quote(pair), pairs)

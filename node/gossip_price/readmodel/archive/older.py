@@ -2,7 +2,16 @@
 
 from __future__ import annotations
 
-from gossip_price.core.proof import EpochBook, UnprovenError, read_row, verify_row
+from functools import lru_cache
+
+from gossip_price.core.proof import (
+    EpochBook,
+    Signatures,
+    UnprovenError,
+    check_first_signer,
+    read_row,
+    verify_price,
+)
 from gossip_price.core.types import StoredRow
 from gossip_price.formats.price_json import read_observed
 from gossip_price.network.keys import KeyFormatError, parse_address
@@ -21,23 +30,27 @@ def read_verified_row(row: HistoryRow, book: EpochBook) -> FoundPrice:
     """Verify a database row against its epoch and return its price. Raises UnprovenError."""
     claim = row.claim
     document = book.find_for(claim)
-    verify_row(claim, document)
     price = read_row(claim)
+    signers = verify_price(price, document)
+    check_first_signer(claim.first_signer, signers, document, price.report.round)
     proven = StoredRow(
         id=price.id,
         report=price.report,
         pair=price.pair,
         price=price.price,
         proof=price.proof,
-        signatures=tuple(
-            sorted((parse_address(one), bytes.fromhex(two[2:])) for one, two in price.signatures)
-        ),
+        signatures=_to_bytes(price.signatures),
         first_signer=parse_address(claim.first_signer or ""),
         observed=read_observed(row.observed),
         last_signed_ms=row.last_signed_ms or 0,
         writer=_read_writer(row.writer),
     )
     return FoundPrice(proven, document, is_stored=True, stored_ms=row.stored_ms)
+
+
+@lru_cache(maxsize=1)  # Consecutive rows usually belong to one report.
+def _to_bytes(verified: Signatures) -> tuple[tuple[bytes, bytes], ...]:
+    return tuple(sorted((parse_address(one), bytes.fromhex(two[2:])) for one, two in verified))
 
 
 def _read_writer(text: str | None) -> bytes:

@@ -185,7 +185,13 @@ def _describe(one: Endpoint, by_type: dict[int, dict[str, Any]]) -> dict[str, An
     responses: dict[str, Any] = {"200": {"description": one.title, "content": content}}
     if any(parameter.name == "If-None-Match" for parameter in one.parameters):
         etag = {"description": "The response's version.", "schema": {"type": "string"}}
-        responses["200"]["headers"] = {"ETag": etag}
+        responses["200"]["headers"] = {
+            "ETag": etag,
+            "Cache-Control": {
+                "description": "How long a cache may keep the response (docs/api.md#caching).",
+                "schema": {"type": "string"},
+            },
+        }
         responses["304"] = {"description": "Nothing has changed."}
     return {
         "operationId": one.name,

@@ -164,6 +164,18 @@ async def test_page_of_one_pair_builds_each_tree_once(
     assert make_price_tree.cache_info().misses == 0
 
 
+async def test_rows_of_one_report_are_each_verified(node: ApiNode) -> None:
+    valid, wrong_first, unsigned = NETWORK.rows(SECOND)
+    node.table.add(valid)
+    node.table.add(wrong_first, first_signer="0x" + "11" * 20)
+    node.table.add(unsigned, signatures="[]")
+    node.wall_ms = NETWORK.round(2) * 1000
+    node.restart()
+    async with connect(node.make_app()) as client:
+        page = (await client.get("/api/v1/prices?limit=3")).json()
+    assert ([one["pair"] for one in page["prices"]], page["unproven"]) == ([valid.pair], 2)
+
+
 @pytest.mark.parametrize("count", [1, 2, 7])
 def test_shortcuts_give_the_same_rows_and_json(count: int) -> None:
     network = make_network(4, pairs=tuple(f"P{number}-USD" for number in range(count + 1)))

@@ -33,6 +33,7 @@ from pydantic import (
 from pydantic_core import PydanticCustomError
 
 from gossip_price import user_files
+from gossip_price.network import api_limits
 from gossip_price.network.admission import Access
 from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.network.document import DAY_S, MEMBERS_MAX
@@ -440,6 +441,26 @@ class Settings(SourceSettings):
         alias="GP_CORSORIGINS",
         description="Comma-separated origins, such as `https://example.com`, that may call the"
         " API from a browser. `*` allows all origins.",
+    )
+    trusted_proxies: Annotated[
+        tuple[Annotated[StrictStr, AfterValidator(api_limits.check_trusted_proxy)], ...],
+        Field(max_length=api_limits.TRUSTED_PROXIES_MAX),
+        List,
+    ] = Field(
+        default=(),
+        alias="GP_TRUSTEDPROXIES",
+        description="Comma-separated addresses or CIDR ranges of the [reverse proxies]"
+        "(api.md#reverse-proxies) whose `X-Forwarded-For` identifies the client.",
+    )
+    rate_limit: Annotated[Count, Field(ge=1, le=api_limits.RATE_MAX)] = Field(
+        default=api_limits.RATE_DEFAULT,
+        alias="GP_RATELIMIT",
+        description="API requests per second that [one client](api.md#limits) may send.",
+    )
+    max_streams: Annotated[Count, Field(ge=1, le=api_limits.STREAMS_MAX)] = Field(
+        default=api_limits.STREAMS_DEFAULT,
+        alias="GP_MAXSTREAMS",
+        description="Most price streams that the node keeps open.",
     )
     access: Access = Field(
         default=Access.PRIVATE,

@@ -13,7 +13,7 @@ class LeakyBucket:
     def __init__(
         self, rate: float, burst: float, now_s: Callable[[], float] = time.monotonic
     ) -> None:
-        self._rate = rate
+        self.rate = rate
         self.burst = burst
         self._now_s = now_s
         self._level = 0.0
@@ -22,9 +22,9 @@ class LeakyBucket:
     def get_delay_s(self, amount: float) -> float:
         """Return the seconds until `amount` fits within the limit, or 0 if it fits now."""
         now_s = self._now_s()
-        self._level = max(0.0, self._level - (now_s - self._drained_s) * self._rate)
+        self._level = max(0.0, self._level - (now_s - self._drained_s) * self.rate)
         self._drained_s = now_s
-        return max(0.0, (self._level + amount - self.burst) / self._rate)
+        return max(0.0, (self._level + amount - self.burst) / self.rate)
 
     def spend(self, amount: float) -> float:
         """Charge `amount` even if it exceeds the limit; return the seconds to pause for it."""

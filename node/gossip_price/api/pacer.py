@@ -20,6 +20,8 @@ from gossip_price.api.rate_limit import CLIENTS_MAX
 #: protocol work that overlaps with requests takes at most twice as long.
 TOTAL_SHARE: Final = 0.5
 TOTAL_BURST_S: Final = 1.0
+#: The share on a node without a signing key, for which no round waits.
+KEYLESS_SHARE: Final = 0.8
 #: The same for one client, which leaves part of the total for the others.
 CLIENT_SHARE: Final = 0.35
 CLIENT_BURST_S: Final = 0.5
@@ -35,17 +37,19 @@ _POLL_S: Final = 0.005
 class Pacer:
     """Grants turns to request steps in order of arrival, skipping clients that are over budget.
 
-    `is_agreeing` returns whether a round is being agreed. `now_s` is a monotonic clock.
+    `is_agreeing` returns whether a round is being agreed. `now_s` is a monotonic clock. `share` is
+    the part of the event loop's time that all clients together may use.
     """
 
     def __init__(
         self,
         is_agreeing: Callable[[], bool] = lambda: False,
         now_s: Callable[[], float] = time.perf_counter,
+        share: float = TOTAL_SHARE,
     ) -> None:
         self.now_s = now_s
         self._is_agreeing = is_agreeing
-        self._total = LeakyBucket(TOTAL_SHARE, TOTAL_BURST_S, now_s)
+        self._total = LeakyBucket(share, TOTAL_BURST_S, now_s)
         self._light = LeakyBucket(LIGHT_SHARE, LIGHT_BURST_S, now_s)
         self._clients = KeyedBuckets(CLIENT_SHARE, CLIENT_BURST_S, CLIENTS_MAX, now_s)
         #: Each waiting step with its client, or with None if it is urgent.

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import types
+from collections import Counter
 from collections.abc import Awaitable, Callable, Generator
 from dataclasses import dataclass
 from typing import Any, Final
@@ -19,15 +20,25 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api.pacer import LIGHT_BURST_S, LIGHT_SHARE, Pacer
 from gossip_price.api.problems import ProblemError, make_problem
-from gossip_price.api.rate_limit import CLIENTS_MAX, find_client
+from gossip_price.api.rate_limit import (
+    CLIENTS_MAX,
+    DEFAULT_LIMITS,
+    Limits,
+    explain_ignored_proxy,
+    find_client,
+)
 
 #: Time after which a handler yields to the event loop at its next opportunity.
 STEP_S: Final = 0.002
 #: Time charged for parsing a request, which the server does before the handler starts.
 OVERHEAD_S: Final = 0.0002
-#: Maximum requests in progress, in total and for one client. Event streams do not count.
+#: Maximum requests in progress, in total and for one client. Streams do not count.
 REQUESTS_MAX: Final = 384
 CLIENT_REQUESTS_MAX: Final = 256
+#: Price streams have their own slots, so that all of them can reconnect at once. These spare ones
+#: let further requests reach the route, which refuses them with 503.
+_PRICE_STREAM: Final = "/api/v1/prices/stream"
+_SPARE_STREAMS: Final = 64
 #: A request that has taken this long is expensive. The limits on those bound latency and memory.
 EXPENSIVE_S: Final = 0.05
 EXPENSIVE_MAX: Final = 16
@@ -67,27 +78,35 @@ class _Slots:
         self._total_max = total_max
         self._client_max = client_max
         self._held: set[_Request] = set()
+        self._counts: Counter[str] = Counter()
 
     def take(self, request: _Request) -> bool:
         """Add the request if there is room, and return whether it holds a slot."""
-        if request not in self._held and len(self._held) < self._total_max:
-            own = sum(one.client == request.client for one in self._held)
-            if own < self._client_max:
-                self._held.add(request)
+        is_full = len(self._held) >= self._total_max
+        if not (
+            request in self._held or is_full or self._counts[request.client] >= self._client_max
+        ):
+            self._held.add(request)
+            self._counts[request.client] += 1
         return request in self._held
 
     def release(self, request: _Request) -> None:
         """Remove the request if it holds a slot."""
-        self._held.discard(request)
+        if request in self._held:
+            self._held.remove(request)
+            self._counts[request.client] -= 1
+            if not self._counts[request.client]:
+                del self._counts[request.client]
 
 
 class Pacing:
     """Delays requests that exceed a time budget, and returns 429 if too many are in progress."""
 
-    def __init__(self, app: ASGIApp, pacer: Pacer) -> None:
+    def __init__(self, app: ASGIApp, pacer: Pacer, limits: Limits = DEFAULT_LIMITS) -> None:
         self._app = app
         self._pacer = pacer
         self._requests = _Slots(REQUESTS_MAX, CLIENT_REQUESTS_MAX)
+        self._streams = _Slots(limits.streams_max + _SPARE_STREAMS, limits.burst)
         self._expensive = _Slots(EXPENSIVE_MAX, CLIENT_EXPENSIVE_MAX)
         self._monitors = KeyedBuckets(LIGHT_SHARE, LIGHT_BURST_S, CLIENTS_MAX, pacer.now_s)
 
@@ -105,8 +124,10 @@ class Pacing:
                     self._requests.release(request)
             await send(message)
 
-        if not is_monitoring and not self._requests.take(request):
+        slots = self._streams if scope["path"] == _PRICE_STREAM else self._requests
+        if not is_monitoring and not slots.take(request):
             detail = "too many requests are in progress; retry later, with fewer at a time"
+            detail += explain_ignored_proxy(scope)
             await make_problem(429, detail, headers=_RETRY)(scope, receive, send)
             return
         try:
@@ -115,7 +136,7 @@ class Pacing:
             self._charge(request, OVERHEAD_S)
             await self._run(self._app(scope, receive, send_noting), request)
         finally:
-            self._requests.release(request)
+            slots.release(request)
             self._expensive.release(request)
 
     @types.coroutine

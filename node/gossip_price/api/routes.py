@@ -6,7 +6,7 @@ The app reports errors as RFC 9457 problem details.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Protocol
+from typing import Any, Protocol, cast
 
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
@@ -18,13 +18,14 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp
+from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api.pacer import Pacer
 from gossip_price.api.pacing import Pacing
 from gossip_price.api.parameters import Parameters
 from gossip_price.api.problems import handle_http_error, handle_internal_error
-from gossip_price.api.rate_limit import RateLimit, make_client_buckets
+from gossip_price.api.rate_limit import DEFAULT_LIMITS, Limits, RateLimit, make_client_buckets
 from gossip_price.api.security import SecurityHeaders
 
 
@@ -80,6 +81,7 @@ def make_app(
     routes: Iterable[BaseRoute],
     *,
     cors_origins: Sequence[str] = (),
+    limits: Limits = DEFAULT_LIMITS,
     limiter: KeyedBuckets | None = None,
     pacer: Pacer | None = None,
 ) -> ASGIApp:
@@ -90,9 +92,13 @@ def make_app(
     """
     middleware = [
         # Pacing comes first so that it also slows a client that ignores 429 responses.
-        Middleware(Pacing, pacer=pacer or Pacer()),
-        Middleware(RateLimit, limiter=limiter or make_client_buckets()),
+        Middleware(Pacing, pacer=pacer or Pacer(), limits=limits),
+        Middleware(RateLimit, limiter=limiter or make_client_buckets(limits=limits)),
     ]
+    if limits.trusted_proxies:
+        # uvicorn types the ASGI interface more narrowly than Starlette.
+        proxies = cast("Callable[..., ASGIApp]", ProxyHeadersMiddleware)
+        middleware.insert(0, Middleware(proxies, trusted_hosts=list(limits.trusted_proxies)))
     if cors_origins:
         cors = Middleware(
             CORSMiddleware,

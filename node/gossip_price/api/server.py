@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import heapq
 import socket
 import struct
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
 from email.utils import formatdate
-from typing import Final, cast
+from functools import partial
+from typing import Any, Final, cast
 
 from prometheus_client import CollectorRegistry
 from starlette.routing import BaseRoute
@@ -22,7 +24,8 @@ from uvicorn.config import Config
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import Server
 
-from gossip_price.api.pacer import Pacer
+from gossip_price.api.pacer import TOTAL_SHARE, Pacer
+from gossip_price.api.rate_limit import DEFAULT_LIMITS, Limits
 from gossip_price.api.routes import (
     Health,
     make_app,
@@ -30,9 +33,11 @@ from gossip_price.api.routes import (
     make_probe_routes,
 )
 
-#: Maximum open connections. Beyond it, an idle connection is evicted. Streams cannot use all
-#: (`SUBSCRIBERS_MAX`, `STREAMS_MAX`), so other connections are always available to evict.
+#: Maximum open connections, besides one for each allowed price stream. Beyond it, idle connections
+#: are evicted. Event streams cannot use all (`SUBSCRIBERS_MAX`), so there are others to evict.
 CONNECTIONS_MAX: Final = 512
+#: One eviction frees up to this share of the connections, because it has to look at all of them.
+_EVICTED_SHARE: Final = 1 / 64
 #: Maximum connections accepted in one batch. It is far below CONNECTIONS_MAX so that a request is
 #: read before a flood of later connections can evict it.
 BACKLOG: Final = 128
@@ -44,7 +49,8 @@ REQUEST_S: Final = 10
 IDLE_S: Final = 5
 #: Timeout for the client to read a response and send its next request.
 RESPONSE_S: Final = 30
-#: Maximum total size of response data buffered for slow clients. A page of prices is about 1 MB.
+#: Maximum total size of response data buffered for slow clients, not counting those with less than
+#: asyncio's 64 KiB. A page of prices is about 1 MB.
 UNREAD_BYTES_MAX: Final = 32 * 1024 * 1024
 #: Event loop iterations between accepting a connection and its `connection_made` call.
 _ACCEPT_ITERATIONS: Final = 4
@@ -55,16 +61,18 @@ GRACE_S: Final = 1
 class AppServer:
     """An HTTP server for `app` that listens on `address` ("host:port").
 
-    An IPv6 host goes in brackets. Port 0 selects a free port.
+    An IPv6 host goes in brackets. Port 0 selects a free port. `streams_max` is added to the
+    connection limit.
     """
 
-    def __init__(self, address: str, app: ASGIApp) -> None:
+    def __init__(self, address: str, app: ASGIApp, *, streams_max: int = 0) -> None:
+        protocol = partial(_Protocol, CONNECTIONS_MAX + streams_max, set())
         self._host, self._port = _parse_address(address)
         self._ready, self._stopping = asyncio.Event(), asyncio.Event()
         self._server = _Server(
             Config(
                 app,
-                http=_Protocol,
+                http=cast("type[_Protocol]", protocol),
                 ws="none",
                 lifespan="off",
                 interface="asgi3",
@@ -128,7 +136,8 @@ class AppServer:
 class HttpServer(AppServer):
     """The HTTP server of a node process: probes, metrics and any additional `routes`.
 
-    Requests give way to the protocol while `is_agreeing` returns true.
+    Requests give way to the protocol while `is_agreeing` returns true, and otherwise use at most
+    `share` of the event loop's time.
     """
 
     def __init__(
@@ -140,10 +149,13 @@ class HttpServer(AppServer):
         *,
         cors_origins: Sequence[str] = (),
         is_agreeing: Callable[[], bool] = lambda: False,
+        limits: Limits = DEFAULT_LIMITS,
+        share: float = TOTAL_SHARE,
     ) -> None:
         own = [*make_probe_routes(health), *make_metrics_routes(registry)]
-        app = make_app([*own, *routes], cors_origins=cors_origins, pacer=Pacer(is_agreeing))
-        super().__init__(address, app)
+        pacer = Pacer(is_agreeing, share=share)
+        app = make_app([*own, *routes], cors_origins=cors_origins, limits=limits, pacer=pacer)
+        super().__init__(address, app, streams_max=limits.streams_max)
 
 
 class _Protocol(H11Protocol):
@@ -154,7 +166,14 @@ class _Protocol(H11Protocol):
 
     A streaming handler can drop its connection with `state["abort"]`. A normal close would wait
     indefinitely for a client that does not read.
+
+    `paused` is shared by the connections of a server, and holds those whose writes are waiting.
     """
+
+    def __init__(self, connections_max: int, paused: set[_Protocol], **arguments: Any) -> None:
+        super().__init__(**arguments)
+        self.__connections_max = connections_max
+        self.__paused = paused
 
     # matches uvicorn's signature
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
@@ -166,11 +185,12 @@ class _Protocol(H11Protocol):
         self.app_state = {**self.app_state, "abort": self.__abort}
         self.__host = self.client[0] if self.client else ""
         self.__deadline = self.loop.call_later(REQUEST_S, self.__abort_if_slow)
-        if len(self.connections) > CONNECTIONS_MAX:
-            self.__evict_one()
+        if len(self.connections) > self.__connections_max:
+            self.__evict()
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.__deadline.cancel()
+        self.__paused.discard(self)
         super().connection_lost(exc)
 
     def handle_events(self) -> None:
@@ -186,9 +206,14 @@ class _Protocol(H11Protocol):
         """Start the timeout for a slow client, and enforce UNREAD_BYTES_MAX across all clients."""
         super().pause_writing()
         self.__reset_deadline()
-        unread = {one: one.transport.get_write_buffer_size() for one in self.__list_all()}
+        self.__paused.add(self)
+        unread = {one: one.transport.get_write_buffer_size() for one in self.__paused}
         if sum(unread.values()) > UNREAD_BYTES_MAX:
             max(unread, key=lambda one: unread[one]).__abort()
+
+    def resume_writing(self) -> None:
+        self.__paused.discard(self)
+        super().resume_writing()
 
     @property
     def __is_busy(self) -> bool:
@@ -214,20 +239,23 @@ class _Protocol(H11Protocol):
         if not self.__is_busy or self.flow.write_paused:
             self.__abort()
 
-    def __evict_one(self) -> None:
-        """Evict another connection to make room for this one.
+    def __evict(self) -> None:
+        """Evict other connections to make room for this one, but at most one that is busy.
 
         Prefer idle connections, then the address with the most connections, then the earliest
         deadline.
         """
-        others = [one for one in self.__list_all() if one is not self]
+        others = [cast("_Protocol", one) for one in self.connections if one is not self]
         per_host = Counter(one.__host for one in others)
-        min(
-            others, key=lambda one: (one.__is_busy, -per_host[one.__host], one.__deadline.when())
-        ).__abort()
-
-    def __list_all(self) -> list[_Protocol]:
-        return [cast("_Protocol", one) for one in self.connections]
+        first, *rest = heapq.nsmallest(
+            max(1, int(len(others) * _EVICTED_SHARE)),
+            others,
+            key=lambda one: (one.__is_busy, -per_host[one.__host], one.__deadline.when()),
+        )
+        first.__abort()
+        for one in rest:
+            if not one.__is_busy:
+                one.__abort()
 
 
 class _Server(Server):

@@ -43,6 +43,7 @@ def run(options: argparse.Namespace) -> int:
     # starts without the modules of a member.
     from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
     from gossip_price.runtime.app import load_transport  # noqa: PLC0415  # see above
+    from gossip_price.runtime.open_files import fit_open_files  # noqa: PLC0415  # see above
 
     if settings.bootstrap:
         from gossip_price.runtime.app import run_bootstrap as run_process  # noqa: PLC0415  # see above
@@ -50,6 +51,8 @@ def run(options: argparse.Namespace) -> int:
         from gossip_price.runtime.member import run_member as run_process  # noqa: PLC0415  # see above
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
+    if not settings.bootstrap:
+        settings = fit_open_files(settings)
     try:
         load_transport(settings.transport)  # fails before the journal is opened
         # Exempt the imported modules from garbage collection, which shortens its pauses.

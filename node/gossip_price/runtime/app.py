@@ -21,6 +21,8 @@ from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport
 from gossip_price.adapters.network_file import NetworkWatch, read_network
 from gossip_price.api import Health, HttpServer
+from gossip_price.api.pacer import KEYLESS_SHARE, TOTAL_SHARE
+from gossip_price.api.rate_limit import Limits
 from gossip_price.network.admission import Access, get_admitted
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
@@ -104,9 +106,17 @@ def make_http(
     is_agreeing: Callable[[], bool] = lambda: False,
 ) -> HttpServer:
     """Create the HTTP server for the health probes, the metrics and the given routes."""
-    address, origins = str(settings.http_addr), settings.cors_origins
+    streams_max = 0 if settings.bootstrap else settings.max_streams
+    is_keyless = not settings.bootstrap and settings.get_signer() is None
     return HttpServer(
-        address, health, registry, routes, cors_origins=origins, is_agreeing=is_agreeing
+        str(settings.http_addr),
+        health,
+        registry,
+        routes,
+        cors_origins=settings.cors_origins,
+        is_agreeing=is_agreeing,
+        limits=Limits(settings.rate_limit, streams_max, settings.trusted_proxies),
+        share=KEYLESS_SHARE if is_keyless else TOTAL_SHARE,
     )
 
 

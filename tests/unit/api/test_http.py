@@ -17,6 +17,7 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
 from gossip_price.api import HttpServer, server
+from gossip_price.api.rate_limit import Limits
 
 #: Larger than the kernel's socket buffers.
 LARGE = "x" * 16_000_000
@@ -54,11 +55,19 @@ def health() -> FakeHealth:
 
 
 @pytest.fixture
-async def client(health: FakeHealth) -> AsyncIterator[httpx.AsyncClient]:
+def connections_max() -> int:
+    return server.CONNECTIONS_MAX
+
+
+@pytest.fixture
+async def client(
+    health: FakeHealth, connections_max: int, monkeypatch: pytest.MonkeyPatch
+) -> AsyncIterator[httpx.AsyncClient]:
+    monkeypatch.setattr(server, "CONNECTIONS_MAX", connections_max - 5)
     registry = CollectorRegistry()
     Gauge("gossip_price_peers", "Connected peers.", registry=registry).set(3)
     routes = [Route("/api/v1/hello", hello), Route("/large", large), Route("/broken", broken)]
-    served = HttpServer("127.0.0.1:0", health, registry, routes)
+    served = HttpServer("127.0.0.1:0", health, registry, routes, limits=Limits(streams_max=5))
     await served.start()
     async with httpx.AsyncClient(base_url=served.url, trust_env=False, timeout=20) as connected:
         yield connected
@@ -204,10 +213,10 @@ def is_open(held: socket.socket) -> bool:
 
 
 @pytest.mark.parametrize("sent", [b"", b"GET /livez HTTP/1.1\r\nx: "], ids=["silent", "half"])
+@pytest.mark.parametrize("connections_max", [20])
 async def test_probes_respond_when_connection_limit_is_exhausted(
-    client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch, sent: bytes
+    client: httpx.AsyncClient, sent: bytes
 ) -> None:
-    monkeypatch.setattr(server, "CONNECTIONS_MAX", 20)
     port = client.base_url.port or 0
     scraper = hold(port, 1, host="127.0.0.2")
     flood = await asyncio.to_thread(hold, port, 30, sent)
@@ -218,6 +227,17 @@ async def test_probes_respond_when_connection_limit_is_exhausted(
     assert held[-1]
     assert is_open(scraper[0]), "the address with most connections is evicted first"
     for one in (*scraper, *flood):
+        one.close()
+
+
+@pytest.mark.parametrize("connections_max", [128])
+async def test_eviction_frees_several_idle_connections_in_a_large_server(
+    client: httpx.AsyncClient,
+) -> None:
+    flood = await asyncio.to_thread(hold, client.base_url.port or 0, 128)
+    assert (await client.get("/livez")).status_code == 200
+    assert [is_open(one) for one in flood] == [False] * 2 + [True] * 126
+    for one in flood:
         one.close()
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-from msgspec import Meta, field, json
+from msgspec import UNSET, Meta, UnsetType, field, json
 
 from gossip_price.network.document import Document
 from gossip_price.network.status_response import (
@@ -167,10 +167,16 @@ class PriceList(ResponseBody):
     next: Annotated[
         str | None, Meta(description="The `cursor` for the next page. Null on the last page.")
     ]
-    unproven: Annotated[
-        int,
-        Meta(ge=1, description="Number of database rows omitted because they failed verification."),
-    ] = 0
+    unproven: (
+        Annotated[
+            int,
+            Meta(
+                ge=1,
+                description="Number of database rows omitted because they failed verification.",
+            ),
+        ]
+        | UnsetType
+    ) = UNSET
 
 
 class MissingPrice(ResponseBody):

@@ -11,6 +11,7 @@ from typing import Any
 
 import httpx
 import jsonschema
+import openapi_spec_validator
 import pytest
 from jsonschema import Draft202012Validator
 from starlette.routing import BaseRoute, Route
@@ -361,7 +362,8 @@ async def test_the_docs_page_needs_no_internet_and_no_script(node: ApiNode) -> N
             assert f"<code>{one['name']}</code>" in response.text
 
 
-async def test_serves_openapi_document_unchanged() -> None:
+async def test_serves_a_valid_openapi_document_unchanged() -> None:
     async with connect(make_app(make_docs_routes())) as client:
         response: httpx.Response = await client.get("/openapi.json")
     assert response.json() == OPENAPI
+    openapi_spec_validator.validate(response.json())

@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-crash bench-events bench-latency bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -49,8 +49,8 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
 	@exec .venv/bin/python -m pytest tests/compat/live -m '$(MARKERS)' $(ARGS)
 
-test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, and the database code against PgBouncer
-	@scripts/check-prerequisites pooler >/dev/null
+test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, the database code against PgBouncer, and the API behind nginx
+	@scripts/check-prerequisites pooler proxy >/dev/null
 	@scripts/build-go-peers
 	@# The tests mostly wait.
 	@exec .venv/bin/python -m pytest -n 3 --dist worksteal tests/interop $(HOSTILE) $(ARGS)
@@ -114,6 +114,10 @@ bench-latency: .venv/.ready ## measure the time from round start to the clients 
 	@cd tests/chain && npm ci --silent --ignore-scripts
 	@cd verifier && sh copy.sh
 	@exec .venv/bin/python benchmarks/latency.py $(ARGS)
+
+bench-serving: .venv/.ready ## measure latest prices, streams, clients, exports and replicas against their targets (needs Node.js and the git history)
+	@scripts/check-prerequisites js proxy >/dev/null
+	@exec .venv/bin/python benchmarks/serving/run.py $(ARGS)
 
 bench-history: .venv/.ready ## measure restarts, storage, charts and exports with generated history, then a soak
 	@exec .venv/bin/python benchmarks/history/run.py $(ARGS)

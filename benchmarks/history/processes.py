@@ -9,7 +9,7 @@ import statistics
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -48,12 +48,15 @@ class Cost(NamedTuple):
 class Nodes:
     """The processes of a generated network, with the simulated feed as their only source.
 
-    Without a `database` URL, the nodes run as in an outage.
+    Without a `database` URL, the nodes run as in an outage. The bootstrap node listens on `port`,
+    and the members on the following ones. `settings` are further GP_* variables.
     """
 
-    def __init__(self, history: History, database: str | None = None) -> None:
+    def __init__(
+        self, history: History, database: str | None = None, port: int = 0, **settings: str
+    ) -> None:
         size = len(history.network.nodes) + 1
-        port = find_free_ports(size)
+        port = port or find_free_ports(size)
         feed_port, *p2p_ports = choose_ports(size + 1, random.SystemRandom())
         self._history = history
         self._layout = Layout(port, tuple(p2p_ports), feed_port)
@@ -61,7 +64,7 @@ class Nodes:
         source = make_coinbase_like(SOURCE_NAME, f"http://{HOST}:{feed_port}", simulated=True)
         self._children = make_node_children(
             COMMAND,
-            make_environment(),
+            make_environment() | settings,
             history.network,
             self._layout,
             network_path=history.network_path,
@@ -121,12 +124,11 @@ class Nodes:
 
     def read_cpu_s(self, number: int) -> float:
         """Return the CPU time that a node has used."""
-        times = psutil.Process(self._get_pid(number)).cpu_times()
-        return float(times.user + times.system)
+        return read_cpu_s(self.get_pid(number))
 
     def read_peak_mib(self, number: int) -> float:
         """Return a node's peak RSS."""
-        status = Path(f"/proc/{self._get_pid(number)}/status").read_text()
+        status = Path(f"/proc/{self.get_pid(number)}/status").read_text()
         return int(status.partition("VmHWM:")[2].split()[0]) / 1024
 
     def list_events(self, number: int, name: str) -> list[dict[str, Any]]:
@@ -134,6 +136,14 @@ class Nodes:
         lines = self._get_log(self._children[number].name).read_text().split("\n")[:-1]
         events = (json.loads(line) for line in lines if line.startswith("{"))
         return [event for event in events if event.get("event") == name]
+
+    def get_environment(self, number: int) -> Mapping[str, str]:
+        """Return the environment variables of a node."""
+        return self._children[number].environment
+
+    def get_pid(self, number: int) -> int:
+        """Return the process id of a running node."""
+        return self._running[self._children[number].name].pid
 
     def _spawn(self, child: Child) -> None:
         with self._get_log(child.name).open("w") as log:
@@ -146,11 +156,14 @@ class Nodes:
             return request(connection, "/livez")[0] == 200
         return False
 
-    def _get_pid(self, number: int) -> int:
-        return self._running[self._children[number].name].pid
-
     def _get_log(self, name: str) -> Path:
         return self._history.directory / f"{name}.log"
+
+
+def read_cpu_s(pid: int) -> float:
+    """Return the CPU time that a process has used."""
+    times = psutil.Process(pid).cpu_times()
+    return float(times.user + times.system)
 
 
 def request(connection: http.client.HTTPConnection, path: str) -> tuple[int, bytes]:

@@ -53,6 +53,8 @@ PACKAGES = {
     "gmp": {"opt/homebrew/opt/gmp/include/gmp.h": ""},
     "postgresql": {"usr/lib/postgresql/18/bin/postgres": POSTGRES},
     "postgresql@18": {"opt/homebrew/opt/postgresql@18/bin/postgres": POSTGRES},
+    "nginx-light": {"usr/sbin/nginx": ""},
+    "wrk": {"bin/wrk": ""},
     "pgbouncer": {"usr/sbin/pgbouncer": ""},
     "prometheus": {"bin/prometheus": "", "bin/promtool": ""},
     "chromium": {"bin/chromium": ""},
@@ -137,6 +139,13 @@ def test_root_installs_only_what_each_purpose_needs(system):
         "git curl chromium-headless-shell fonts-dejavu-core",
         "pgbouncer",
     ]
+
+
+def test_the_nginx_service_is_stopped_after_its_installation(system):
+    tools = {name: f'echo "{name} $*" >>"$ROOT/calls"' for name in ("update-rc.d", "invoke-rc.d")}
+    system.add(id="echo 0", **tools)
+    system.run("scripts/check-prerequisites proxy")
+    assert system.calls[-2:] == ["update-rc.d nginx disable", "invoke-rc.d nginx stop"]
 
 
 def test_one_sudo_step_covers_run_and_test(system):

@@ -10,7 +10,6 @@ from gossip_price.api.parameters import TIME_FORMAT
 from gossip_price.api.price_list import CALL_PRICES_MAX
 from gossip_price.core.epoch_book import AHEAD_MAX_S
 from gossip_price.readmodel.archive import PAGE_MAX
-from gossip_price.readmodel.archive.proven import STREAMS_MAX
 
 PAIR: Final = Parameter("pair", "One of the network's pairs. Default: all.", {"type": "string"})
 _TIME: Final = {"type": "string", "format": "date-time"}
@@ -105,7 +104,7 @@ PRICE_ENDPOINTS: Final = (
         f"at most {CALL_PRICES_MAX} prices. The stream starts with the current proven prices, and "
         "then sends each newer one as soon as a quorum has signed it. A slow reader skips to the "
         "newest. Events have no IDs, so a reconnect starts with the current prices. At most "
-        f"{STREAMS_MAX} clients can subscribe.",
+        "`GP_MAXSTREAMS` clients can subscribe.",
         "text/event-stream",
         _LATEST,
         (400, 404, 429, 503),

@@ -3,17 +3,18 @@
 It runs each handler step by step, charges the time to the `Pacer`, and waits for a turn before each
 step, so routes need no cost estimates. A step ends when the handler waits for I/O, or calls
 `asyncio.sleep(0)` after STEP_S. Handlers must make that call in long loops, and must not move work
-to threads or other tasks, where it would not be counted.
+to threads, or to other tasks than those of `start_paced`, where it would not be counted.
 """
 
 from __future__ import annotations
 
 import asyncio
+import math
 import types
 from collections import Counter
 from collections.abc import Awaitable, Callable, Generator
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -50,14 +51,38 @@ _RETRY: Final = {"retry-after": "2"}
 #: These are never refused, and wait only if their own client polls them heavily.
 _MONITORING: Final = frozenset({"/livez", "/readyz", "/metrics", "/api/v1/status"})
 _SCOPE_KEY: Final = "gossip_price.paced_request"
+_PACING_KEY: Final = "gossip_price.pacing"
+_T = TypeVar("_T")
 
 
 def set_priority(scope: Scope, get_priority_s: Callable[[], float]) -> None:
     """Let a request's steps go first whenever `get_priority_s` returns a positive time.
 
     That time is how much longer the priority lasts. It must be short, because no budget applies.
+    With `math.inf`, which is for ending a request at shutdown, steps do not wait for a turn at all.
     """
     scope[_SCOPE_KEY].get_priority_s = get_priority_s
+
+
+def start_paced(
+    scope: Scope,
+    work: Callable[[], Awaitable[_T]],
+    *,
+    client: str | None = None,
+    get_priority_s: Callable[[], float] = float,
+) -> asyncio.Task[_T]:
+    """Start work that several open streams share, in a task that is paced like a request.
+
+    Its time is charged to `client`, by default that of the request `scope`.
+    """
+    pacing: Pacing = scope[_PACING_KEY]
+    request = _Request(client or scope[_SCOPE_KEY].client, is_monitoring=False, has_responded=True)
+    request.get_priority_s = get_priority_s
+
+    async def run() -> _T:
+        return await pacing.run(work(), request)
+
+    return asyncio.create_task(run())
 
 
 @dataclass(eq=False)
@@ -114,7 +139,7 @@ class Pacing:
         """Handle one request."""
         client, is_monitoring = find_client(scope), scope["path"] in _MONITORING
         request = _Request(client + scope["path"] if is_monitoring else client, is_monitoring)
-        scope[_SCOPE_KEY] = request
+        scope[_SCOPE_KEY], scope[_PACING_KEY] = request, self
 
         async def send_noting(message: Message) -> None:
             if message["type"] == "http.response.start":
@@ -134,21 +159,22 @@ class Pacing:
             if not is_monitoring or self._monitors.get(request.client).get_delay_s(0):
                 await self._pacer.request_turn(request.client)
             self._charge(request, OVERHEAD_S)
-            await self._run(self._app(scope, receive, send_noting), request)
+            await self.run(self._app(scope, receive, send_noting), request)
         finally:
             slots.release(request)
             self._expensive.release(request)
 
     @types.coroutine
-    def _run(self, handler: Awaitable[None], request: _Request) -> Generator[Any, None, None]:
+    def run(self, handler: Awaitable[_T], request: _Request) -> Generator[Any, None, _T]:
         """Await `handler`, and wait for a turn each time that it could continue."""
         steps = handler.__await__()
         error: BaseException | None = None
         while True:
             try:
                 awaited = self._step(steps, error, request)
-            except StopIteration:
-                return
+            except StopIteration as stop:
+                result: _T = stop.value
+                return result
             error = None
             try:
                 if awaited is None:
@@ -157,14 +183,15 @@ class Pacing:
                     yield awaited
                 # After I/O the handler may hold a database connection that others are waiting for.
                 is_urgent = awaited is not None and not request.has_responded
-                yield from self._pacer.request_turn(
-                    request.client, is_urgent=is_urgent, priority_s=request.get_priority_s()
-                )
+                if (priority_s := request.get_priority_s()) < math.inf:
+                    yield from self._pacer.request_turn(
+                        request.client, is_urgent=is_urgent, priority_s=priority_s
+                    )
             except BaseException as raised:  # noqa: BLE001  # the next step raises it in the handler
                 error = raised
 
     def _step(
-        self, steps: Generator[Any, None, None], error: BaseException | None, request: _Request
+        self, steps: Generator[Any, None, _T], error: BaseException | None, request: _Request
     ) -> object:
         """Run one step. Return the future that the handler waits for, or None if it only yields."""
         now_s = self._pacer.now_s

@@ -165,7 +165,8 @@ class _Protocol(H11Protocol):
     here is mangled so that it cannot collide with one of uvicorn's.
 
     A streaming handler can drop its connection with `state["abort"]`. A normal close would wait
-    indefinitely for a client that does not read.
+    indefinitely for a client that does not read. Unless `state["is_blocked"]` returns true, it can
+    also continue a response of unknown length with `state["write"]`, which is cheaper than `send`.
 
     `paused` is shared by the connections of a server, and holds those whose writes are waiting.
     """
@@ -182,7 +183,8 @@ class _Protocol(H11Protocol):
         # client's delayed ACK. asyncio sets this only on listeners created with IPPROTO_TCP.
         with contextlib.suppress(OSError):  # The client may already have disconnected.
             transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.app_state = {**self.app_state, "abort": self.__abort}
+        hooks = {"abort": self.__abort, "is_blocked": self.__is_blocked, "write": self.__write}
+        self.app_state = {**self.app_state, **hooks}
         self.__host = self.client[0] if self.client else ""
         self.__deadline = self.loop.call_later(REQUEST_S, self.__abort_if_slow)
         if len(self.connections) > self.__connections_max:
@@ -219,6 +221,16 @@ class _Protocol(H11Protocol):
     def __is_busy(self) -> bool:
         """Whether a request has been received and its response is not yet complete."""
         return self.cycle is not None and not self.cycle.response_complete
+
+    def __is_blocked(self) -> bool:
+        return self.flow.write_paused or self.transport.is_closing()
+
+    def __write(self, data: bytes) -> None:
+        """Send a non-empty part of the body. Like h11, use chunks unless the client is HTTP/1.0."""
+        is_chunked = self.scope["http_version"] >= "1.1"
+        self.transport.write(
+            b"".join((b"%x\r\n" % len(data), data, b"\r\n")) if is_chunked else data
+        )
 
     def __abort(self) -> None:
         """Reset the connection immediately, discarding unsent data."""

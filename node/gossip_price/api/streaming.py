@@ -6,9 +6,9 @@ Starlette's streaming responses would wait forever for a client that does not re
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
-from typing import Final
+from typing import Any, Final
 
 from starlette.types import Message, Receive, Scope, Send
 
@@ -39,13 +39,27 @@ class TooSlowError(Exception):
 
 
 class Stream:
-    """An open event stream. Its methods raise TooSlowError if the client does not read."""
+    """An open event stream. `write` and `wait` raise TooSlowError if the client does not read.
 
-    def __init__(self, send: Send, wakeup: asyncio.Event, disconnected: asyncio.Task[None]) -> None:
+    `hooks` are those of the connection in `api/server.py`. Without them, it is always blocked.
+    """
+
+    def __init__(
+        self,
+        send: Send,
+        wakeup: asyncio.Event,
+        disconnected: asyncio.Task[None],
+        hooks: Mapping[str, Any],
+    ) -> None:
         self._send = send
-        self._wakeup = wakeup
+        self.wakeup = wakeup
         self._disconnected = disconnected
-        self._written_s = asyncio.get_running_loop().time()
+        self._hooks = hooks
+        #: Returns whether a write may have to wait for the client.
+        self.is_blocked: Callable[[], bool] = hooks.get("is_blocked", lambda: True)
+        self._loop = asyncio.get_running_loop()
+        self._written_s = self._loop.time()
+        self._timer: asyncio.TimerHandle | None = None
 
     @property
     def is_open(self) -> bool:
@@ -57,24 +71,31 @@ class Stream:
         message = {"type": "http.response.body", "body": data, "more_body": not is_last}
         await _send(self._send, message)
         if data:
-            self._written_s = asyncio.get_running_loop().time()
+            self._written_s = self._loop.time()
+
+    def write_now(self, data: bytes) -> None:
+        """Send `data` at once. The stream must be open and not blocked."""
+        self._hooks["write"](data)
+        self._written_s = self._loop.time()
 
     async def wait(self) -> None:
-        """Wait for the wakeup event or a disconnect, and send keepalives meanwhile."""
-        while self.is_open:
-            # Wakeups that lead to no data must not postpone the keepalive.
-            due_s = self._written_s + KEEPALIVE_S
-            if asyncio.get_running_loop().time() < due_s:
-                try:
-                    async with asyncio.timeout_at(due_s):
-                        await self._wakeup.wait()
-                except TimeoutError:
-                    pass
-                else:
-                    return
+        """Wait for `wakeup`. A disconnect also sets it, as does a keepalive, which this sends."""
+        self._watch_silence()
+        try:
+            await self.wakeup.wait()
+        finally:
+            if self._timer is not None:
+                self._timer.cancel()
+        if self._loop.time() >= self._written_s + KEEPALIVE_S:
             await self.write(_KEEPALIVE)
-            if self._wakeup.is_set():
-                return
+
+    def _watch_silence(self) -> None:
+        """Set `wakeup` once a keepalive is due. Writes by another task postpone it meanwhile."""
+        due_s = self._written_s + KEEPALIVE_S
+        if self._loop.time() < due_s and self.is_open:
+            self._timer = self._loop.call_at(due_s, self._watch_silence)
+        else:
+            self.wakeup.set()
 
 
 @asynccontextmanager
@@ -83,11 +104,12 @@ async def open_stream(
 ) -> AsyncIterator[Stream]:
     """Start the response. A disconnect sets `wakeup`, and TooSlowError resets the connection."""
     disconnected = asyncio.create_task(_wait_for_disconnect(receive, wakeup))
+    hooks = scope.get("state", {})
     try:
         await send(_START)
-        yield Stream(send, wakeup, disconnected)
+        yield Stream(send, wakeup, disconnected, hooks)
     except TooSlowError:
-        abort = scope.get("state", {}).get("abort")
+        abort = hooks.get("abort")
         if abort is not None:
             abort()
             await disconnected

@@ -171,6 +171,7 @@ async def _run(
         source=source,
         is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,
+        streams_max=settings.max_streams,
     )
     del restored  # would otherwise keep a week of ids and the backlog in memory
     backlog = BacklogCollector(lambda: machine.describe_backlog(clock.now()))

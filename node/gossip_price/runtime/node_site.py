@@ -24,6 +24,7 @@ from gossip_price.api import (
 from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
 from gossip_price.core.types import SourcePrice
+from gossip_price.network.api_limits import STREAMS_DEFAULT
 from gossip_price.ports import Observer
 from gossip_price.readmodel.agreement import Agreement
 from gossip_price.readmodel.archive import (
@@ -57,6 +58,7 @@ class NodeSite:
         source: HttpPriceSource | None,
         is_simulated: bool | None = None,
         first_epoch: int = 1,
+        streams_max: int = STREAMS_DEFAULT,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -73,6 +75,7 @@ class NodeSite:
             get_chain=get_chain,
             find_proven=machine.find_proven,
             wall_ms=read_wall_ms,
+            streams_max=streams_max,
         )
         live = LiveBoard(
             self._events, get_chain=get_chain, find_settled=find_settled, wall_ms=read_wall_ms

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 from typing import Any
 
@@ -13,11 +13,11 @@ import httpx
 import pytest
 from starlette.types import Message
 
-from gossip_price.api import streaming
+from gossip_price.api import price_fanout, streaming
 from gossip_price.api.pacer import Pacer
 from gossip_price.core.types import SignedReport
 from gossip_price.network.epochs import EpochChain
-from gossip_price.readmodel.archive import ProvenReport, proven
+from gossip_price.readmodel.archive import ProvenPrices, ProvenReport
 from gossip_price.verifier import verify
 from support.api.api_node import ApiNode, connect
 from support.protocol.networks import PRICE, make_network
@@ -36,7 +36,9 @@ class Listener:
         self.is_reading.set()
         self.is_blocked = asyncio.Event()
         scope = {"type": "http", "method": "GET", "path": PATH, "headers": []}
-        scope |= {"query_string": query.encode(), "state": {"abort": self.has_left.set}}
+        hooks = {"abort": self.has_left.set, "write": self._write}
+        hooks["is_blocked"] = lambda: not self.is_reading.is_set()
+        scope |= {"query_string": query.encode(), "state": hooks}
         self.task = asyncio.create_task(app(scope, self._receive, self._send))
 
     async def read(self) -> dict[str, Any]:
@@ -63,8 +65,12 @@ class Listener:
             self.is_blocked.set()
             await self.is_reading.wait()
         if message.get("body"):
-            self.chunks.put_nowait(message["body"])
-            self.on_write()
+            self._write(message["body"])
+
+    def _write(self, data: bytes) -> None:
+        assert self.is_reading.is_set()
+        self.chunks.put_nowait(data)
+        self.on_write()
 
     def on_write(self) -> None:
         """Called after each write. Tests replace it."""
@@ -107,9 +113,44 @@ async def test_streams_current_then_newer_prices_and_ends_at_shutdown(node: ApiN
                 assert data["prices"][0]["report"]["round"] == NETWORK.round(index)
                 verify(data["prices"][0], "0x" + NETWORK.document.hash.hex())
                 if not index:
+                    await settle_tasks()
                     node.prove(make_report(1))
             node.proven.close()
             assert [line async for line in events] == []
+
+
+def record_calls(monkeypatch: pytest.MonkeyPatch, owner: type, name: str) -> list[Any]:
+    """Return a list that receives the first argument of each call of a method."""
+    calls, method = [], getattr(owner, name)
+
+    def record(self: Any, *arguments: Any) -> Any:
+        calls.append(arguments[0])
+        return method(self, *arguments)
+
+    monkeypatch.setattr(owner, name, record)
+    return calls
+
+
+async def settle_tasks() -> None:
+    """Let streams that have sent their prices return to waiting."""
+    for _ in range(200):
+        await asyncio.sleep(0)
+
+
+async def test_http_1_0_client_gets_no_chunked_encoding(node: ApiNode) -> None:
+    node.prove(make_report(0))
+    async with node.serve() as url, asyncio.timeout(20):
+        reader, writer = await asyncio.open_connection("127.0.0.1", httpx.URL(url).port)
+        writer.write(f"GET {PATH} HTTP/1.0\r\n\r\n".encode())
+        assert b"chunked" not in await reader.readuntil(b"retry: 2000\n\n")
+        for index in (1, 2, 3):
+            assert (await reader.readuntil(b"}\n\n")).startswith(b"event: prices\ndata: {")
+            await settle_tasks()
+            if index < 3:
+                node.prove(make_report(index))
+        node.proven.close()
+        assert await reader.read() == b""
+        writer.close()
 
 
 async def test_sends_only_prices_that_are_newer_for_their_pair(node: ApiNode) -> None:
@@ -185,6 +226,83 @@ async def test_slow_reader_skips_to_the_newest_and_delays_nobody(node: ApiNode) 
         slow.is_reading.set()
         rounds = [await slow.read_rounds() for _ in range(3)]
         assert rounds == [{BTC: 0, ETH: 0}, {ETH: 3}, {BTC: 2}]
+        await settle_tasks()
+        node.prove(make_report(4))
+        assert await slow.read_rounds() == await fast.read_rounds() == {BTC: 4, ETH: 4}
+
+
+async def test_client_that_blocks_within_a_round_gets_the_rest_of_it(node: ApiNode) -> None:
+    async with listen(node.make_app()) as listener:
+        await settle_tasks()
+        listener.on_write = listener.is_reading.clear
+        node.prove(make_report(1, eth=0), make_report(2, btc=0))
+        assert await listener.read_rounds() == {ETH: 2}
+        await listener.is_blocked.wait()
+        listener.on_write = listener.is_reading.set
+        listener.is_reading.set()
+        assert await listener.read_rounds() == {BTC: 1}
+
+
+async def test_disconnects_a_client_that_stops_reading_after_a_price(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(streaming, "SEND_TIMEOUT_S", 0.01)
+    async with listen(node.make_app()) as listener, asyncio.timeout(streaming.KEEPALIVE_S / 2):
+        await settle_tasks()
+        listener.on_write = listener.is_reading.clear
+        node.prove(make_report(1))
+        await listener.has_left.wait()
+    assert await listener.read_rounds() == {BTC: 1, ETH: 1}
+
+
+async def test_failure_to_encode_ends_the_stream(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    listener = Listener(node.make_app(), "")
+    await settle_tasks()
+    monkeypatch.delattr(ProvenReport, "make_price")
+    node.prove(make_report(1))
+    with pytest.raises(AttributeError, match="make_price"):
+        await asyncio.wait_for(listener.task, 20)
+
+
+async def test_work_depends_on_the_distinct_requests_and_not_on_the_subscribers(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node.prove(make_report(0))
+    app, queries = node.make_app(), ["", f"pair={ETH}", f"pair={ETH}&maxAge=99"] * 5
+    async with AsyncExitStack() as stack:
+        listeners = [await stack.enter_async_context(listen(app, one)) for one in queries]
+        for listener in listeners:
+            await listener.read()
+        await settle_tasks()
+        made = record_calls(monkeypatch, ProvenReport, "make_price")
+        compared = record_calls(monkeypatch, ProvenPrices, "find_due")
+        node.prove(make_report(1))
+        for listener, query in zip(listeners, queries, strict=True):
+            assert await listener.read_rounds() == ({ETH: 1} if query else {BTC: 1, ETH: 1})
+    assert (sorted(made), compared) == ([BTC, ETH], [(ETH,), None])
+
+
+async def test_streams_that_open_together_share_a_search(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node.table.add(*NETWORK.rows(make_report(5)))
+    node.wall_ms = NETWORK.round(7) * 1000
+    node.restart()
+    is_answered, read_page = asyncio.Event(), node.table.read_page
+
+    async def read_slowly(*arguments: Any) -> Any:
+        await is_answered.wait()
+        return await read_page(*arguments)
+
+    monkeypatch.setattr(node.table, "read_page", read_slowly)
+    app, query = node.make_app(), f"pair={ETH}"
+    async with listen(app, query) as first, listen(app, query) as second:
+        await settle_tasks()
+        is_answered.set()
+        assert await first.read_rounds() == await second.read_rounds() == {ETH: 5}
+    assert node.table.reads == 1
 
 
 async def test_disconnects_a_client_that_does_not_read(
@@ -202,15 +320,10 @@ async def test_subscribers_share_events_of_at_most_100_prices(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     network = make_network(4, pairs=tuple(f"P{number:03}-USD" for number in range(130)))
-    node, made, make_price = ApiNode(network, tmp_path), [], ProvenReport.make_price
-
-    def count(report: ProvenReport, pair: str) -> Any:
-        made.append(pair)
-        return make_price(report, pair)
-
-    monkeypatch.setattr(ProvenReport, "make_price", count)
+    node, made = ApiNode(network, tmp_path), record_calls(monkeypatch, ProvenReport, "make_price")
     app, query = node.make_app(), "brief=true&encoding=evm"
     async with listen(app, query) as first, listen(app, query) as second:
+        await settle_tasks()
         node.prove(network.signed(0))
         for listener in (first, second):
             events = [await listener.read() for _ in range(2)]
@@ -218,14 +331,14 @@ async def test_subscribers_share_events_of_at_most_100_prices(
                 (100, 1),
                 (30, 1),
             ]
-    assert tuple(made) == network.document.pairs
+    assert sorted(made) == sorted(network.document.pairs * 2)  # For the JSON and the calldata.
     node.journal.close()
 
 
-async def test_refuses_subscribers_beyond_the_limit(
-    node: ApiNode, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(proven, "STREAMS_MAX", 1)
+async def test_refuses_subscribers_beyond_the_limit(node: ApiNode) -> None:
+    node.proven = node.archive.proven = ProvenPrices(
+        (), get_chain=lambda: node.chain, find_proven=node.find_proven, wall_ms=int, streams_max=1
+    )
     app = node.make_app()
     async with listen(app):
         response = await connect(app).get(PATH)
@@ -240,11 +353,30 @@ async def test_new_price_does_not_wait_for_an_exhausted_budget(
     node.prove(make_report(0))
     async with listen(node.make_app()) as listener:
         await listener.read()
+        await settle_tasks()
         pacer.charge("another client", 60)
         waiting = pacer.request_turn("another client")
         node.prove(make_report(1))
         assert await listener.read_rounds() == {BTC: 1, ETH: 1}
         assert waiting.cancel()
+        node.proven.close()
+        await asyncio.wait_for(listener.task, 20)
+
+
+async def test_large_stream_waits_for_the_budget_but_its_end_does_not(
+    node: ApiNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pacer = Pacer(now_s=lambda: 0.0)
+    monkeypatch.setattr("gossip_price.api.routes.Pacer", lambda: pacer)
+    monkeypatch.setattr(price_fanout, "PRIORITY_PAIRS_MAX", 1)
+    async with listen(node.make_app()) as listener:
+        await settle_tasks()
+        pacer.charge("another client", 60)
+        node.prove(make_report(1))
+        await settle_tasks()
+        node.proven.close()
+        await asyncio.wait_for(listener.task, 20)
+    assert listener.chunks.empty()
 
 
 async def test_priority_ends_on_time() -> None:

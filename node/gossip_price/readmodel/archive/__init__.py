@@ -11,9 +11,9 @@ from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
 from gossip_price.readmodel.archive.latest import LatestSearch, MissingReason, ProvenSearch
 from gossip_price.readmodel.archive.proven import (
+    Position,
     ProvenPrices,
     ProvenReport,
-    Subscription,
     TooManyStreamsError,
 )
 from gossip_price.readmodel.archive.recent import RecentPrices
@@ -31,12 +31,12 @@ __all__ = [
     "MissingReason",
     "OlderUnavailableError",
     "Page",
+    "Position",
     "ProvenPrices",
     "ProvenReport",
     "ProvenSearch",
     "RecentPrices",
     "Replay",
     "SettledReport",
-    "Subscription",
     "TooManyStreamsError",
 ]

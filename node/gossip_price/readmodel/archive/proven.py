@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 from bisect import insort
-from collections.abc import Callable, Collection, Iterable, Sequence
-from typing import Final
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Final, NamedTuple
 
 from msgspec import structs
 
@@ -17,6 +17,7 @@ from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
 from gossip_price.core.merkle import PriceTree, compute_leaf
 from gossip_price.core.proof import make_rows
 from gossip_price.core.types import StoredRow, compute_price_id, make_price_tree
+from gossip_price.network.api_limits import STREAMS_DEFAULT
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.archive.found import FoundPrice, Rank
@@ -27,15 +28,12 @@ from gossip_price.readmodel.horizon import compute_horizon
 REPORTS_MAX: Final = 256
 #: This many of the newest reports are kept after they settle, for subscribers that are behind.
 SETTLED_MAX: Final = 16
-#: Maximum concurrent subscribers. With those of `/api/v1/events`, this leaves 64 connections for
-#: other requests.
-STREAMS_MAX: Final = 192
 _LOWEST: Final[Rank] = (-1, -1)
 _ID_BYTES: Final = 32
 
 
 class TooManyStreamsError(Exception):
-    """There are already STREAMS_MAX subscribers."""
+    """The limit of subscribers is reached."""
 
 
 class ProvenReport:
@@ -106,32 +104,23 @@ class ProvenReport:
         return make_price_tree(self.document.pairs, self.record.signed.prices)
 
 
-class Subscription:
-    """One subscriber's pairs, or None for all, and the rank of the last price that it got of each.
+class Position(NamedTuple):
+    """How far a subscriber has read: a value of `ProvenPrices.number`, and each pair's last rank.
 
-    Wait for `wakeup`, then call `ProvenPrices.take`. There is no queue, so a slow subscriber skips
-    to the newest prices.
+    It is never modified, so subscribers that are equally far can share it. There is no queue, and a
+    slow subscriber skips to the newest prices.
     """
 
-    def __init__(self, pairs: Sequence[str] | None) -> None:
-        self.pairs = pairs
-        self.wakeup = asyncio.Event()
-        self.last_number = 0
-        self.ranks: dict[str, Rank] = {}
-
-    def advance(self, pair: str, rank: Rank) -> bool:
-        """Record a price as taken and return True, unless it is no newer than the pair's last."""
-        is_newer = rank > self.ranks.get(pair, _LOWEST)
-        if is_newer:
-            self.ranks[pair] = rank
-        return is_newer
+    number: int
+    ranks: Mapping[str, Rank]
 
 
 class ProvenPrices:
     """Follows proven reports through diagnostic events, except those ahead of the clock.
 
     `restored` are the journal's pending reports at startup, which settle again. `find_proven` looks
-    up a report in the state machine's memory, and `wall_ms` is the clock.
+    up a report in the state machine's memory, and `wall_ms` is the clock. `streams_max` limits the
+    subscribers.
     """
 
     def __init__(
@@ -141,7 +130,9 @@ class ProvenPrices:
         get_chain: Callable[[], EpochChain],
         find_proven: Callable[[bytes], ProvenRecord | None],
         wall_ms: Callable[[], int],
+        streams_max: int = STREAMS_DEFAULT,
     ) -> None:
+        self._streams_max = streams_max
         self._get_chain = get_chain
         self._find_proven = find_proven
         self.wall_ms = wall_ms
@@ -150,10 +141,12 @@ class ProvenPrices:
         #: Newest first. Of two reports with the same rank, the one that arrived first is first.
         self._reports: list[ProvenReport] = []
         self._by_id: dict[bytes, ProvenReport] = {}
-        self._count = 0
+        #: Increases when a report arrives, and when reports are forgotten because of the clock.
+        self.number = 0
         #: The highest rank of any report that is no longer kept.
         self._dropped = _LOWEST
-        self._subscriptions: list[Subscription] = []
+        self._subscribers: set[asyncio.Event] = set()
+        self._watchers: list[asyncio.Event] = []
         #: When a report of the current round last became the newest, in Unix milliseconds.
         self.fresh_ms = 0
         self.is_closed = False
@@ -163,7 +156,7 @@ class ProvenPrices:
     @property
     def subscribers(self) -> int:
         """The number of subscribers."""
-        return len(self._subscriptions)
+        return len(self._subscribers)
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven, signed again, settled or stored."""
@@ -191,7 +184,7 @@ class ProvenPrices:
 
     async def find_newest(self, pairs: Collection[str]) -> dict[str, ProvenReport]:
         """Return the newest kept report with a price, for each pair that has one."""
-        self._follow_clock()
+        self.follow_clock()
         found: dict[str, ProvenReport] = {}
         wanted = list(pairs)
         for report in tuple(self._reports):
@@ -216,54 +209,55 @@ class ProvenPrices:
                 return price
         return None
 
-    def join(self, pairs: Sequence[str] | None) -> Subscription:
-        """Add a subscriber to `pairs`, or to all present and future pairs if that is None.
+    def watch(self) -> asyncio.Event:
+        """Return an event that each new report sets. Events are set in order of creation."""
+        self._watchers.append(event := asyncio.Event())
+        return event
 
-        Raises TooManyStreamsError.
-        """
-        if len(self._subscriptions) >= STREAMS_MAX:
+    def join(self) -> asyncio.Event:
+        """Add a subscriber, and return an event that `close` sets. Raises TooManyStreamsError."""
+        if len(self._subscribers) >= self._streams_max:
             raise TooManyStreamsError(
-                f"the limit of {STREAMS_MAX} price streams is reached; retry later, or use another"
-                " node"
+                f"the limit of {self._streams_max} price streams is reached; retry later, or use"
+                " another node"
             )
-        subscription = Subscription(pairs)
-        subscription.last_number = self._count
-        # Subscribers wake in this order, so that one with few pairs does not wait for the others.
-        insort(self._subscriptions, subscription, key=self.count_pairs)
-        return subscription
+        self._subscribers.add(wakeup := asyncio.Event())
+        return wakeup
 
-    def count_pairs(self, subscription: Subscription) -> int:
-        """Return the number of pairs that a subscriber wants."""
-        return len(subscription.pairs or self._get_chain().newest.pairs)
+    def leave(self, wakeup: asyncio.Event) -> None:
+        """Remove the subscriber for which `join` returned `wakeup`."""
+        self._subscribers.remove(wakeup)
 
-    def leave(self, subscription: Subscription) -> None:
-        """Remove a subscriber."""
-        self._subscriptions.remove(subscription)
+    async def find_due(
+        self, pairs: Sequence[str] | None, position: Position
+    ) -> tuple[dict[ProvenReport, list[str]], Position]:
+        """Return the pairs with a newer price than at `position`, by report, and the next position.
 
-    async def take(self, subscription: Subscription) -> list[tuple[ProvenReport, list[str]]]:
-        """Return the reports with newer prices for a subscriber, and the pairs of those prices."""
-        subscription.wakeup.clear()
-        self._follow_clock()
-        unseen = [one for one in self._reports if one.number > subscription.last_number]
-        subscription.last_number = self._count
-        due = []
-        for report in unseen:
-            pairs = [
+        `pairs` is None for all pairs of each report's epoch.
+        """
+        self.follow_clock()
+        number = self.number
+        ranks = {pair: rank for pair, rank in position.ranks.items() if rank[1] < self._horizon}
+        due = {}
+        for report in [one for one in self._reports if one.number > position.number]:
+            newer = [
                 pair
-                for pair in subscription.pairs or report.document.pairs
-                if report.get_price(pair) and subscription.advance(pair, report.rank)
+                for pair in pairs or report.document.pairs
+                if report.rank > ranks.get(pair, _LOWEST) and report.get_price(pair)
             ]
-            if pairs:
-                due.append((report, pairs))
+            if newer:
+                due[report] = newer
+                ranks |= dict.fromkeys(newer, report.rank)
             await asyncio.sleep(0)
-        return due
+        return due, Position(number, ranks)
 
     def close(self) -> None:
         """Wake all subscribers, so that their streams end."""
         self.is_closed = True
-        self._wake()
+        for wakeup in self._subscribers:
+            wakeup.set()
 
-    def _follow_clock(self) -> None:
+    def follow_clock(self) -> None:
         """Update the horizon. If the clock went back, forget the rounds that are now ahead."""
         before, self._horizon = self._horizon, compute_horizon(self.wall_ms() / 1000)
         if self._horizon >= before:
@@ -272,9 +266,7 @@ class ProvenPrices:
             self._drop(report)
         # The forgotten reports may have displaced any that are left.
         self._live_from, self._dropped = self._horizon, _LOWEST
-        for subscription in self._subscriptions:
-            ranks = subscription.ranks.items()
-            subscription.ranks = {pair: rank for pair, rank in ranks if rank[1] < self._horizon}
+        self.number += 1
 
     def _publish(self, record: ProvenRecord | None) -> ProvenReport | None:
         report = None if record is None else self._add(record)
@@ -283,20 +275,17 @@ class ProvenPrices:
         now_ms = self.wall_ms()
         if report is self._reports[0] and now_ms < (report.round + report.document.interval) * 1000:
             self.fresh_ms = now_ms
-        self._wake()
+        for event in self._watchers:
+            event.set()
         return report
 
-    def _wake(self) -> None:
-        for subscription in self._subscriptions:
-            subscription.wakeup.set()
-
     def _add(self, record: ProvenRecord) -> ProvenReport | None:
-        self._follow_clock()
+        self.follow_clock()
         document = self._get_chain().find(record.signed.report.epoch)
         if document is None or record.signed.report.round >= self._horizon:
             return None
-        self._count += 1
-        report = self._by_id[record.id] = ProvenReport(record, document, self._count)
+        self.number += 1
+        report = self._by_id[record.id] = ProvenReport(record, document, self.number)
         insort(self._reports, report, key=lambda one: (-one.rank[0], -one.rank[1]))
         if len(self._reports) > SETTLED_MAX:
             self._trim(self._reports[SETTLED_MAX])

@@ -67,7 +67,7 @@ class Fanout:
         self._proven = proven
         self._events = SharedEvents()
         self._groups: WeakValueDictionary[tuple[object, ...], _Group] = WeakValueDictionary()
-        counts = [
+        counts: list[Callable[[], int]] = [
             *(partial(int, one) for one in (*_LANE_PAIRS, PRIORITY_PAIRS_MAX + 1)),
             count_pairs,
         ]

@@ -2,14 +2,13 @@
 
 import { keccak_256 } from "./vendor/noble-hashes/sha3.js";
 import { bytesToHex, utf8ToBytes } from "./vendor/noble-hashes/utils.js";
-import { parsePrice } from "./verify-encoding.js";
 
 const UPDATE =
   "update((bytes32,uint64,uint256,address[]),uint64,(bytes32,uint256,bytes32[])[],(uint256,bytes32[2][]))";
 const SELECTOR = bytesToHex(keccak_256(utf8ToBytes(UPDATE)).slice(0, 4));
 
 const word = (number) => BigInt(number).toString(16).padStart(64, "0");
-const list = (items, encode = word) =>
+const list = (items, encode) =>
   word(items.length) + items.map((one) => encode(one)).join("");
 
 /** Encode a tuple. A bigint is a static word, and a string is dynamic data in hex. */
@@ -28,23 +27,27 @@ function compact(signature) {
   return signature.slice(2, 66) + word(BigInt(`0x${signature.slice(66, 130)}`) | (parity << 255n));
 }
 
-/** Encode a verified price with the quorum of its signers that have the lowest member indices. */
-export function encodeUpdate(document, { pair, price, proof, report, signatures }) {
+/**
+ * Return a function that encodes a verified price of `report`, with the quorum of its signers that
+ * have the lowest member indices.
+ */
+export function prepareUpdate(document, report, signatures) {
   const addresses = document.members.map(({ address }) => address);
   const chosen = signatures
     .map(({ signer, signature }) => ({ index: addresses.indexOf(signer), signature }))
     .sort((one, other) => one.index - other.index)
     .slice(0, document.minimumSigners);
   const members = chosen.reduce((mask, { index }) => mask | (1n << BigInt(index)), 0n);
-  const name = BigInt(`0x${bytesToHex(utf8ToBytes(pair)).padEnd(64, "0")}`);
-  const terms = [report.epoch, document.start, document.minimumSigners].map(BigInt);
-  return `0x${SELECTOR}${join(
-    join(...terms, list(addresses)),
-    BigInt(report.round),
-    word(1) + join(join(name, parsePrice(price), list(proof))),
-    join(
-      members,
-      list(chosen, ({ signature }) => compact(signature)),
-    ),
-  )}`;
+  const numbers = [report.epoch, document.start, document.minimumSigners].map(BigInt);
+  const terms = join(...numbers, list(addresses, word));
+  const signed = join(
+    members,
+    list(chosen, ({ signature }) => compact(signature)),
+  );
+  return (pair, amount, proof) => {
+    const name = BigInt(`0x${bytesToHex(utf8ToBytes(pair)).padEnd(64, "0")}`);
+    const hashes = list(proof, (hash) => hash.slice(2));
+    const prices = word(1) + join(join(name, amount, hashes));
+    return `0x${SELECTOR}${join(terms, BigInt(report.round), prices, signed)}`;
+  };
 }

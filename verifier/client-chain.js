@@ -1,30 +1,19 @@
 // The chain of trusted epochs, built from the epoch lists of untrusted nodes.
 
-import { ClientError, NodeError } from "./client-errors.js";
-import { isList, parseList } from "./client-node.js";
-import {
-  ADDRESS,
-  DOCUMENT_FIELDS,
-  HASH,
-  computeHandover,
-  hashCanonical,
-  readDocument,
-  readSignatures,
-  verifySignature,
-} from "./verify-encoding.js";
+import { MEMBERS_MAX, readValidDocument } from "./client-document.js";
+import { ClientError, NodeError, asFailure } from "./client-errors.js";
+import { isList, isObject, matches, parseList } from "./client-node.js";
+import { recoverSigner } from "./client-proof.js";
+import { HASH, computeHandover, hashCanonical } from "./verify-encoding.js";
 import { isLink } from "./verify-epochs.js";
 import { Unproven } from "./verify-errors.js";
 
-export const MEMBERS_MAX = 256;
 const EPOCHS_MAX = 10_000;
-const PAIRS_MAX = 50_000;
-/** An honest node lists one successor of an epoch. The limit bounds the signature checks. */
-const SUCCESSORS_MAX = 4;
 // Hashing and signature checks block the event loop, so one list could make honest nodes time out.
-/** A document with the most pairs and members is smaller than this. */
-const DOCUMENT_CHARS_MAX = 1_500_000;
-/** An honest node lists only valid signatures. */
-const INVALID_SIGNATURES_MAX = 8;
+/** An honest node lists one successor of an epoch. */
+const SUCCESSORS_MAX = 4;
+/** An honest node lists one valid signature per signer. */
+const SURPLUS_SIGNATURES_MAX = 8;
 
 /**
  * The epoch with the hash `trust`, its predecessors, and the successors that quorums signed. Each
@@ -109,10 +98,11 @@ export class TrustedChain {
   /** Add what a response of /api/v1/epochs proves. Throws Unproven if it is unusable. */
   merge(text) {
     const entries = parseList(text, "epochs", EPOCHS_MAX);
-    const byHash = new Map(entries.map((one) => [one.hash, one]));
+    const byHash = groupBy(entries, (one) => one.hash);
     try {
+      if (!entries.every(isEntry)) throw new Error("a field is missing or malformed");
       this.#extendBackward(byHash);
-      this.#extendForward(entries);
+      this.#extendForward(byHash, groupBy(entries, (one) => one.document.previous));
     } catch (error) {
       throw new NodeError(`invalid list of epochs: ${error.message}`);
     }
@@ -126,68 +116,63 @@ export class TrustedChain {
   #extendBackward(byHash) {
     if (this.#epochs.length === 0) {
       if (!byHash.has(this.trust)) return;
-      this.#epochs.push(readEntry(byHash.get(this.trust)));
+      this.#epochs.push(readCopies(byHash.get(this.trust)));
     }
     for (;;) {
       const oldest = (this.#earlier[0] ?? this.#epochs[0]).document;
       if (!byHash.has(oldest.previous)) return;
-      const before = readEntry(byHash.get(oldest.previous));
+      const before = readCopies(byHash.get(oldest.previous));
       if (!isLink(before.document, oldest)) return;
       this.#earlier.unshift(before);
     }
   }
 
-  #extendForward(entries) {
-    const successors = groupBy(entries, (one) => one.document?.previous);
-    const copies = groupBy(entries, (one) => one.hash);
+  #extendForward(byHash, successors) {
     for (
       let position = this.#pinned;
       position < (this.#fork?.position ?? this.#epochs.length);
       position++
     ) {
       const epoch = this.#epochs[position];
-      const handover = (copies.get(epoch.hash) ?? []).flatMap((one) => one.handover ?? []);
+      const listed = (byHash.get(epoch.hash) ?? []).flatMap((one) => one.handover ?? []);
+      const handover = groupBy(listed, (one) => JSON.stringify([one.signer, one.signature]));
       const candidates = successors.get(epoch.hash) ?? [];
-      if (candidates.length > SUCCESSORS_MAX)
-        throw new Error(`epoch ${epoch.document.epoch} has too many successors`);
-      for (const candidate of candidates) {
-        const known = this.#epochs[position + 1];
-        if (known && known.hash === candidate.hash) continue;
-        if (!isHandedOver(epoch, handover, candidate)) continue;
-        const following = readEntry(candidate);
-        if (known || !isLink(epoch.document, following.document)) {
-          const { hash } = following;
-          const signed = known
-            ? `both ${known.hash} and ${hash}`
-            : `${hash}, which cannot follow it`;
-          this.#fork = { position, signed };
-          return;
-        }
-        this.#epochs.push(following);
-        this.#views.clear();
+      if (Math.max(candidates.length, handover.size / epoch.document.members.length) > SUCCESSORS_MAX)
+        throw new Error(`epoch ${epoch.document.epoch} has too many successors or signatures`);
+      const known = this.#epochs.slice(position + 1, position + 2);
+      // All candidates are read before any is followed, so that their order does not matter.
+      const signed = candidates
+        .filter((one) => one.hash !== known[0]?.hash && isHandedOver(epoch, one, handover))
+        .map((one) => readCopies([one]));
+      if (signed.length === 0) continue;
+      const [first, second] = new Set([...known, ...signed].map(({ hash }) => hash));
+      if (second || !isLink(epoch.document, signed[0].document)) {
+        const what = second ? `both ${first} and ${second}` : `${first}, which cannot follow it`;
+        this.#fork = { position, signed: what };
+        return;
       }
+      this.#epochs.push(signed[0]);
+      this.#views.clear();
     }
   }
 }
 
-/** Return {hash, document} for an unverified document. Throws if it has the wrong shape. */
+/** Return {hash, document} for an unverified document. Throws if it is invalid. */
 export function readEpoch(given) {
-  const document = readBounded(given);
+  const document = readValidDocument(given);
   return { hash: hashCanonical(document), document };
 }
 
-function readBounded(given) {
-  if (!isList(given?.members, MEMBERS_MAX) || !isList(given.pairs, PAIRS_MAX))
-    throw new Error("a document's members or pairs are missing or too many");
-  if (given.members.some(Array.isArray) || given.pairs.some((one) => typeof one !== "string"))
-    throw new Error("a document's members or pairs are invalid");
-  const document = readDocument(given, "document");
-  if (!Object.keys(DOCUMENT_FIELDS).every((field) => field in document))
-    throw new Error("a document is incomplete");
-  if (JSON.stringify(document).length > DOCUMENT_CHARS_MAX)
-    throw new Error(`a document has over ${DOCUMENT_CHARS_MAX} characters`);
-  return document;
-}
+/** Whether a value is a list of unverified signatures. */
+export const isSignatures = (value) =>
+  isList(value, MEMBERS_MAX) &&
+  value.every((one) => typeof one?.signer === "string" && typeof one.signature === "string");
+
+const isEntry = ({ hash, document, handover }) =>
+  typeof hash === "string" &&
+  isObject(document) &&
+  typeof document.previous === "string" &&
+  isSignatures(handover ?? []);
 
 function groupBy(items, getKey) {
   const groups = new Map();
@@ -198,33 +183,32 @@ function groupBy(items, getKey) {
   return groups;
 }
 
-function readEntry(entry) {
-  const epoch = readEpoch(entry.document);
-  if (epoch.hash !== entry.hash) throw new Error("a document does not match its hash");
-  return epoch;
+/** Return the epoch of the entries that claim one hash. All of them must match it. */
+function readCopies(copies) {
+  if (copies.length > SUCCESSORS_MAX) throw new Error("an epoch is listed too often");
+  const epochs = copies.map((one) => readEpoch(one.document));
+  if (epochs.some(({ hash }) => hash !== copies[0].hash))
+    throw new Error("a document does not match its hash");
+  return epochs[0];
 }
 
 /** Whether a quorum of an epoch signed the hash that `entry` claims, which is cheaper to check. */
-function isHandedOver({ hash, document }, signatures, entry) {
-  if (signatures.length > SUCCESSORS_MAX * document.members.length)
-    throw new Error(`epoch ${document.epoch} has too many signatures`);
-  const { start, members, minimumSigners } = readBounded(entry.document);
-  if (!HASH.test(entry.hash)) throw new Error("a document does not match its hash");
+function isHandedOver({ hash, document }, entry, handover) {
+  const { start, members, minimumSigners } = readValidDocument(entry.document);
+  if (!matches(HASH, entry.hash)) throw new Error("a document does not match its hash");
   const signers = members.map(({ address }) => address);
-  if (!signers.every((one) => ADDRESS.test(one))) throw new Error("an address is invalid");
-  if (![start, minimumSigners].every(Number.isSafeInteger)) throw new Error("a number is invalid");
   const terms = { epoch: hash, next: entry.hash, start, signers, minimumSigners };
   const digest = computeHandover(terms, document.networkId);
   const unsigned = new Set(document.members.map(({ address }) => address));
-  let invalid = 0;
-  for (const { signer, signature } of readSignatures(signatures, "handover")) {
+  let surplus = 0;
+  for (const [one] of handover.values()) {
     try {
-      if (unsigned.has(signer)) unsigned.delete(verifySignature(digest, signer, signature));
-    } catch {
-      if (++invalid > INVALID_SIGNATURES_MAX)
-        throw new Error(`epoch ${document.epoch} has too many invalid signatures`);
+      if (unsigned.delete(recoverSigner(digest, one))) continue;
+    } catch (error) {
+      asFailure(error);
     }
-    if (document.members.length - unsigned.size >= document.minimumSigners) return true;
+    if (++surplus > SURPLUS_SIGNATURES_MAX)
+      throw new Error(`epoch ${document.epoch} has too many invalid signatures`);
   }
-  return false;
+  return document.members.length - unsigned.size >= document.minimumSigners;
 }

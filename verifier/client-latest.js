@@ -2,7 +2,8 @@
 
 import { ClientError, NodeError, asFailure, summarize } from "./client-errors.js";
 import { GRACE_S } from "./client-node.js";
-import { readPrices } from "./client-prices.js";
+import { listPrices, readPrice } from "./client-prices.js";
+import { prove } from "./client-proof.js";
 import { Scope, within } from "./client-waiting.js";
 
 /** How long after an epoch's start to keep waiting for its first price. */
@@ -80,8 +81,9 @@ export class LatestPrices {
   }
 
   async #request(node, pair, scope) {
-    const given = readPrices(await node.getPrices(scope, [pair])).find((one) => one.pair === pair);
-    if (!given) throw new NodeError(`the response has no price of ${pair}`);
-    return this.#checker.verify(given);
+    const item = listPrices(await node.getPrices(scope, [pair])).get(pair);
+    if (!item) throw new NodeError(`the response has no price of ${pair}`);
+    const given = readPrice(item);
+    return prove(given, await this.#checker.admit(given.report));
   }
 }

@@ -7,8 +7,9 @@ import { monotonicS } from "./client-waiting.js";
 export const GRACE_S = 0.25;
 /** Limit on a response or a stream event. */
 const BYTES_MAX = 16 * 2 ** 20;
-/** Parsing many tiny objects takes far more time and memory than their size suggests. */
+/** Parsing many tiny values takes far more time and memory than their size suggests. */
 const CONTAINERS_MAX = 500_000;
+const COMMAS_MAX = 2_000_000;
 /** A node sends a keepalive comment after 15 s of silence. */
 const STREAM_IDLE_S = 35;
 const STREAM_BYTES_PER_S = 2 * 2 ** 20;
@@ -106,7 +107,7 @@ export class RemoteNode {
       const reader = (await limit(this.#timeoutS, opening)).body.getReader();
       let [name, data] = ["", ""];
       for await (const line of readLines(scope, () => limit(STREAM_IDLE_S, reader.read()))) {
-        if (line.startsWith("event:")) name = line.slice(6).trim();
+        if (/^event(:|$)/.test(line)) name = line.slice(6).replace(/^ /, "");
         if (line.startsWith("data:")) data += `${line.slice(5)}\n`;
         checkSize(data.length, BYTES_MAX);
         if (line !== "") continue;
@@ -125,6 +126,7 @@ export class RemoteNode {
     const url = new URL(this.#url);
     url.pathname = `${url.pathname.replace(/\/+$/, "")}/api/v1/${path}`;
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
+    // "no-store" bypasses the browser's cache. Unlike a header, it needs no CORS preflight.
     const options = { redirect: "manual", cache: "no-store", credentials: "omit", signal };
     const response = await fetch(url, { ...options, headers: { ...this.#headers, ...headers } });
     const { status } = response;
@@ -145,21 +147,32 @@ export class RemoteNode {
 /** Return the list of at most `limit` objects under `field` of a JSON text. Throws NodeError. */
 export function parseList(text, field, limit) {
   const invalid = (cause) => new NodeError(`invalid list of ${field}: ${cause}`);
-  const opening = /[[{]/g;
-  for (let count = 0; opening.test(text); count++)
-    if (count > CONTAINERS_MAX) throw invalid(`it has over ${CONTAINERS_MAX} objects and lists`);
+  if (hasMore(text, /[[{]/g, CONTAINERS_MAX) || hasMore(text, /,/g, COMMAS_MAX))
+    throw invalid("it has too many values");
   let list;
   try {
     list = JSON.parse(text)?.[field];
   } catch {
     throw invalid("it is not JSON");
   }
-  if (!isList(list, limit) || !list.every((one) => typeof one === "object" && one !== null))
+  if (!isList(list, limit) || !list.every(isObject))
     throw invalid(`expected at most ${limit} objects`);
   return list;
 }
 
 export const isList = (value, limit) => Array.isArray(value) && value.length <= limit;
+export const isObject = (value) =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+export const matches = (pattern, value) => typeof value === "string" && pattern.test(value);
+
+function hasMore(text, pattern, limit) {
+  let count = 0;
+  while (text.length > limit && count <= limit && pattern.test(text)) count++;
+  return count > limit;
+}
+
+/** A byte order mark is kept, and therefore refused as in Python. */
+const makeDecoder = () => new TextDecoder("utf-8", { ignoreBOM: true });
 
 function parseUrl(text, number) {
   try {
@@ -183,7 +196,7 @@ function wrap(error) {
 }
 
 async function read(response, limit) {
-  const [reader, decoder] = [response.body.getReader(), new TextDecoder()];
+  const [reader, decoder] = [response.body.getReader(), makeDecoder()];
   let [text, size] = ["", 0];
   for (;;) {
     const { done, value } = await reader.read();
@@ -196,7 +209,7 @@ async function read(response, limit) {
 
 /** Yield a stream's lines, slowing down a node that sends more than one second's allowance. */
 async function* readLines(scope, readChunk) {
-  const decoder = new TextDecoder();
+  const decoder = makeDecoder();
   let [rest, busyUntil] = ["", -Infinity];
   const charge = async (size) => {
     const now = monotonicS();
@@ -211,7 +224,8 @@ async function* readLines(scope, readChunk) {
     const start = ends.pop();
     for (const end of ends) {
       if (scope.isClosed) return;
-      yield (rest + end).replace(/\r$/, "");
+      const line = rest + end;
+      yield line.endsWith("\r") ? line.slice(0, -1) : line;
       rest = "";
       await charge(LINE_BYTES_MIN);
     }

@@ -1,7 +1,8 @@
 // Merges the price streams of all nodes into one verified stream.
 
 import { NodeError, asFailure, summarize } from "./client-errors.js";
-import { readPrices } from "./client-prices.js";
+import { listPrices, peekRound, readPrice } from "./client-prices.js";
+import { prove } from "./client-proof.js";
 import { monotonicS, within } from "./client-waiting.js";
 import { AHEAD_MAX_S } from "./verify-epochs.js";
 
@@ -15,6 +16,8 @@ const POLLED_PAIRS_MAX = 20;
 /** A pause after each polling request and refused price, which bounds the work for one node. */
 const PAUSE_S = 0.1;
 const CHECK_S = 1;
+/** The shortest timer, which lets other nodes' events run. */
+const YIELD_S = 0.001;
 /** The default maximum age is two intervals plus this margin (VERIFY-3). */
 const AGE_MARGIN_S = 60;
 
@@ -146,14 +149,25 @@ export class Subscription {
   }
 
   async #accept(node, text) {
+    const listed = listPrices(text);
+    if (![...listed.keys()].every((pair) => this.#rounds.has(pair)))
+      throw new NodeError("it sent a pair that was not requested");
     const refused = new Set();
-    for (const given of readPrices(text)) {
-      if (!this.#rounds.has(given.pair))
-        throw new NodeError("it sent a pair that was not requested");
-      const report = JSON.stringify(given.report);
-      if (!this.#isNewer(given.pair, given.report.round) || refused.has(report) || this.#scope.isClosed) continue;
+    let admitted, document;
+    for (const [pair, item] of listed) {
+      if (!this.#isNewer(pair, peekRound(item)) || this.#scope.isClosed) continue;
       try {
-        const price = await this.#checker.verify(given);
+        const given = readPrice(item);
+        if (refused.has(given.reportKey)) continue;
+        if (admitted !== given.quorumKey) {
+          // Other signatures cost time, so other nodes go first.
+          if (admitted) await this.#scope.sleep(YIELD_S);
+          refused.add(given.reportKey);
+          document = await this.#checker.admit(given.report);
+          refused.delete(given.reportKey);
+          admitted = given.quorumKey;
+        }
+        const price = prove(given, document);
         this.#failures.delete(node);
         if (!this.#isNewer(price.pair, price.round)) continue;
         this.#rounds.set(price.pair, price.round);
@@ -162,7 +176,7 @@ export class Subscription {
         this.#wake();
       } catch (error) {
         this.#failures.set(node, asFailure(error));
-        refused.add(report);
+        admitted = undefined; // the epochs can change during the pause
         await this.#scope.sleep(PAUSE_S);
       }
     }

@@ -2,6 +2,7 @@
 // same design as the Python package gossip_price.client. client.d.ts documents the interface.
 
 import { TrustedChain } from "./client-chain.js";
+import { PAIR } from "./client-document.js";
 import { EpochTracker } from "./client-epochs.js";
 import { LatestPrices } from "./client-latest.js";
 import { RemoteNode } from "./client-node.js";
@@ -18,7 +19,6 @@ export { webStorage } from "./client-state.js";
 const NODES_MAX = 32;
 /** The pairs of a stream must fit in a node's limit on the request line. */
 const PAIRS_MAX = 500;
-const PAIR = /^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$/;
 /** Timers overflow after about 24 days. */
 const TIMEOUT_MAX_S = 86_400;
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import AsyncGenerator, Iterable
+from contextlib import aclosing
 from datetime import timedelta
+from itertools import chain
 from typing import Final, Self
 
 from gossip_price.client.chain import TrustedChain, format_hash
@@ -90,12 +92,19 @@ class AsyncClient:
         A slow reader skips to each pair's newest price. Raises ClientError if no valid price
         arrives for about the maximum age, or at once if retrying cannot help.
         """
+        async with aclosing(self._stream_batches(pairs)) as batches:
+            async for batch in batches:
+                for price in batch:
+                    yield price
+
+    async def _stream_batches(self, pairs: Iterable[str]) -> AsyncGenerator[Iterable[CurrentPrice]]:
+        """Yield the prices of `stream` in lazy batches, which another thread may read."""
         self._check_call(*pairs)
         subscription = Subscription(self._nodes, self._checker, frozenset(pairs))
         self._subscriptions.add(subscription)
         try:
             while price := await subscription.take():
-                yield price
+                yield chain([price], subscription.take_ready())
         finally:
             self._subscriptions.discard(subscription)
             await subscription.close()

@@ -57,12 +57,12 @@ class Client:
         Raises ClientError if no valid price arrives for about the maximum age, or at once if
         retrying cannot help.
         """
-        # The event loop closes `prices` once nothing refers to it.
-        prices = self._client.stream(*pairs)
-        yield self._worker.run(_take(prices))
+        # The event loop closes `batches` once nothing refers to it.
+        batches = self._client._stream_batches(pairs)
+        yield from self._worker.run(_take(batches))
         with suppress(_ClosedError):
             while True:
-                yield self._worker.run(_take(prices))
+                yield from self._worker.run(_take(batches))
 
     def close(self) -> None:
         """Stop all requests and the background thread."""
@@ -131,5 +131,5 @@ class _Worker:
         await self._client.close()
 
 
-async def _take(prices: AsyncGenerator[CurrentPrice]) -> CurrentPrice:
-    return await anext(prices)
+async def _take(items: AsyncGenerator[_T]) -> _T:
+    return await anext(items)

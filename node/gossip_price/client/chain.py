@@ -4,13 +4,17 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import Annotated, Final
+from contextlib import suppress
+from typing import Annotated, Any, Final
 
 import msgspec
 
 from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.client.lists import parse_list, read_integer
 from gossip_price.core.epoch_book import EpochBook, find_conflict
-from gossip_price.core.handovers import is_handed_over
+from gossip_price.core.handovers import HANDOVER_TYPE
+from gossip_price.core.proof import parse_hash, recover_signer
+from gossip_price.crypto import keccak256
 from gossip_price.network.document import MEMBERS_MAX, Document
 from gossip_price.network.epochs import is_link
 from gossip_price.verifier import UnprovenError
@@ -18,6 +22,8 @@ from gossip_price.verifier import UnprovenError
 EPOCHS_MAX: Final = 10_000
 #: An honest node lists one successor of an epoch. The limit bounds the signature checks.
 _SUCCESSORS_MAX: Final = 4
+#: An honest node lists one valid signature per signer. The limit bounds the checks of others.
+_SURPLUS_SIGNATURES_MAX: Final = 8
 
 
 class SignatureJson(msgspec.Struct, frozen=True):
@@ -32,16 +38,8 @@ Signatures = Annotated[tuple[SignatureJson, ...], msgspec.Meta(max_length=MEMBER
 
 class _Entry(msgspec.Struct, frozen=True):
     hash: str
-    document: msgspec.Raw
+    document: dict[str, Any]
     handover: Signatures | None = None
-
-
-class _Listing(msgspec.Struct, frozen=True):
-    epochs: Annotated[tuple[_Entry, ...], msgspec.Meta(max_length=EPOCHS_MAX)]
-
-
-class _Link(msgspec.Struct, frozen=True):
-    previous: str
 
 
 class TrustedChain:
@@ -69,6 +67,10 @@ class TrustedChain:
             known = dict.fromkeys([*self._earlier, *self.documents])
             self._book = EpochBook(known, [self.documents[-1].hash])
         return self._book
+
+    def get_built_book(self) -> EpochBook | None:
+        """Return `book` if it is built and undisputed. Any thread may call this."""
+        return self._book if self._fork is None else None
 
     @property
     def tip(self) -> bytes:
@@ -113,52 +115,56 @@ class TrustedChain:
 
     def merge(self, body: bytes) -> None:
         """Add what a response of /api/v1/epochs proves. Raises UnprovenError if it is unusable."""
+        items = parse_list(body, "epochs", EPOCHS_MAX)
+        by_hash: dict[str, list[_Entry]] = defaultdict(list)
+        successors: dict[str, list[_Entry]] = defaultdict(list)
         try:
-            entries = msgspec.json.decode(body, type=_Listing).epochs
-            by_hash = {one.hash: one for one in entries}
+            for entry in msgspec.convert(items, list[_Entry]):
+                by_hash[entry.hash].append(entry)
+                successors[msgspec.convert(entry.document.get("previous"), str)].append(entry)
             self._extend_backward(by_hash)
-            self._extend_forward(entries)
+            self._extend_forward(by_hash, successors)
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
-            raise NodeError(f"invalid epoch list: {error}") from None
+            raise NodeError(f"invalid list of epochs: {error}") from None
         if not any(format_hash(one) in by_hash for one in (*self._earlier, *self.documents)):
             raise UnprovenError(
                 "epoch_untrusted", "the node does not list the trusted epoch; check hash and URL"
             )
 
-    def _extend_backward(self, by_hash: dict[str, _Entry]) -> None:
+    def _extend_backward(self, by_hash: dict[str, list[_Entry]]) -> None:
         if not self.documents:
             if self.trust not in by_hash:
                 return
-            self.documents.append(_read_document(by_hash[self.trust]))
-        while entry := by_hash.get((oldest := (self._earlier or self.documents)[0]).previous):
-            if not is_link(before := _read_document(entry), oldest):
+            self.documents.append(_read_copies(by_hash[self.trust]))
+        while copies := by_hash.get((oldest := (self._earlier or self.documents)[0]).previous):
+            if not is_link(before := _read_copies(copies), oldest):
                 return
             self._earlier.insert(0, before)
             self._book = None
 
-    def _extend_forward(self, entries: Sequence[_Entry]) -> None:
-        successors: dict[str, list[_Entry]] = defaultdict(list)
-        handovers: dict[str, set[SignatureJson]] = defaultdict(set)
-        for entry in entries:
-            handovers[entry.hash].update(entry.handover or ())
-            successors[msgspec.json.decode(entry.document, type=_Link).previous].append(entry)
+    def _extend_forward(
+        self, by_hash: dict[str, list[_Entry]], successors: dict[str, list[_Entry]]
+    ) -> None:
         position = self._pinned
         while position < (self._fork[0] if self._fork else len(self.documents)):
             document = self.documents[position]
-            handover = handovers[format_hash(document)]
-            candidates = successors[format_hash(document)]
+            copies = by_hash.get(format_hash(document), ())
+            handover = {signed for one in copies for signed in one.handover or ()}
+            candidates = successors.get(format_hash(document), ())
             if max(len(candidates), len(handover) / len(document.members)) > _SUCCESSORS_MAX:
                 raise ValueError(f"epoch {document.epoch} has too many successors or signatures")
-            for candidate in candidates:
-                known = self.documents[position + 1 : position + 2]
-                if candidate.hash in map(format_hash, known):
-                    continue
-                following = _read_document(candidate)
-                if not _is_handed_over(document, following, handover):
-                    continue
-                if self._note_conflict(position, [*known, following]):
+            known = self.documents[position + 1 : position + 2]
+            # All candidates are read before any is followed, so that their order does not matter.
+            signed = {
+                one.hash: _read_copies([one])
+                for one in candidates
+                if one.hash not in map(format_hash, known)
+                and _is_handed_over(document, one, handover)
+            }
+            if signed:
+                if self._note_conflict(position, [*known, *signed.values()]):
                     return
-                self.documents.append(following)
+                self.documents += signed.values()
                 self._book = None
             position += 1
 
@@ -175,12 +181,35 @@ def format_hash(document: Document) -> str:
 
 
 def _read_document(entry: _Entry) -> Document:
-    document = Document.parse(bytes(entry.document))
-    if format_hash(document) != entry.hash:
-        raise ValueError(f"the document of epoch {document.epoch} does not match its hash")
+    return Document.parse({name: read_integer(value) for name, value in entry.document.items()})
+
+
+def _read_copies(copies: Sequence[_Entry]) -> Document:
+    """Return the document of the entries that claim one hash. All of them must match it."""
+    if len(copies) > _SUCCESSORS_MAX:
+        raise ValueError("an epoch is listed too often")
+    for entry in copies:
+        document = _read_document(entry)
+        if format_hash(document) != entry.hash:
+            raise ValueError(f"the document of epoch {document.epoch} does not match its hash")
     return document
 
 
-def _is_handed_over(document: Document, following: Document, handover: set[SignatureJson]) -> bool:
-    signed = {(bytes.fromhex(one.signer[2:]), bytes.fromhex(one.signature[2:])) for one in handover}
-    return is_handed_over(document, following, signed)
+def _is_handed_over(document: Document, entry: _Entry, handover: set[SignatureJson]) -> bool:
+    """Return whether a quorum signed the hash that `entry` claims. Raises ValueError."""
+    following = _read_document(entry)
+    terms = (following.start, following.addresses, following.minimum_signers)
+    digest = keccak256(
+        HANDOVER_TYPE.make_preimage(
+            document.separator, document.hash, parse_hash(entry.hash), *terms
+        )
+    )
+    signers = set()
+    for checked, one in enumerate(handover, 1):
+        with suppress(UnprovenError):
+            address = recover_signer(digest, one.signer, one.signature)
+            if address in document.index_by_address:
+                signers.add(address)
+        if checked - len(signers) > _SURPLUS_SIGNATURES_MAX:
+            raise ValueError(f"epoch {document.epoch} has too many invalid signatures")
+    return len(signers) >= document.minimum_signers

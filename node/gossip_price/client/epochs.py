@@ -17,6 +17,7 @@ from gossip_price.client.chain import TrustedChain
 from gossip_price.client.errors import ClientError, NodeError
 from gossip_price.client.node import GRACE_S, Node, summarize
 from gossip_price.client.state import StateFile
+from gossip_price.core.epoch_book import EpochBook
 from gossip_price.verifier import UnprovenError
 
 #: Prices wait for a refresh if the last one is older. At half this age, one starts early.
@@ -63,12 +64,17 @@ class EpochTracker:
 
     async def ensure_fresh(self) -> None:
         """Return once the chain is recent enough to verify prices. Raises ClientError."""
-        age = max(time.monotonic() - self._refreshed[0], time.time() - self._refreshed[1])
+        age = self._get_age_s()
         if age > FRESH_S or self._state_error is not None:
             await self.refresh()
         elif age > FRESH_S / 2:
             self._start()
         self.chain.check_conflict()
+
+    def get_fresh_book(self) -> EpochBook | None:
+        """Return the book if `ensure_fresh` has nothing to do. Any thread may call this."""
+        is_fresh = self._get_age_s() <= FRESH_S / 2 and self._state_error is None
+        return self.chain.get_built_book() if is_fresh else None
 
     async def refresh(self) -> None:
         """Wait for the next refresh. Raises ClientError."""
@@ -86,6 +92,10 @@ class EpochTracker:
         self.chain.check_conflict()
         if self._refreshed is before:
             raise summarize("no node provided the trusted epochs", self._failures)
+
+    def _get_age_s(self) -> float:
+        monotonic, unix = self._refreshed
+        return max(time.monotonic() - monotonic, time.time() - unix)
 
     def _start(self) -> None:
         if not self._is_closed and (self._task is None or self._task.done()):

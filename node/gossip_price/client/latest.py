@@ -9,7 +9,7 @@ from typing import Final
 
 from gossip_price.client.errors import ClientError, NodeError
 from gossip_price.client.node import GRACE_S, Node, summarize
-from gossip_price.client.prices import CurrentPrice, PriceChecker, read_prices
+from gossip_price.client.prices import CurrentPrice, PriceChecker, list_prices, prove, read_price
 from gossip_price.verifier import UnprovenError
 
 #: How long after an epoch's start to keep waiting for its first price.
@@ -96,9 +96,9 @@ class LatestPrices:
 
     async def _request(self, node: Node, pair: str) -> CurrentPrice | UnprovenError:
         try:
-            for price in read_prices(await node.get_prices([pair])):
-                if price.pair == pair:
-                    return await self._checker.verify(price)
+            if item := list_prices(await node.get_prices([pair])).get(pair):
+                price = read_price(item)
+                return prove(price, await self._checker.admit(price.report))
         except UnprovenError as error:
             return error
         return NodeError(f"the response has no price of {pair}")

@@ -125,7 +125,7 @@ class Node:
                             yield bytes(data)
                         name, data = b"", bytearray()
                     elif field == b"event":
-                        name = value.strip()
+                        name = value.removeprefix(b" ")
                     elif field == b"data":
                         data += value + b"\n"
                         _check_size(data, BYTES_MAX)

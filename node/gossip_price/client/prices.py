@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
+import math
 import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
-from typing import Annotated, Final
+from functools import lru_cache
+from typing import Annotated, Any, Final, NamedTuple
 
 import msgspec
 
 from gossip_price.client.chain import Signatures, format_hash
 from gossip_price.client.epochs import EpochTracker
 from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.client.lists import parse_list
+from gossip_price.core.epoch_book import EpochBook
 from gossip_price.core.proof import Price, format_price, parse_hash, parse_price, verify_price
-from gossip_price.core.types import PairName, Report, UInt
-from gossip_price.evm.calldata import encode_update
+from gossip_price.core.types import Report
+from gossip_price.evm.calldata import prepare_update
 from gossip_price.formats.price_json import PROOF_HASHES_MAX
-from gossip_price.network.document import Document
+from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.keys import format_address, parse_address
 from gossip_price.verifier import UnprovenError
 
@@ -43,41 +48,103 @@ class CurrentPrice:
 
 class _ReportJson(msgspec.Struct, frozen=True):
     epoch: str
-    round: UInt
+    round: Annotated[float, msgspec.Meta(ge=0, le=INTEGER_MAX, multiple_of=1)]
     prices: str
 
 
 class _PriceJson(msgspec.Struct, frozen=True):
     id: str
-    pair: PairName
+    pair: str
     price: str
     report: _ReportJson
     proof: Annotated[tuple[str, ...], msgspec.Meta(max_length=PROOF_HASHES_MAX)]
     signatures: Signatures
 
 
-class _PricesJson(msgspec.Struct, frozen=True):
-    prices: Annotated[tuple[_PriceJson, ...], msgspec.Meta(max_length=_PRICES_MAX)]
+class _RoundJson(msgspec.Struct, frozen=True):
+    round: float
 
 
-def read_prices(body: bytes) -> list[Price]:
-    """Parse the signed fields of a response or event, without verifying them. Raises NodeError."""
+class _ClaimJson(msgspec.Struct, frozen=True):
+    pair: str
+    report: _RoundJson
+
+
+class _ClaimsJson(msgspec.Struct, frozen=True):
+    prices: Annotated[tuple[_ClaimJson, ...], msgspec.Meta(max_length=_PRICES_MAX)]
+
+
+class _Quorum(NamedTuple):
+    """What the prices with the same report and signatures have in common."""
+
+    time: datetime
+    epoch: str
+    signers: tuple[str, ...]
+    encode: Callable[[list[Price]], bytes]
+
+
+def skim_rounds(body: bytes) -> list[tuple[str, float]] | None:
+    """Return each price's pair and round much faster than `list_prices`, or None if in doubt."""
     try:
-        return [
-            Price(
-                parse_hash(one.id),
-                Report(
-                    parse_hash(one.report.epoch), one.report.round, parse_hash(one.report.prices)
-                ),
-                one.pair,
-                parse_price(one.price),
-                tuple(map(parse_hash, one.proof)),
-                tuple((signed.signer, signed.signature) for signed in one.signatures),
-            )
-            for one in msgspec.json.decode(body, type=_PricesJson).prices
-        ]
-    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
-        raise NodeError(f"invalid price list: {error}") from None
+        claims = msgspec.json.decode(body, type=_ClaimsJson).prices
+    except (msgspec.MsgspecError, ValueError, RecursionError):
+        return None
+    return [(one.pair, one.report.round) for one in claims]
+
+
+def list_prices(body: bytes) -> dict[str, dict[str, Any]]:
+    """Return the unread prices of a response or event by pair. Raises NodeError."""
+    items = parse_list(body, "prices", _PRICES_MAX)
+    listed = {pair: one for one in items if isinstance(pair := one.get("pair"), str)}
+    if len(listed) < len(items):
+        raise NodeError("invalid list of prices: a pair is missing or repeated")
+    return listed
+
+
+def peek_round(item: dict[str, Any]) -> float:
+    """Return the round that an unread price claims, or infinity if it has none."""
+    report = item.get("report")
+    round_ = report.get("round") if isinstance(report, dict) else None
+    return round_ if isinstance(round_, float) else math.inf
+
+
+def read_price(item: dict[str, Any]) -> Price:
+    """Parse the signed fields of a price, without verifying them. Raises NodeError."""
+    try:
+        one = msgspec.convert(item, _PriceJson)
+        report = one.report
+        return Price(
+            parse_hash(one.id),
+            Report(parse_hash(report.epoch), int(report.round), parse_hash(report.prices)),
+            one.pair,
+            parse_price(one.price),
+            tuple(map(parse_hash, one.proof)),
+            tuple([(signed.signer, signed.signature) for signed in one.signatures]),
+        )
+    except (msgspec.MsgspecError, ValueError) as error:
+        raise NodeError(f"invalid price: {error}") from None
+
+
+def prove(price: Price, document: Document) -> CurrentPrice:
+    """Verify a price whose report `PriceChecker.admit` has accepted. Raises UnprovenError."""
+    verify_price(price, document)
+    round_ = price.report.round
+    began, epoch, signers, encode = _describe_quorum(document, round_, price.signatures)
+    amount = Decimal(format_price(price.price))
+    return CurrentPrice(price.pair, amount, began, round_, epoch, signers, encode([price]))
+
+
+@lru_cache(maxsize=16)  # The signatures are verified, which bounds their size.
+def _describe_quorum(
+    document: Document, round_: int, signatures: tuple[tuple[str, str], ...]
+) -> _Quorum:
+    signed = {parse_address(one): bytes.fromhex(text[2:]) for one, text in signatures}
+    return _Quorum(
+        datetime.fromtimestamp(round_, UTC),
+        format_hash(document),
+        tuple(map(format_address, sorted(signed))),
+        prepare_update(document, round_, signed),
+    )
 
 
 class PriceChecker:
@@ -95,10 +162,9 @@ class PriceChecker:
         if unknown := self._list_unknown(pairs):
             raise ClientError("unknown_pair", f"the network has no pair {', '.join(unknown[:10])}")
 
-    async def verify(self, price: Price) -> CurrentPrice:
-        """Verify a price, refreshing the epochs first if necessary. Raises UnprovenError."""
+    async def admit(self, report: Report) -> Document:
+        """Return a current report's epoch, after a refresh if necessary. Raises UnprovenError."""
         await self.epochs.ensure_fresh()
-        report = price.report
         if report.epoch not in self.epochs.chain.book:
             await self.epochs.refresh()
         if report.epoch not in self.epochs.chain.book:
@@ -106,25 +172,16 @@ class PriceChecker:
                 "epoch_untrusted",
                 f"no signed handover leads from the trusted epoch to 0x{report.epoch.hex()}",
             )
-        document = self._find(report.epoch, report.round)
-        signers = verify_price(price, document)
-        signed = {parse_address(one): bytes.fromhex(text[2:]) for one, text in price.signatures}
-        return CurrentPrice(
-            pair=price.pair,
-            price=Decimal(format_price(price.price)),
-            time=datetime.fromtimestamp(report.round, UTC),
-            round=report.round,
-            epoch=format_hash(document),
-            signers=tuple(map(format_address, signers)),
-            calldata=encode_update(document, [price], signed),
-        )
+        book = self.epochs.chain.book
+        return book.find_current(report.epoch, report.round, time.time(), self.max_age_s)
 
-    def recheck(self, price: CurrentPrice) -> None:
-        """Check that a price verified earlier is still current. Raises UnprovenError."""
-        self._find(parse_hash(price.epoch), price.round)
+    def recheck(self, price: CurrentPrice, book: EpochBook | None = None) -> None:
+        """Check that a price verified earlier is still current. Raises UnprovenError.
 
-    def _find(self, epoch: bytes, round_: int) -> Document:
-        return self.epochs.chain.book.find_current(epoch, round_, time.time(), self.max_age_s)
+        Threads other than the event loop's must pass a `book`.
+        """
+        book = book or self.epochs.chain.book
+        book.find_current(parse_hash(price.epoch), price.round, time.time(), self.max_age_s)
 
     def _list_unknown(self, pairs: frozenset[str]) -> list[str]:
         live = self.epochs.chain.list_live(time.time())

@@ -5,14 +5,24 @@ from __future__ import annotations
 import asyncio
 import random
 import time
-from collections.abc import Sequence
+from collections import OrderedDict
+from collections.abc import Iterator, Sequence
 from contextlib import aclosing, suppress
 from typing import Final
 
 from gossip_price.client.errors import ClientError, NodeError
 from gossip_price.client.node import Node, summarize
-from gossip_price.client.prices import CurrentPrice, PriceChecker, read_prices
-from gossip_price.core.epoch_book import AGE_MARGIN_S
+from gossip_price.client.prices import (
+    CurrentPrice,
+    PriceChecker,
+    list_prices,
+    peek_round,
+    prove,
+    read_price,
+    skim_rounds,
+)
+from gossip_price.core.epoch_book import AGE_MARGIN_S, EpochBook
+from gossip_price.core.types import Report
 from gossip_price.readmodel.horizon import is_ahead
 from gossip_price.verifier import UnprovenError
 
@@ -37,7 +47,7 @@ class Subscription:
         self._pairs = pairs
         self._rounds = dict.fromkeys(pairs, -1)
         #: Only each pair's newest price waits for a slow reader.
-        self._unread: dict[str, tuple[Node, CurrentPrice]] = {}
+        self._unread: OrderedDict[str, tuple[Node, CurrentPrice]] = OrderedDict()
         self._arrived = asyncio.Event()
         self._arrived_at = time.monotonic()
         self._failures: dict[Node, UnprovenError] = {}
@@ -63,12 +73,7 @@ class Subscription:
                     raise
                 continue  # the tracker limits the rate of these retries
             while self._unread:
-                node, price = self._unread.pop(next(iter(self._unread)))
-                try:
-                    self._checker.recheck(price)
-                except UnprovenError as error:
-                    self._failures[node] = error
-                else:
+                if price := self._pop():
                     return price
             if self._is_overdue():
                 silent = dict.fromkeys(self._nodes, NodeError("it sent no newer price"))
@@ -78,6 +83,27 @@ class Subscription:
                 async with asyncio.timeout(_CHECK_S):
                     await self._arrived.wait()
         return None
+
+    def take_ready(self) -> Iterator[CurrentPrice]:
+        """Yield what `take` would return, for as long as that needs no help from the event loop.
+
+        Another thread may iterate between calls of `take`. Each price stays in `_unread` until it
+        is yielded and is checked only then, so it is never outdated, too old or revoked.
+        """
+        epochs = self._checker.epochs
+        while self._unread and not self._is_closed and (book := epochs.get_fresh_book()):
+            if price := self._pop(book):
+                yield price
+
+    def _pop(self, book: EpochBook | None = None) -> CurrentPrice | None:
+        """Remove the first unread price, and return it if it is still current."""
+        _, (node, price) = self._unread.popitem(last=False)
+        try:
+            self._checker.recheck(price, book)
+        except UnprovenError as error:
+            self._failures[node] = error
+            return None
+        return price
 
     async def _prepare(self) -> None:
         if not self._tasks:
@@ -147,23 +173,38 @@ class Subscription:
         for half in halves:
             await self._poll(node, half)
 
-    def _is_newer(self, pair: str, round_: int) -> bool:
+    def _is_newer(self, pair: str, round_: float) -> bool:
         """Return whether a round follows the pair's last, or a clock correction voided that one."""
         last = self._rounds[pair]
         return round_ > last or is_ahead(last, time.time())
 
     async def _accept(self, node: Node, body: bytes) -> None:
-        refused = set()
-        for given in read_prices(body):
-            if given.pair not in self._pairs:
-                raise NodeError("it sent a pair that was not requested")
-            if not self._is_newer(given.pair, given.report.round) or given.report in refused:
+        rounds = skim_rounds(body)
+        if rounds and all(one in self._pairs and not self._is_newer(one, at) for one, at in rounds):
+            return  # another node was faster
+        listed = list_prices(body)
+        if not listed.keys() <= self._pairs:
+            raise NodeError("it sent a pair that was not requested")
+        refused: set[Report] = set()
+        admitted = None
+        for pair, item in listed.items():
+            if not self._is_newer(pair, peek_round(item)):
                 continue
             try:
-                price = await self._checker.verify(given)
+                given = read_price(item)
+                if given.report in refused:
+                    continue
+                if admitted != (given.report, given.signatures):
+                    if admitted:  # other signatures cost time, so other nodes go first
+                        await asyncio.sleep(0)
+                    refused.add(given.report)
+                    document = await self._checker.admit(given.report)
+                    refused.remove(given.report)
+                    admitted = (given.report, given.signatures)
+                price = prove(given, document)
             except UnprovenError as error:
                 self._failures[node] = error
-                refused.add(given.report)
+                admitted = None  # the epochs can change during the pause
                 await asyncio.sleep(PAUSE_S)
                 continue
             self._failures.pop(node, None)
@@ -172,4 +213,3 @@ class Subscription:
                 self._unread[price.pair] = (node, price)
                 self._arrived_at = time.monotonic()
                 self._arrived.set()
-            await asyncio.sleep(0)

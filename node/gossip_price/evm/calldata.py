@@ -5,7 +5,7 @@ Each signature costs gas, so a call includes only as many as the epoch's quorum 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 from gossip_price.core.merkle import pad_pair
@@ -34,11 +34,25 @@ def encode_update(
     """
     listed = tuple(prices)
     (report,) = {one.report for one in listed}
-    encoded = (
-        join(int.from_bytes(pad_pair(one.pair)), one.price, list_words(one.proof)) for one in listed
-    )
-    signed = _encode_signed(document, signatures)
-    return _UPDATE + join(encode_terms(document), report.round, _list(encoded), signed)
+    return prepare_update(document, report.round, signatures)(listed)
+
+
+def prepare_update(
+    document: Document, round_: int, signatures: Signatures
+) -> Callable[[Iterable[Price | StoredRow]], bytes]:
+    """Return `encode_update` for the prices of one report, whose shared parts are encoded once."""
+    terms, signed = encode_terms(document), _encode_signed(document, signatures)
+
+    def encode(prices: Iterable[Price | StoredRow]) -> bytes:
+        return _UPDATE + join(terms, round_, _list(map(_encode_price, prices)), signed)
+
+    return encode
+
+
+def _encode_price(price: Price | StoredRow) -> bytes:
+    """Encode a (pair, price, proof) tuple, in which the proof follows three words."""
+    words = map(_word, (price.price, 3 * 32, len(price.proof)))
+    return b"".join([pad_pair(price.pair), *words, *price.proof])
 
 
 def encode_follow(document: Document, following: Document, signatures: Signatures) -> bytes:

@@ -83,17 +83,21 @@ def ask_command(question: Question, directory: Path) -> str:
 
 
 def ask_javascript(questions: Sequence[Question], directory: Path) -> list[str]:
-    """Ask a copy of verify.js that has only the files that docs/verification.md lists."""
+    answers: list[str] = run_javascript(_SCRIPT, questions, directory)
+    return answers
+
+
+def run_javascript(script: str, given: Any, directory: Path) -> Any:
+    """Run a script from JSON to JSON, beside the files that docs/verification.md lists."""
     for path in _STATIC.glob("verify*.js"):
         shutil.copy(path, directory)
     for path in _STATIC.glob("vendor/noble-*"):
         shutil.copytree(path, directory / "vendor" / path.name)
     (directory / "package.json").write_text('{"type": "module"}')
-    (directory / "ask.js").write_text(_SCRIPT)
+    (directory / "ask.js").write_text(script)
     # `make test` does not require Node.js, but the browser tests' driver includes it.
     node = shutil.which("node") or Path(playwright.__file__).parent / "driver" / "node"
     output = subprocess.check_output(
-        [node, "ask.js"], input=json.dumps(questions), cwd=directory, text=True
+        [node, "ask.js"], input=json.dumps(given), cwd=directory, text=True
     )
-    answers: list[str] = json.loads(output)
-    return answers
+    return json.loads(output)

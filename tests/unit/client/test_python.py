@@ -5,11 +5,12 @@ import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
 
 import pytest
 
-from gossip_price.client import AsyncClient, Client
-from support.client.scripted_nodes import get_hash
+from gossip_price.client import AsyncClient, Client, prices
+from support.client.scripted_nodes import PAIRS, follow, get_hash, list_epochs, sign_prices
 from support.project.dependencies import map_modules, resolve
 
 
@@ -54,3 +55,31 @@ async def test_closing_ends_an_asynchronous_stream(honest, way):
         stream = client.stream("ETH-USD")
         await anext(stream)
     assert [price async for price in stream] == []
+
+
+def test_waiting_price_is_dropped_when_its_epoch_is_revoked(connect, honest, way, now):
+    client = connect(honest)
+    stream = client.stream(*PAIRS)
+    assert next(stream).pair == "BTC-USD"
+    following = follow(way[-1], now - 2)
+    honest.epochs, honest.prices = list_epochs(*way, following), sign_prices(following, now - 2)
+    client.latest("ETH-USD")
+    honest.publish(honest.prices[:1])
+    assert next(stream).epoch == get_hash(following)
+
+
+def test_waiting_price_is_dropped_when_it_becomes_too_old(connect, honest, way, now, monkeypatch):
+    """Only the age changes here: the epochs stay fresh."""
+    stream = connect(honest).stream(*PAIRS)
+    assert next(stream).pair == "BTC-USD"
+    monkeypatch.setattr(prices, "time", SimpleNamespace(time=lambda: now + 100))
+    honest.publish(sign_prices(way[-1], now + 100)[:1])
+    assert next(stream).round == now + 100
+
+
+def test_waiting_price_needs_fresh_epochs(connect, honest, advance):
+    client = connect(honest)
+    stream = client.stream(*PAIRS)
+    next(stream)
+    advance(client, 11)
+    assert (next(stream).pair, honest.requests["epochs"]) == ("ETH-USD", 2)

@@ -80,12 +80,12 @@ def test_link_from_a_later_node_completes_an_earlier_list(connect, serve, honest
     assert connect(honest, forger).latest("ETH-USD").epoch == get_hash(way[-1])
 
 
-def test_oversized_document_is_refused(connect, honest, way, now, js_directory):
+def test_oversized_document_is_refused(connect, honest, way, now):
     listed = list_epochs(*way, follow(way[-1], now + 3600))
     huge = {"hash": "0x" + "1" * 64, "document": way[-1].document.to_mapping()}
     huge["document"] |= {"previous": get_hash(way[-1]), "pairs": ["A" * 2_000_000]}
     honest.epochs = [*listed[:-1], huge]
-    with pytest.raises(ClientError, match="characters" if js_directory else "invalid epoch list"):
+    with pytest.raises(ClientError, match="invalid list of epochs"):
         connect(honest).latest("ETH-USD")
 
 

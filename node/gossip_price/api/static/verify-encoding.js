@@ -1,4 +1,5 @@
-// The digests, hashes and signatures of docs/protocol.md, and the canonical epoch document.
+// The digests, hashes and signatures of docs/protocol.md, the canonical epoch document, and the
+// checks of VERIFY-2 that verify.js and the client share. A failed check throws Unproven.
 
 import { secp256k1 } from "./vendor/noble-curves/secp256k1.js";
 import { keccak_256 } from "./vendor/noble-hashes/sha3.js";
@@ -12,9 +13,12 @@ const HANDOVER_TYPE =
 const DOMAIN_TYPE = "EIP712Domain(string name,string version,bytes32 salt)";
 export const HASH = /^0x[0-9a-f]{64}$/;
 export const ADDRESS = /^0x[0-9a-fA-F]{40}$/;
-const SIGNATURE = /^0x[0-9a-f]{130}$/;
+export const SIGNATURE = /^0x[0-9a-f]{130}$/;
 /** A decimal price. The signed value is at most 2^96 - 1, in units of 10^-18. */
 export const PRICE = /^(\d{1,11})(?:\.(\d{1,18}))?$/;
+const PRICE_MAX = 2n ** 96n - 1n;
+/** The supported protocol versions. They differ only in the pair names that they allow. */
+const PROTOCOLS = [1, 2];
 const HALF_ORDER = secp256k1.Point.Fn.ORDER / 2n;
 
 const keccakText = (text) => keccak_256(utf8ToBytes(text));
@@ -64,12 +68,13 @@ export function computeLeaf(pair, price) {
   return keccak_256(keccak_256(concatBytes(name, word(price))));
 }
 
-/** Return the Merkle root for `leaf` and `proof`. Each pair of hashes is sorted before hashing. */
+/** Return the parent of two Merkle nodes, given in hex and in any order. */
+export const hashPair = (one, other) =>
+  keccak_256(fromHex(one < other ? one + other.slice(2) : other + one.slice(2)));
+
+/** Return the Merkle root for `leaf` and `proof`. */
 export function computeRoot(leaf, proof) {
-  return proof.reduce((node, sibling) => {
-    const [first, second] = [toHex(node), sibling].sort();
-    return keccak_256(concatBytes(fromHex(first), fromHex(second)));
-  }, leaf);
+  return proof.reduce((node, sibling) => hashPair(toHex(node), sibling), leaf);
 }
 
 /** Return a price's id, which is the hash of its report id and Merkle leaf. */
@@ -143,4 +148,66 @@ export function verifySignature(digest, signer, signature) {
       `the signature of ${signer} does not match this content and signer`,
     );
   return address;
+}
+
+export function checkProtocol({ epoch, protocol }) {
+  if (!PROTOCOLS.includes(protocol))
+    throw new Unproven(
+      "unknown_protocol",
+      `epoch ${epoch} uses protocol ${protocol}, which this verifier does not support; upgrade it`,
+    );
+}
+
+/** Check that the report and the pair belong to this epoch. */
+export function checkReport({ report, document, pair }) {
+  if (report.round % document.interval !== 0)
+    throw new Unproven(
+      "round_misaligned",
+      `round ${report.round} is not a multiple of the ${document.interval} s interval`,
+    );
+  if (report.round < document.start)
+    throw new Unproven("epoch_not_started", `round ${report.round} is before the epoch's start`);
+  if (!document.pairs.includes(pair))
+    throw new Unproven("unknown_pair", `epoch ${document.epoch} has no pair ${pair}`);
+}
+
+export const isInRange = (amount) => amount >= 1n && amount <= PRICE_MAX;
+
+/** Check the `amount` of a price that was given as `written`. */
+export function checkRange(amount, written) {
+  if (!isInRange(amount))
+    throw new Unproven(
+      "price_range",
+      `price ${written} is outside 1 to 2^96 - 1 (units of 10^-18)`,
+    );
+}
+
+export const makeRootError = (root, { prices }) =>
+  new Unproven("wrong_root", `the price and its proof lead to ${root}, the report has ${prices}`);
+
+export function checkId(claimed, digest, leaf) {
+  const id = toHex(computePriceId(digest, leaf));
+  if (claimed !== id)
+    throw new Unproven("wrong_id", `the id does not match the content; expected ${id}`);
+}
+
+/** Return the signers, which must be a quorum. `verify` returns the signer of one signature. */
+export function verifyQuorum(document, signatures, verify) {
+  const members = new Set(document.members.map(({ address }) => address));
+  const signers = [];
+  for (const one of signatures) {
+    const address = verify(one);
+    if (!members.has(address))
+      throw new Unproven("unknown_signer", `${address} is not a member of epoch ${document.epoch}`);
+    if (signers.includes(address))
+      throw new Unproven("repeated_signer", `${address} appears more than once`);
+    signers.push(address);
+  }
+  if (signers.length < document.minimumSigners) {
+    throw new Unproven(
+      "few_signers",
+      `${signers.length} members signed, epoch ${document.epoch} needs ${document.minimumSigners}`,
+    );
+  }
+  return signers;
 }

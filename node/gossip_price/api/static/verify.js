@@ -6,17 +6,23 @@ import {
   DOCUMENT_FIELDS,
   HASH,
   PRICE,
+  checkId,
+  checkProtocol,
+  checkRange,
+  checkReport,
   computeId,
   computeLeaf,
-  computePriceId,
   computeRoot,
   formatAddress,
   fromHex,
   hashCanonical,
+  isInRange,
+  makeRootError,
   parsePrice,
   readDocument,
   readSignatures,
   toHex,
+  verifyQuorum,
   verifySignature,
 } from "./verify-encoding.js";
 import { openBook } from "./verify-epochs.js";
@@ -47,9 +53,6 @@ export { Undecided, Unproven };
 
 /** Start of the year 10000 in Unix seconds. RFC 3339 cannot represent later times. */
 const TIMESTAMP_END_S = 253_402_300_800;
-const PRICE_MAX = 2n ** 96n - 1n;
-/** The supported protocol versions. They differ only in the pair names that they allow. */
-const PROTOCOLS = [1, 2];
 /** Maximum length of a Merkle proof, which is enough for 50,000 pairs. */
 const PROOF_HASHES_MAX = 16;
 
@@ -173,25 +176,10 @@ function prove(given, trusted, epochs, current) {
   checkReport(price);
   const { leaf, roundedPrice } = checkAmount(price);
   const digest = computeId(report, networkId);
-  const id = toHex(computePriceId(digest, leaf));
-  if (price.id !== id)
-    throw new Unproven("wrong_id", `the id does not match the content; expected ${id}`);
-  const members = new Set(document.members.map(({ address }) => address));
-  const signers = [];
-  for (const { signer, signature } of signatures) {
-    const address = verifySignature(digest, signer, signature);
-    if (!members.has(address))
-      throw new Unproven("unknown_signer", `${address} is not a member of epoch ${document.epoch}`);
-    if (signers.includes(address))
-      throw new Unproven("repeated_signer", `${address} appears more than once`);
-    signers.push(address);
-  }
-  if (signers.length < document.minimumSigners) {
-    throw new Unproven(
-      "few_signers",
-      `${signers.length} members signed, epoch ${document.epoch} needs ${document.minimumSigners}`,
-    );
-  }
+  checkId(price.id, digest, leaf);
+  const signers = verifyQuorum(document, signatures, (one) =>
+    verifySignature(digest, one.signer, one.signature),
+  );
   // Last, so that lost information never hides an invalid signature.
   if (roundedPrice || unclearTime) throw roundedPrice ?? unclearTime;
   if (current) book.checkCurrent(report, current);
@@ -243,15 +231,11 @@ const isCount = (value) => Number.isSafeInteger(value) && value >= 0;
 
 /** Check the protocol version and the epoch parameters that the proof's safety depends on. */
 function checkDocument(document) {
-  const { epoch, members, minimumSigners, faulty, interval, protocol } = document;
+  const { epoch, members, minimumSigners, faulty, interval } = document;
   const fail = (detail) => {
     throw new Unproven("document_invalid", `epoch ${epoch}: ${detail}`);
   };
-  if (!PROTOCOLS.includes(protocol))
-    throw new Unproven(
-      "unknown_protocol",
-      `epoch ${epoch} uses protocol ${protocol}, which this verifier does not support; upgrade it`,
-    );
+  checkProtocol(document);
   if (![epoch, minimumSigners, faulty, interval, document.start].every(isCount) || interval < 1)
     fail("numeric fields must be non-negative integers, and interval must be at least 1");
   if (minimumSigners < 1 || minimumSigners > members.length)
@@ -270,25 +254,11 @@ function checkDocument(document) {
   if (new Set(addresses).size !== addresses.length) fail("a member is listed more than once");
 }
 
-/** Check that the report and the pair belong to this epoch. */
-function checkReport({ report, document, pair }) {
-  if (report.round % document.interval !== 0)
-    throw new Unproven(
-      "round_misaligned",
-      `round ${report.round} is not a multiple of the ${document.interval} s interval`,
-    );
-  if (report.round < document.start)
-    throw new Unproven("epoch_not_started", `round ${report.round} is before the epoch's start`);
-  if (!document.pairs.includes(pair))
-    throw new Unproven("unknown_pair", `epoch ${document.epoch} has no pair ${pair}`);
-}
-
 /**
  * Check the price's Merkle proof and return {leaf}. If the price is a floating-point approximation
  * of the signed price, return the signed price's leaf and a `roundedPrice` error to throw later.
  */
 function checkAmount({ report, pair, price, proof, observed }) {
-  const isInRange = (amount) => amount >= 1n && amount <= PRICE_MAX;
   const getRoot = (amount) => toHex(computeRoot(computeLeaf(pair, amount), proof ?? []));
   const isSigned = (amount) => isInRange(amount) && getRoot(amount) === report.prices;
   const given = parsePrice(readDecimal(price));
@@ -307,12 +277,8 @@ function checkAmount({ report, pair, price, proof, observed }) {
     if (exact === null) throw roundedPrice;
     return { leaf: computeLeaf(pair, median), roundedPrice };
   }
-  if (!isInRange(given))
-    throw new Unproven("price_range", `price ${price} is outside 1 to 2^96 - 1 (units of 10^-18)`);
-  throw new Unproven(
-    "wrong_root",
-    `the price and its proof lead to ${getRoot(given)}, the report has ${report.prices}`,
-  );
+  checkRange(given, price);
+  throw makeRootError(getRoot(given), report);
 }
 
 /** Return the median of the observations, which are not verified, or 0 if there are none. */

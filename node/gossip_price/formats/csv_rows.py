@@ -6,8 +6,9 @@ import csv
 import io
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
-from typing import Any, BinaryIO, Final
+from itertools import chain, islice
+from operator import itemgetter
+from typing import BinaryIO, Final
 
 from gossip_price.formats.export_rows import COLUMNS, Cells, ExportError, find_columns
 from gossip_price.formats.json_values import ENTRIES_MAX
@@ -34,16 +35,19 @@ _EMPTY: Final = frozenset({"", "NA", "NaN", "nan", "NULL", "null", "None", r"\N"
 
 def write_csv(file: BinaryIO, columns: Sequence[str], rows: Iterable[Cells]) -> None:
     """Write a header and `rows`."""
+    lines = map(_format_line, chain([tuple(columns)], rows))
+    while batch := "".join(islice(lines, 100)):
+        file.write(batch.encode())
+
+
+def _format_line(row: Cells) -> str:
+    line = ",".join(["" if cell is None else f"{cell}" for cell in row])
+    # The csv module is slow on long cells. Only the JSON in `epochs` needs it, and that has quotes.
+    if '"' not in line:
+        return line + "\n"
     text = io.StringIO()
-    writer = csv.writer(text, lineterminator="\n")
-    rows, batch = iter(rows), [tuple[Any, ...](columns)]
-    batch += islice(rows, 100)
-    while batch:
-        writer.writerows(batch)
-        file.write(text.getvalue().encode())
-        text.seek(0)
-        text.truncate()
-        batch = list(islice(rows, 100))
+    csv.writer(text, lineterminator="\n").writerow(row)
+    return text.getvalue()
 
 
 def find_header(start: str) -> tuple[int, str] | None:
@@ -55,42 +59,63 @@ def find_header(start: str) -> tuple[int, str] | None:
     return None
 
 
-def read_csv(
-    chunks: Iterator[str], skipped: int, delimiter: str
-) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield each row's location and known columns. Raises ExportError."""
-    csv.field_size_limit(ROW_CHARS_MAX)
-    lines = _Lines(chunks, delimiter)
-    reader = csv.reader(islice(lines, skipped, None), delimiter=delimiter, skipinitialspace=True)
-    line = skipped + 1
-    try:
-        header = next(reader)
-        places = find_columns(tuple(header))
-        line = skipped + reader.line_num + 1
-        for cells in reader:
-            if cells != header and any(map(str.strip, cells)):
-                yield f"line {line}", _to_row(cells, len(header), places, delimiter)
-            lines.row_chars = lines.row_delimiters = 0
-            line = skipped + reader.line_num + 1
-    except (csv.Error, PriceFormatError) as error:
-        raise ExportError(f"line {line}: {error}") from error
+class CsvTable:
+    """The rows of a CSV export. Construction and iteration raise ExportError."""
 
+    def __init__(self, chunks: Iterator[str], skipped: int, delimiter: str) -> None:
+        csv.field_size_limit(ROW_CHARS_MAX)
+        self._delimiter = delimiter
+        self._lines = _Lines(chunks, delimiter)
+        self._rest = islice(self._lines, skipped, None)
+        try:
+            self._header = self._split(next(self._rest))
+            #: The position of each known column.
+            self.places = find_columns(tuple(self._header))
+        except (csv.Error, PriceFormatError) as error:
+            raise ExportError(f"line {skipped + 1}: {error}") from error
 
-def _to_row(cells: list[str], width: int, places: dict[str, int], delimiter: str) -> dict[str, Any]:
-    # Some tools omit empty cells at the end of a row, and most rows have no epochs.
-    needed = 1 + max(place for name, place in places.items() if name != "epochs")
-    if len(cells) < needed or any(map(str.strip, cells[width:])):
-        raise PriceFormatError(
-            f"the row has {len(cells)} cells and the header {width}; check that the file is"
-            " complete and has nothing below its rows"
-        )
-    cells += [""] * (width - len(cells))
-    row = {name: cells[place].strip() for name, place in places.items()}
-    row |= {name: "" for name in ("root", "proof", "epochs") if row.get(name) in _EMPTY}
-    for name in ("price", "round"):
-        if name in row:
-            row[name] = _normalize_number(row[name], delimiter)
-    return row
+    def __iter__(self) -> Iterator[tuple[str, list[str], int]]:
+        """Yield each row's location, cells and number of characters."""
+        lines, header = self._lines, self._header
+        line = lines.count + 1
+        try:
+            for cells in map(self._split, self._rest):
+                if cells != header and any(cells):
+                    if len(cells) != len(header):
+                        self._fill(cells)
+                    yield f"line {line}", cells, lines.row_chars
+                lines.row_chars = lines.row_delimiters = 0
+                line = lines.count + 1
+        except (csv.Error, PriceFormatError) as error:
+            raise ExportError(f"line {line}: {error}") from error
+
+    def read_column(self, name: str, rows: Iterable[list[str]]) -> list[str]:
+        """Return a known column of `rows`, with numbers and missing values normalised."""
+        cells = list(map(itemgetter(self.places[name]), rows))
+        if name in ("root", "proof", "epochs"):
+            return ["" if cell in _EMPTY else cell for cell in cells]
+        if name in ("price", "round"):
+            return [_normalize_number(cell, self._delimiter) for cell in cells]
+        return cells
+
+    def _split(self, line: str) -> list[str]:
+        if '"' in line:  # a quoted cell may continue in the next lines
+            lines = chain([line], self._rest)
+            cells = next(csv.reader(lines, delimiter=self._delimiter, skipinitialspace=True))
+        else:  # the csv module would take five times as long
+            cells = line.split(self._delimiter)
+        return list(map(str.strip, cells))
+
+    def _fill(self, cells: list[str]) -> None:
+        # Some tools omit empty cells at the end of a row, and most rows have no epochs.
+        width = len(self._header)
+        needed = 1 + max(place for name, place in self.places.items() if name != "epochs")
+        if len(cells) < needed or any(cells[width:]):
+            raise PriceFormatError(
+                f"the row has {len(cells)} cells and the header {width}; check that the file is"
+                " complete and has nothing below its rows"
+            )
+        cells += [""] * (width - len(cells))
 
 
 def _normalize_number(text: str, delimiter: str) -> str:
@@ -110,23 +135,24 @@ class _Lines:
     def __init__(self, chunks: Iterator[str], delimiter: str) -> None:
         self._chunks = chunks
         self._delimiter = delimiter
-        self.row_chars = self.row_delimiters = 0
+        self.count = self.row_chars = self.row_delimiters = 0
 
     def __iter__(self) -> Iterator[str]:
         parts: list[str] = []
         for chunk in self._chunks:
-            *ended, rest = chunk.split("\n")
-            for part in ended:
-                self._count(part)
+            start = 0
+            while end := chunk.find("\n", start) + 1:
+                parts.append(self._measure(chunk[start:end]))
+                self.count += 1
                 # Concatenated files keep their byte order marks.
-                yield "".join([*parts, part, "\n"]).lstrip("\ufeff")
+                yield "".join(parts).lstrip("\ufeff")
                 parts.clear()
-            self._count(rest)
-            parts.append(rest)
+                start = end
+            parts.append(self._measure(chunk[start:]))
         yield "".join(parts).removesuffix("\x1a")  # `copy a+b` appends Ctrl-Z
 
-    def _count(self, part: str) -> None:
-        self.row_chars += len(part) + 1
+    def _measure(self, part: str) -> str:
+        self.row_chars += len(part)
         if self.row_chars > ROW_CHARS_MAX:
             raise PriceFormatError(
                 f"the row is larger than the limit of {format_size(ROW_CHARS_MAX)}; check for an"
@@ -138,3 +164,4 @@ class _Lines:
                 f"the row exceeds the limit of {ROW_DELIMITERS_MAX:,} delimiters; check that it is"
                 " the right file"
             )
+        return part

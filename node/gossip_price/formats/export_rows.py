@@ -12,7 +12,7 @@ from contextlib import suppress
 from decimal import Decimal
 from functools import lru_cache
 from itertools import chain, pairwise
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple, NoReturn, TypeVar
 
 import msgspec
 
@@ -42,7 +42,7 @@ from gossip_price.formats.json_values import (
 )
 from gossip_price.formats.price_json import PROOF_HASHES_MAX, PriceFormatError
 from gossip_price.legacy.documents import Format1Document, is_format1
-from gossip_price.legacy.prices import Format1Price, decode_report
+from gossip_price.legacy.prices import Format1Price, Format1Report, decode_report
 from gossip_price.legacy.trust import Epochs
 from gossip_price.network.document import INTEGER_MAX, PAIR_PATTERN, Document
 from gossip_price.network.keys import format_address
@@ -51,6 +51,9 @@ VALUE_COLUMNS: Final = ("time", "pair", "price")
 COLUMNS: Final = (
     *VALUE_COLUMNS, "round", "id", "signed", "epoch", "root", "proof", "signatures", "epochs"
 )  # fmt: skip
+#: The columns in which the rows of one report differ, and those that they share.
+PRICE_COLUMNS: Final[tuple[str, ...]] = ("pair", "price", "id", "signed", "proof")
+REPORT_COLUMNS: Final = tuple(name for name in COLUMNS if name not in PRICE_COLUMNS)
 #: Excel truncates a cell after 32,767 characters.
 CELL_CHARS_MAX: Final = 32_000
 #: The most text that is spent on repeating the epochs for each pair.
@@ -89,23 +92,30 @@ def make_values(round_: int, pair: str, amount: int) -> Cells:
 
 def make_cells(price: Price | Format1Price) -> Cells:
     """Return every column of a verified price except `epochs`."""
-    pair, amount = get_value(price)
     if isinstance(price, Format1Price):
-        root, proof = None, "0x" + price.report.encode().hex()
+        proof = "0x" + price.report.encode().hex()
     else:
-        root = "0x" + price.report.prices.hex()
         proof = " ".join(["0x" + one.hex() for one in price.proof])
-    values = make_values(price.report.round, pair, amount)
-    return (
-        *values,
-        price.report.round,
-        "0x" + price.id.hex(),
-        f"{pair} {values[2]}",
-        "0x" + price.report.epoch.hex(),
-        root,
-        proof or None,
-        _format_signatures(tuple(price.signatures)),
-    )
+    prices = [(price.id, *get_value(price), proof)]
+    return make_report_cells(price.report, price.signatures, prices)[0]
+
+
+def make_report_cells(
+    report: Report | Format1Report,
+    signatures: Signatures,
+    prices: Iterable[tuple[bytes, str, int, str]],
+) -> list[Cells]:
+    """Return `make_cells` for prices of one report, each given as id, pair, amount and proof."""
+    round_, epoch = report.round, "0x" + report.epoch.hex()
+    root = "0x" + report.prices.hex() if isinstance(report, Report) else None
+    time, signers = _format_time(round_), _format_signatures(tuple(signatures))
+    return [
+        (
+            time, pair, (text := format_price(amount)), round_, "0x" + id_.hex(), f"{pair} {text}",
+            epoch, root, proof or None, signers,
+        )
+        for id_, pair, amount, proof in prices
+    ]  # fmt: skip
 
 
 def get_value(price: Price | Format1Price) -> tuple[str, int]:
@@ -232,8 +242,8 @@ def check_shown(row: GivenRow) -> None:
     wrong_time = f"time is {show(time)}, the round began at {_format_time(round_)}"
     if is_time is False:
         raise UnprovenError("wrong_time", wrong_time)
-    if shown["price"] != exact:
-        _check_amount(shown["price"], Decimal(exact))
+    if not is_amount(shown["price"], exact):
+        _refuse_amount(shown["price"], Decimal(exact))
     if is_time is None:
         raise UndecidedError(
             "unclear_time",
@@ -241,16 +251,24 @@ def check_shown(row: GivenRow) -> None:
         )
 
 
-def _check_amount(written: Any, exact: Decimal) -> None:
+def is_amount(written: Any, exact: str) -> bool:
+    """Return whether a `price` cell has the value of the decimal `exact`, in any notation."""
+    return written == exact or _read_amount(written) == Decimal(exact)
+
+
+def _read_amount(written: Any) -> Decimal | None:
+    try:
+        return read_decimal(written.strip() if isinstance(written, str) else written)
+    except ValueError:
+        return None
+
+
+def _refuse_amount(written: Any, exact: Decimal) -> NoReturn:
     mismatch = UnprovenError(
         "column_mismatch", f"price is {show(written)}, but {exact:f} was signed"
     )
-    try:
-        amount = read_decimal(written.strip() if isinstance(written, str) else written)
-    except ValueError:
-        raise mismatch from None
-    if amount == exact:
-        return
+    if (amount := _read_amount(written)) is None:
+        raise mismatch
     # pandas parses 17 digits including leading zeros, and writes ten decimal places to JSON.
     is_float = abs(amount - exact) < max(exact.scaleb(-14), Decimal("1e-16"))
     step = Decimal(1).scaleb(int(amount.as_tuple().exponent))

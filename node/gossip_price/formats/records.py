@@ -1,7 +1,7 @@
 """Read the records of any input of `verify`: API prices in JSON, or an export in any format.
 
-The format is detected from the content. Records are only split here, so that other processes can
-parse them.
+The format is detected from the content. Records are only split and grouped here, so that other
+processes can parse them.
 """
 
 from __future__ import annotations
@@ -9,14 +9,21 @@ from __future__ import annotations
 import shutil
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from itertools import chain
+from operator import itemgetter
 from pathlib import Path
 from typing import Any, BinaryIO, Final, NamedTuple
 
-from gossip_price.formats.csv_rows import HEADER_CHARS_MAX, find_header, read_csv
-from gossip_price.formats.export_rows import ExportError, is_row, select_columns
+from gossip_price.formats.csv_rows import HEADER_CHARS_MAX, CsvTable, find_header
+from gossip_price.formats.export_rows import (
+    PRICE_COLUMNS,
+    REPORT_COLUMNS,
+    ExportError,
+    is_row,
+    select_columns,
+)
 from gossip_price.formats.parquet_input import read_parquet
 from gossip_price.formats.price_file import list_objects
 from gossip_price.formats.price_json import PriceFormatError
@@ -24,20 +31,38 @@ from gossip_price.user_files import format_size, open_stream
 
 #: The limit for each cell of an export except `epochs`. The signatures of 256 members take 45 KB.
 CELL_CHARS_MAX: Final = 128 << 10
+#: A record ends at this many rows or characters. A larger report becomes several records.
+RECORD_ROWS_MAX: Final = 4096
+RECORD_CHARS_MAX: Final = 8 << 20
 
 _PARQUET_MAGIC: Final = b"PAR1"
 
 
 class Record(NamedTuple):
-    """An API price or the known columns of an export's row, with its location in the input.
+    """An API price, or consecutive rows of an export that differ only in `PRICE_COLUMNS`.
 
-    `size` is roughly the number of characters that were read for it.
+    `place` is the location of the first price in the input, and `fields` are its fields or known
+    columns. `size` is roughly the number of characters that were read for the record.
     """
 
     place: str
     fields: dict[str, Any]
     is_row: bool
     size: int
+    #: The location of each row, and its cells in those `PRICE_COLUMNS` that the input has.
+    places: Sequence[str] = ()
+    columns: Mapping[str, Sequence[Any]] = {}
+
+    def split(self) -> Iterator[tuple[str, dict[str, Any]]]:
+        """Yield the location and the fields of each price."""
+        yield self.place, self.fields
+        for at in range(1, len(self.places)):
+            own = {name: cells[at] for name, cells in self.columns.items()}
+            yield self.places[at], self.fields | own
+
+
+#: A price's location, content and size, and what the rows of its report share (None if no row).
+_Entry = tuple[str, Any, int, object]
 
 
 @contextmanager
@@ -45,7 +70,7 @@ def open_records(name: str) -> Iterator[Iterator[Record]]:
     """Open a file, or standard input for `-`. Raises OSError and PriceFormatError."""
     with ExitStack() as stack:
         if file := _open_parquet(name, stack):
-            yield _to_records(stack.enter_context(closing(read_parquet(file))))
+            yield _read_parquet(stack.enter_context(closing(read_parquet(file))))
         else:
             yield _read_text(stack.enter_context(open_stream(name)))
 
@@ -78,28 +103,27 @@ def _read_text(chunks: Iterator[str]) -> Iterator[Record]:
             break
     header = None if is_json else find_header(start)
     chunks = chain([start], chunks)
-    return _to_records(read_csv(chunks, *header)) if header else _read_json(chunks)
+    if header:
+        return _read_csv(chunks, *header)
+    return map(_to_record, _group(_list_json(chunks)))
 
 
-def _to_records(rows: Iterator[tuple[str, dict[str, Any]]]) -> Iterator[Record]:
-    for place, row in rows:
-        size = sum(map(len, filter(None, row.values())))
-        if size > CELL_CHARS_MAX:
-            _check_cells(place, row)
-        yield Record(place, row, is_row=True, size=size)
+def _read_csv(chunks: Iterator[str], skipped: int, delimiter: str) -> Iterator[Record]:
+    table = CsvTable(chunks, skipped, delimiter)
+    share = itemgetter(*[at for name, at in table.places.items() if name in REPORT_COLUMNS])
+    for group in _group((place, cells, size, share(cells)) for place, cells, size in table):
+        yield _join_rows(group, table.places, table.read_column)
 
 
-def _check_cells(place: str, row: dict[str, Any]) -> None:
-    """Refuse oversized cells, which would otherwise be copied to workers and stay in caches."""
-    for name, cell in row.items():
-        if name != "epochs" and isinstance(cell, str) and len(cell) > CELL_CHARS_MAX:
-            raise ExportError(
-                f"{place}: {name} is larger than the limit of {format_size(CELL_CHARS_MAX)}; keep"
-                " this cell as it was exported"
-            )
+def _read_parquet(rows: Iterator[tuple[str, dict[str, Any]]]) -> Iterator[Record]:
+    entries = (
+        (place, row, sum(map(len, filter(None, row.values()))), [*map(row.get, REPORT_COLUMNS)])
+        for place, row in rows
+    )
+    return map(_to_record, _group(entries))
 
 
-def _read_json(chunks: Iterator[str]) -> Iterator[Record]:
+def _list_json(chunks: Iterator[str]) -> Iterator[_Entry]:
     size = 0
 
     def measure(chunk: str) -> str:
@@ -113,5 +137,63 @@ def _read_json(chunks: Iterator[str]) -> Iterator[Record]:
         except PriceFormatError as error:
             raise PriceFormatError(f"{place}: {error}") from error
         _check_cells(place, row or {})
-        yield Record(place, row or value, row is not None, size)
+        # Each line has its own columns, and values such as 1 and true compare equal.
+        shared = None if row is None else (*row, *map(_to_key, map(row.get, REPORT_COLUMNS)))
+        yield place, row or value, size, shared
         size = 0
+
+
+def _to_key(value: Any) -> object:
+    return value if isinstance(value, str) else [repr(value)]
+
+
+def _group(entries: Iterable[_Entry]) -> Iterator[list[_Entry]]:
+    """Group the consecutive rows of each report. An error follows the entries before it."""
+    group: list[_Entry] = []
+    key, total = None, 0
+    try:
+        for entry in entries:
+            _, _, size, shared = entry
+            is_alone = shared is None or size > CELL_CHARS_MAX
+            if group and (is_alone or shared != key):
+                yield group
+                group, total = [], 0
+            group.append(entry)
+            key, total = shared, total + size
+            if is_alone or len(group) >= RECORD_ROWS_MAX or total >= RECORD_CHARS_MAX:
+                yield group
+                group, total = [], 0
+    except Exception:
+        if group:
+            yield group
+        raise
+    if group:
+        yield group
+
+
+def _to_record(group: list[_Entry]) -> Record:
+    place, fields, size, shared = group[0]
+    if shared is None:
+        return Record(place, fields, is_row=False, size=size)
+    return _join_rows(group, fields, lambda name, rows: [row[name] for row in rows])
+
+
+def _join_rows(
+    group: list[_Entry], names: Iterable[str], read: Callable[[str, Sequence[Any]], list[Any]]
+) -> Record:
+    """Return the record of a group of rows. `read` returns a column of the given rows."""
+    places, rows, sizes, _ = zip(*group, strict=True)
+    fields = {name: read(name, rows[:1])[0] for name in names}
+    _check_cells(places[0], fields)  # a row that is large enough to fail is alone in its group
+    columns = {name: read(name, rows) for name in PRICE_COLUMNS if name in fields}
+    return Record(places[0], fields, is_row=True, size=sum(sizes), places=places, columns=columns)
+
+
+def _check_cells(place: str, row: dict[str, Any]) -> None:
+    """Refuse oversized cells, which would otherwise be copied to workers and stay in caches."""
+    for name, cell in row.items():
+        if name != "epochs" and isinstance(cell, str) and len(cell) > CELL_CHARS_MAX:
+            raise ExportError(
+                f"{place}: {name} is larger than the limit of {format_size(CELL_CHARS_MAX)}; keep"
+                " this cell as it was exported"
+            )

@@ -106,7 +106,7 @@ def test_most_compressible_export_is_within_the_expansion_limit(tmp_path, monkey
     with (path := tmp_path / "prices.parquet").open("wb") as file:
         write_parquet(file, COLUMNS, rows)
     with open_records(str(path)) as records:
-        assert sum(1 for _ in records) == len(rows)
+        assert sum(1 for record in records for _ in record.split()) == len(rows)
 
 
 def test_killed_parquet_decoder_is_not_the_end_of_the_file(tmp_path, capsys, monkeypatch):

@@ -200,7 +200,7 @@ class _Rows:
     ) -> Iterator[Cells]:
         """Yield each round's prices by pair, once even if both tiers have them."""
         for round_, group in groupby(self._keep_proven(outcomes), lambda one: one.round):
-            by_id = {id_: cells for proven in group for id_, cells in proven.rows}
+            by_id = {id_: cells for proven in group for id_, cells in proven.rows.items()}
             for _, cells in sorted(by_id.items(), key=lambda one: (one[1][1], one[0])):
                 yield cells
             self.count += len(by_id)

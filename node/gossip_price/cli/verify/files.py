@@ -11,6 +11,7 @@ from contextlib import ExitStack, closing, suppress
 from functools import lru_cache, partial
 from typing import Any, BinaryIO, Final
 
+from gossip_price.cli.verify.reports import match_report
 from gossip_price.cli.verify.result import (
     HISTORY_ONLY,
     Check,
@@ -30,9 +31,12 @@ from gossip_price.formats.price_json import GivenPrice, PriceFormatError, verify
 from gossip_price.formats.records import Record, open_records
 from gossip_price.legacy.prices import Format1Price, verify_format1
 from gossip_price.legacy.trust import AnyDocument, Epochs, MixedEpochBook
+from gossip_price.network.document import Document
 
 BATCH_ROWS: Final = 500
-_BATCH_CHARS: Final = 2 << 20
+_BATCH_CHARS: Final = 4 << 20
+#: This many rows of a report take about as long as a row on its own.
+_ROWS_PER_WEIGHT: Final = 10
 #: With --current, each price is held in memory until all epochs have been read.
 CURRENT_PRICES_MAX: Final = 100_000
 
@@ -103,7 +107,8 @@ def _record(
 
 
 def _weigh(item: _Item) -> int:
-    return 1 + item[0].size * BATCH_ROWS // _BATCH_CHARS
+    record, _ = item
+    return 1 + len(record.places) // _ROWS_PER_WEIGHT + record.size * BATCH_ROWS // _BATCH_CHARS
 
 
 class _FileEpochs:
@@ -184,25 +189,47 @@ def _get_epoch(record: Record) -> str:
 def _verify_batch(batch: list[_Item], since: int) -> list[Proven | Failure | PriceFormatError]:
     """Verify each record against its own epoch, trusted or not. Runs in a worker."""
     outcomes: list[Proven | Failure | PriceFormatError] = []
-    for record, document in batch:
-        given: _Given
-        try:
-            if record.is_row:
-                given = parse_object(record.place, record.fields, read_row)
-            else:
-                given = parse_object(record.place, record.fields, read_any_price)
-        except PriceFormatError as error:
-            return [*outcomes, error]
+    try:
+        for record, document in batch:
+            outcomes += _verify_record(record, document, since)
+    except PriceFormatError as error:
+        outcomes.append(error)
+    return outcomes
+
+
+def _verify_record(
+    record: Record, document: AnyDocument | None, since: int
+) -> Iterator[Proven | Failure]:
+    """Yield the outcome of each price, or one for a whole report. Raises PriceFormatError."""
+    book = _open_book(document)
+    given: _Given
+    for place, fields in record.split():
+        if record.is_row:
+            given = parse_object(place, fields, read_row)
+        else:
+            given = parse_object(place, fields, read_any_price)
         price = _get_price(given)
         if price.report.round < since:
             continue
         try:
-            signers = _verify(given, _open_book(document))
+            signers = _verify(given, book)
         except UnprovenError as error:
-            outcomes.append(Failure.from_error("0x" + price.id.hex(), error))
-        else:
-            outcomes.append(Proven(price.report.epoch, price.report.round, price.id, len(signers)))
-    return outcomes
+            yield Failure.from_error("0x" + price.id.hex(), error)
+            continue
+        proven = Proven(price.report.epoch, price.report.round, price.id, len(signers))
+        if fields is record.fields and (ids := _match_others(record, price, document)):
+            yield proven._replace(id=max(ids), prices=len(ids))
+            return
+        yield proven
+
+
+def _match_others(
+    record: Record, first: Price | Format1Price, document: AnyDocument | None
+) -> list[bytes] | None:
+    """Return the ids of a record's rows if they are the whole report of its proven first row."""
+    if len(record.places) > 1 and isinstance(first, Price) and isinstance(document, Document):
+        return match_report(record.columns, first.report, document)
+    return None
 
 
 def _get_price(given: _Given) -> Price | Format1Price:

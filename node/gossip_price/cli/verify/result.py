@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple, Self
 
@@ -56,14 +57,14 @@ class StopError(Exception):
 
 
 class Proven(NamedTuple):
-    """Prices of one report that passed verification. `rows` has their ids and exported cells."""
+    """Prices of one report that passed verification. `rows` has their exported cells by id."""
 
     epoch: bytes
     round: int
     id: bytes
     signers: int
     prices: int = 1
-    rows: tuple[tuple[bytes, Cells], ...] = ()
+    rows: Mapping[bytes, Cells] = {}
 
 
 class Failure(NamedTuple):

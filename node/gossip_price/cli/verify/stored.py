@@ -5,15 +5,21 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable
 from contextlib import closing
 from functools import partial
+from itertools import compress
 from typing import Final, Literal, NamedTuple
 
 from gossip_price.cli.verify.result import Failure, Proven
 from gossip_price.cli.workers import make_batches, map_in_order
-from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.packed import PackedReport, unpack_report
-from gossip_price.core.proof import Price, UnprovenError, read_row, verify_row
+from gossip_price.core.proof import Price, UnprovenError, check_first_signer, read_row, verify_price
 from gossip_price.core.types import ClaimedRow, compute_price_id, make_price_tree, unpack_prices
-from gossip_price.formats.export_rows import Cells, get_value, make_cells, make_values
+from gossip_price.formats.export_rows import (
+    Cells,
+    get_value,
+    make_cells,
+    make_report_cells,
+    make_values,
+)
 from gossip_price.formats.price_json import GivenPrice, verify_given
 from gossip_price.legacy.documents import Format1Document
 from gossip_price.legacy.prices import Format1Price, verify_format1
@@ -51,7 +57,7 @@ def verify_stored(
 ) -> Generator[Proven | Failure]:
     """Yield the outcome of each row in order. `pairs` selects prices within a packed report."""
     items = (row if isinstance(row, Failure) else _find_document(row, book) for row in rows)
-    batches = make_batches(items, partial(_weigh, columns=columns), BATCH_ROWS)
+    batches = make_batches(items, _weigh, BATCH_ROWS)
     verify = partial(_verify_batch, columns=columns, pairs=pairs)
     with closing(map_in_order(verify, batches, jobs)) as results:
         for outcomes in results:
@@ -84,14 +90,13 @@ def _find_document(row: Stored, book: MixedEpochBook) -> _Item | Failure:
         return _describe(row, error)
 
 
-def _weigh(item: _Item | Failure, columns: Columns) -> int:
+def _weigh(item: _Item | Failure) -> int:
     if isinstance(item, Failure):
         return 1
     weight = 1 + len(item.document.members) // 16
     if not isinstance(item.stored, PackedReport):
         return weight
-    pairs = len(item.document.pairs)
-    return weight * (2 + (pairs // 2 if columns == "all" else pairs // 10))
+    return weight * (2 + len(item.document.pairs) // 10)
 
 
 def _verify_batch(
@@ -116,7 +121,9 @@ def _verify(item: _Item, columns: Columns, pairs: frozenset[str]) -> Proven:
         case PackedReport() as packed, Document() as document:
             return _verify_packed(packed, document, columns, pairs)
         case ClaimedRow() as row, Document() as document:
-            price, signers = read_row(row), verify_row(row, document)
+            price = read_row(row)
+            signers = verify_price(price, document)
+            check_first_signer(row.first_signer, signers, document, price.report.round)
         case GivenPrice() as given, Document() as document:
             price, signers = given.price, verify_given(given, document)
         case Format1Price() as price, Format1Document() as format1:
@@ -124,11 +131,11 @@ def _verify(item: _Item, columns: Columns, pairs: frozenset[str]) -> Proven:
         case _:
             raise TypeError(f"{name_row(item.stored)} has a document of the wrong format")
     report = price.report
-    rows: tuple[tuple[bytes, Cells], ...] = ()
+    rows: dict[bytes, Cells] = {}
     if columns != "none":
         is_all = columns == "all"
         cells = make_cells(price) if is_all else make_values(report.round, *get_value(price))
-        rows = ((price.id, cells),)
+        rows[price.id] = cells
     return Proven(report.epoch, report.round, price.id, len(signers), 1, rows)
 
 
@@ -137,24 +144,22 @@ def _verify_packed(
 ) -> Proven:
     record = unpack_report(packed, document)
     signed = record.signed
-    prices = [
-        (pair, amount)
-        for pair, amount in zip(document.pairs, unpack_prices(signed.prices), strict=True)
-        if amount and (not pairs or pair in pairs)
-    ]
+    amounts = unpack_prices(signed.prices)
+    priced = list(compress(document.pairs, amounts))
+    selected = [not pairs or pair in pairs for pair in priced]
+    proven = Proven(packed.epoch, packed.round, record.id, len(signed.signatures), sum(selected))
+    if columns == "none":
+        return proven
     tree = make_price_tree(document.pairs, signed.prices)
-    signatures = tuple(
-        (document.members[one.member].address, "0x" + one.signature.hex())
-        for one in signed.signatures
-    )
-    rows = []
-    for pair, amount in prices if columns != "none" else ():
-        leaf = compute_leaf(pair, amount)
-        id_ = compute_price_id(record.id, leaf)
-        if columns == "all":
-            proof = tree.make_proof(leaf)
-            cells = make_cells(Price(id_, signed.report, pair, amount, proof, signatures))
-        else:
-            cells = make_values(packed.round, pair, amount)
-        rows.append((id_, cells))
-    return Proven(packed.epoch, packed.round, record.id, len(signatures), len(prices), tuple(rows))
+    ids = [compute_price_id(record.id, leaf) for leaf in compress(tree.leaves, selected)]
+    values = compress(priced, selected), compress(filter(None, amounts), selected)
+    if columns == "values":
+        cells = list(map(partial(make_values, packed.round), *values))
+    else:
+        signatures = [
+            (document.members[one.member].address, "0x" + one.signature.hex())
+            for one in signed.signatures
+        ]
+        prices = zip(ids, *values, compress(tree.format_proofs(" "), selected), strict=True)
+        cells = make_report_cells(signed.report, signatures, prices)
+    return proven._replace(rows=dict(zip(ids, cells, strict=True)))

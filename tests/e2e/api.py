@@ -22,6 +22,7 @@ _GROUPS: Final[Mapping[str, str]] = {
     "statefulsets": "apis/apps/v1",
     "replicasets": "apis/apps/v1",
     "jobs": "apis/batch/v1",
+    "ingresses": "apis/networking.k8s.io/v1",
     "networkpolicies": "apis/networking.k8s.io/v1",
     "poddisruptionbudgets": "apis/policy/v1",
     "customresourcedefinitions": "apis/apiextensions.k8s.io/v1",

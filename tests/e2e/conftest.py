@@ -42,6 +42,7 @@ _ORDER: Final = (
     "test_new_image",
     "test_transport",
     "test_keys",
+    "test_replicas",
     "test_restore",
     "test_leaving",
     "test_operator_upgrade",
@@ -139,7 +140,7 @@ def acme(acme_applied: Network) -> Network:
 def rotating(
     cluster: Cluster, release: Release, tmp_path_factory: pytest.TempPathFactory
 ) -> Network:
-    """The network of the restore test, whose key rotation has started but may not be finished."""
+    """The network of the replica and restore tests, whose key rotation may not be finished."""
     return apply_rotating(cluster, tmp_path_factory.mktemp("rotated"))
 
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import shlex
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from e2e.cluster import Cluster
-from e2e.network import Network, make_network
+from e2e.network import READY_S, Network, make_network
 from e2e.programs import attempt, find_script, run
 from e2e.waiting import eventually
 
@@ -19,10 +19,17 @@ def apply_rotating(cluster: Cluster, directory: Path) -> Network:
     network = Network(cluster, "before-disaster", "vault")
     network.make_namespace()
     backup = {"schedule": "* * * * *", "keep": 2}
+    serving: dict[str, Any] = {"readReplicas": {"count": 2}, "ingress": {"host": "vault.example"}}
     network.apply(
-        make_network("vault", deletionPolicy="Delete", backup=backup, transport="Builtin")
+        make_network(
+            "vault", deletionPolicy="Delete", backup=backup, transport="Builtin", **serving
+        )
     )
-    eventually("the first epoch exists", lambda: network.get().get("status", {}).get("epoch"))
+
+    def have_replicas_started() -> bool:
+        return [pod["status"]["phase"] for pod in network.list_pods("replica")] == 2 * ["Running"]
+
+    eventually("the replicas have started in the first epoch", have_replicas_started, READY_S)
     run(find_script("gossip-price"), "keys", "new", "--folder", str(directory))
     files = (f"--from-file={directory / name}" for name in ("signing.key", "identity.key"))
     network.kubectl("create", "secret", "generic", ROTATED, *files)

@@ -62,6 +62,7 @@ def test_network_is_restored_into_another_namespace(
     check_one_report_per_round(stored := target.database.read())
     # The restored members sign no round in which the original ones could have voted.
     assert min(price.round for price in stored if price.created > stopped_at) > stopped_at
+    target.wait_condition("ReplicasReady", "True")  # with new identities
     assert "kept the database" in run_command(target, "restore", archive)
 
 

@@ -229,6 +229,7 @@ async def test_rows_that_the_node_omits_or_cannot_read_fail_the_export(
     node.table.add(ROWS[4], price="1")
     assert await export(tmp_path / "prices.csv", "--url", node.url) == 1
     node.table.is_up = False
+    node.wall_ms += 1_000  # the node reuses a page within a second
     monkeypatch.setattr(node_reader, "ATTEMPTS", 1)
     assert await export(tmp_path / "prices.csv", "--url", node.url) == 2
     assert "status 503" in capsys.readouterr().err

@@ -83,7 +83,11 @@ def test_node_exit_code_shows_whether_a_restart_could_help(
 
     word = SimpleNamespace(value="any")
     settings = SimpleNamespace(
-        log_format=word, log_level=word, bootstrap=False, transport=TransportName.BUILTIN
+        log_format=word,
+        log_level=word,
+        bootstrap=False,
+        transport=TransportName.BUILTIN,
+        max_streams=1,
     )
     monkeypatch.setattr(node, "load_settings", lambda _environment, _config: settings)
     monkeypatch.setitem(

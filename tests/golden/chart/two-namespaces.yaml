@@ -51,7 +51,7 @@ rules:
   - apiGroups: ['']
     resources: [services, serviceaccounts]
     verbs: [get, list, watch, create, patch, delete]
-  # Run nodes, bootstraps, pushers and managed Postgres.
+  # Run nodes, bootstraps, read replicas, pushers and managed Postgres.
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
     verbs: [get, list, watch, create, patch, delete]
@@ -63,10 +63,10 @@ rules:
   - apiGroups: [batch]
     resources: [cronjobs]
     verbs: [get, list, watch, create, patch, delete]
-  # Keep a quorum during drains.
+  # Keep a quorum and the read replicas available during drains.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   # Restrict the traffic of network pods.
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
@@ -132,7 +132,7 @@ rules:
   - apiGroups: ['']
     resources: [services, serviceaccounts]
     verbs: [get, list, watch, create, patch, delete]
-  # Run nodes, bootstraps, pushers and managed Postgres.
+  # Run nodes, bootstraps, read replicas, pushers and managed Postgres.
   - apiGroups: [apps]
     resources: [deployments, statefulsets]
     verbs: [get, list, watch, create, patch, delete]
@@ -144,10 +144,10 @@ rules:
   - apiGroups: [batch]
     resources: [cronjobs]
     verbs: [get, list, watch, create, patch, delete]
-  # Keep a quorum during drains.
+  # Keep a quorum and the read replicas available during drains.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   # Restrict the traffic of network pods.
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]

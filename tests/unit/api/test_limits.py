@@ -6,11 +6,12 @@ import asyncio
 import logging
 import resource
 
+import httpx
 import pytest
 from starlette.responses import PlainTextResponse, StreamingResponse
 from starlette.routing import Route
 
-from gossip_price.api import make_app, pacing, rate_limit
+from gossip_price.api import AppServer, make_app, pacing, rate_limit
 from gossip_price.api.rate_limit import Limits, find_client, make_client_buckets
 from gossip_price.runtime.open_files import fit_open_files
 from gossip_price.settings import Settings
@@ -56,6 +57,15 @@ async def ask(app, peer, *forwarded):
 async def test_client_is_the_nearest_untrusted_address(peer, forwarded, client):
     app = make_site(Limits(trusted_proxies=PROXIES))
     assert (await ask(app, peer, *forwarded)).text == client
+
+
+async def test_server_does_not_trust_the_loopback_address_as_uvicorn_would():
+    server = AppServer("127.0.0.1:0", make_site(Limits()))
+    await server.start()
+    async with httpx.AsyncClient(base_url=server.url, trust_env=False) as client:
+        response = await client.get("/api/v1/who", headers={"x-forwarded-for": "198.51.100.7"})
+    await server.aclose()
+    assert response.text == "127.0.0.1"
 
 
 @pytest.mark.parametrize("proxies", [PROXIES, ()], ids=["trusted", "untrusted"])

@@ -35,6 +35,7 @@ class Listener:
         self.is_reading, self.has_left = asyncio.Event(), asyncio.Event()
         self.is_reading.set()
         self.is_blocked = asyncio.Event()
+        self.overruns = 0
         scope = {"type": "http", "method": "GET", "path": PATH, "headers": []}
         hooks = {"abort": self.has_left.set, "write": self._write}
         hooks["is_blocked"] = lambda: not self.is_reading.is_set()
@@ -68,7 +69,7 @@ class Listener:
             self._write(message["body"])
 
     def _write(self, data: bytes) -> None:
-        assert self.is_reading.is_set()
+        self.overruns += not self.is_reading.is_set()
         self.chunks.put_nowait(data)
         self.on_write()
 
@@ -83,6 +84,7 @@ async def listen(app: Any, query: str = "") -> AsyncIterator[Listener]:
     yield listener
     listener.has_left.set()
     await listener.task
+    assert not listener.overruns, "a blocked client was written to"
 
 
 @pytest.fixture
@@ -237,7 +239,7 @@ async def test_client_that_blocks_within_a_round_gets_the_rest_of_it(node: ApiNo
         listener.on_write = listener.is_reading.clear
         node.prove(make_report(1, eth=0), make_report(2, btc=0))
         assert await listener.read_rounds() == {ETH: 2}
-        await listener.is_blocked.wait()
+        await asyncio.wait_for(listener.is_blocked.wait(), 20)
         listener.on_write = listener.is_reading.set
         listener.is_reading.set()
         assert await listener.read_rounds() == {BTC: 1}
@@ -282,6 +284,16 @@ async def test_work_depends_on_the_distinct_requests_and_not_on_the_subscribers(
         for listener, query in zip(listeners, queries, strict=True):
             assert await listener.read_rounds() == ({ETH: 1} if query else {BTC: 1, ETH: 1})
     assert (sorted(made), compared) == ([BTC, ETH], [(ETH,), None])
+
+
+async def test_subscribers_with_other_options_get_their_own_events(node: ApiNode) -> None:
+    app, queries = node.make_app(), ("", "brief=true", "encoding=evm")
+    async with AsyncExitStack() as stack:
+        listeners = [await stack.enter_async_context(listen(app, one)) for one in queries]
+        node.prove(make_report(1))
+        events = [await listener.read() for listener in listeners]
+    found = [("document" in one["prices"][0], "calldata" in one) for one in events]
+    assert found == [(True, False), (False, False), (True, True)]
 
 
 async def test_streams_that_open_together_share_a_search(

@@ -290,6 +290,7 @@ async def test_subscribers_with_other_options_get_their_own_events(node: ApiNode
     app, queries = node.make_app(), ("", "brief=true", "encoding=evm")
     async with AsyncExitStack() as stack:
         listeners = [await stack.enter_async_context(listen(app, one)) for one in queries]
+        await settle_tasks()
         node.prove(make_report(1))
         events = [await listener.read() for listener in listeners]
     found = [("document" in one["prices"][0], "calldata" in one) for one in events]

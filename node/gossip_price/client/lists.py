@@ -23,7 +23,12 @@ def parse_list(body: bytes, field: str, limit: int) -> list[dict[str, Any]]:
             body.count(b"[") + body.count(b"{") > _CONTAINERS_MAX or body.count(b",") > _COMMAS_MAX
         ):
             raise ValueError("it has too many values")
-        value = json.loads(body.decode(errors="replace"), parse_int=float, parse_constant=_refuse)
+        value = json.loads(
+            body.decode(errors="replace"),
+            parse_int=float,
+            parse_constant=_refuse,
+            object_hook=_repair_keys if b"\\" in body else None,
+        )
         items = value.get(field) if isinstance(value, dict) else None
         if not isinstance(items, list) or len(items) > limit or set(map(type, items)) - {dict}:
             raise ValueError(f"expected at most {limit} objects")
@@ -35,6 +40,11 @@ def parse_list(body: bytes, field: str, limit: int) -> list[dict[str, Any]]:
 def read_integer(value: Any) -> Any:
     """Return a whole number as an int, and any other value unchanged."""
     return int(value) if isinstance(value, float) and value.is_integer() else value
+
+
+def _repair_keys(fields: dict[str, Any]) -> dict[str, Any]:
+    """Replace lone surrogates, which only an escape can produce and msgspec refuses in any key."""
+    return {key.encode(errors="replace").decode(): value for key, value in fields.items()}
 
 
 def _refuse(constant: str) -> NoReturn:

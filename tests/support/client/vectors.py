@@ -1,7 +1,7 @@
 """Generates tests/golden/client-vectors.json, the responses on which all clients must agree.
 
 Run `PYTHONPATH=tests .venv/bin/python -m support.client.vectors` after a change. The expected
-results are written here by hand, from VERIFY-4.
+results come from VERIFY-4, not from the output of a client.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from gossip_price import crypto
-from gossip_price.core.handovers import HANDOVER_TYPE
+from gossip_price.core.handovers import HANDOVER_TYPE, compute_handover_digest
 from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.types import Report, compute_price_id
 from gossip_price.formats.price_json import make_brief_price
@@ -84,6 +84,7 @@ def list_spellings(signed):
         ("lower-case signer", {"signer": signer.lower()}, OK),
         ("upper-case signer", {"signer": upper(signer)}, OK),
         ("unknown field in a signature", {"note": 1}, OK),
+        ("lone surrogate in an unknown key", {"\ud800": 1}, OK),
         ("wrong checksum", {"signer": "0x" + signer[2:].swapcase()}, "malformed"),
         ("signer without 0x", {"signer": signer[2:]}, "malformed"),
         ("signer with 0X", {"signer": "0X" + signer[2:]}, "malformed"),
@@ -129,6 +130,7 @@ def list_prices():
         ("proof of another pair", "proof", BTC["proof"], "wrong_root"),
         ("upper-case proof", "proof", list(map(upper, proof)), UNAVAILABLE),
         ("proof of 17 hashes", "proof", [OTHER_HASH] * 17, UNAVAILABLE),
+        ("another round", "report", report | {"round": NEW.round(1)}, "wrong_id"),
         ("round as a float", "report", report | {"round": float(report["round"])}, OK),
         ("round with a fraction", "report", report | {"round": report["round"] + 0.5}, UNAVAILABLE),
         ("round as text", "report", report | {"round": str(report["round"])}, UNAVAILABLE),
@@ -145,6 +147,8 @@ def list_prices():
         yield f"null {field}", ETH | {field: None}, UNAVAILABLE
         yield f"no {field}", {key: ETH[key] for key in ETH if key != field}, UNAVAILABLE
     yield "only price of a report", sign_alone(10**19, "10.0"), OK
+    forged = sign_alone(10**18, "1") | {"signatures": signatures}
+    yield "forged report with the signatures of a valid one", forged, "bad_signature"
     yield "signed zero", sign_alone(0, "0"), "price_range"
     yield "signed price above the range", sign_alone(8 * 10**28, "80000000000"), "price_range"
     yield "signed misaligned round", sign_alone(10**18, "1", NEW.round(0) + 1), "round_misaligned"
@@ -204,6 +208,7 @@ def list_epoch_bodies():
     junk = [{"signer": str(number), "signature": ""} for number in range(9)]
     rival = list_epochs(OLD, SampleNetwork(replace(NEW.document, skew=6), (), ()))
     broken = SECOND | {"document": document | {"skew": 6}}
+    strangers = sign_digest(compute_handover_digest(OLD.document, NEW.document), STRANGER)
     lowered = [one | {"address": one["address"].lower()} for one in members]
 
     def hand(*signatures):
@@ -224,6 +229,7 @@ def list_epoch_bodies():
         ("handover in two entries", [hand(handover[0])[0], *hand(*handover[1:])], True),
         ("handover repeated six times", hand(*handover * 6), True),
         ("handover by one member thrice", hand(*handover[:1] * 3), False),
+        ("handover completed by a non-member", hand(*handover[:2], strangers[0]), False),
         ("8 invalid signatures first", hand(*junk[:8], *handover), True),
         ("9 invalid signatures first", hand(*junk, *handover), False),
         ("9 invalid signatures last", hand(*handover, *junk), False),

@@ -9,9 +9,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip_price.client import AsyncClient, Client, prices
+from gossip_price.client import AsyncClient, Client, ClientError, prices
 from support.client.scripted_nodes import PAIRS, follow, get_hash, list_epochs, sign_prices
 from support.project.dependencies import map_modules, resolve
+from support.verification.rotation import list_invalid_successors
 
 
 def test_needs_only_its_extra_and_names_it():
@@ -83,3 +84,26 @@ def test_waiting_price_needs_fresh_epochs(connect, honest, advance):
     next(stream)
     advance(client, 11)
     assert (next(stream).pair, honest.requests["epochs"]) == ("ETH-USD", 2)
+
+
+@pytest.mark.parametrize("reason", ["epoch_conflict", "state_unusable"])
+def test_waiting_price_is_refused_after_a_failed_refresh(connect, honest, way, tmp_path, reason):
+    client = connect(honest, state=tmp_path / "epochs.json")
+    stream = client.stream(*PAIRS)
+    next(stream)
+    if reason == "epoch_conflict":
+        honest.epochs = list_epochs(*way, list_invalid_successors(way[-1], way[0])["start"])
+    else:
+        (tmp_path / "epochs.json").write_text("")
+    with pytest.raises(ClientError, match=reason):
+        client.latest("NEW-USD")  # an unknown pair causes a refresh
+    with pytest.raises(ClientError, match=reason):
+        next(stream)
+
+
+def test_waiting_price_is_dropped_when_the_client_closes(connect, honest):
+    client = connect(honest)
+    stream = client.stream(*PAIRS)
+    next(stream)
+    client.close()
+    assert list(stream) == []

@@ -14,7 +14,7 @@ from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Key, Writer
 from gossip_price_operator.database_roles import GETENV, GETENV_VERSION_MIN, ROLES
-from gossip_price_operator.external_database import ExternalDatabase
+from gossip_price_operator.external_database import ExternalDatabase, decode, find_reader_problem
 from gossip_price_operator.gather import Gathered, gather_named
 from gossip_price_operator.kube import Kube
 from gossip_price_operator.postgres_versions import find_major, find_version_problem
@@ -25,15 +25,7 @@ from gossip_price_operator.resources.postgres import (
     make_managed_database,
     make_postgres_secret,
 )
-from gossip_price_operator.values import (
-    READER_KEY,
-    READER_MISSING,
-    Blocker,
-    Database,
-    Inputs,
-    Manifest,
-    Wait,
-)
+from gossip_price_operator.values import OWNER_KEY, READER_KEY, Database, Inputs, Manifest, Wait
 from gossip_price_operator.workloads import get_labels, is_crash_looping, read_workload
 
 
@@ -85,16 +77,18 @@ async def _add_reader(kube: Kube, inputs: Inputs, database: Database, secret: Ma
     if (part := inputs.spec.read_replicas) is None:
         return database
     name = part.database_secret_name or database.secret_name
+    data = secret.get("data") or {}
+    others = [decode(data.get(key, "")) for key in (database.key, OWNER_KEY)]
     if part.database_secret_name is not None:
-        secret = await kube.get(k.SECRET, inputs.namespace, name) or {}
-    if READER_KEY in (secret.get("data") or {}):
-        return replace(database, reader=Database(name, READER_KEY))
-    message = (
-        f"there is no key {READER_KEY} in Secret {name}; remedy: create the role prices_reader and"
-        f" a Secret with its URL in {READER_KEY}, and set spec.readReplicas.databaseSecretName (see"
-        " docs/networking.md)"
+        data = (await kube.get(k.SECRET, inputs.namespace, name) or {}).get("data") or {}
+    remedy = (
+        f"create the role prices_reader and a Secret with its URL in {READER_KEY}, and set"
+        " spec.readReplicas.databaseSecretName (see docs/networking.md)"
     )
-    return replace(database, reader_problem=Blocker(READER_MISSING, message))
+    if problem := find_reader_problem(decode(data.get(READER_KEY, "")), others, remedy):
+        message = f"Secret {name}: {problem.message}"
+        return replace(database, reader_problem=replace(problem, message=message))
+    return replace(database, reader=Database(name, READER_KEY))
 
 
 def _choose_template(

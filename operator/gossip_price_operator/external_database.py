@@ -86,9 +86,9 @@ class ExternalDatabase:
         try:
             why = "spec.postgres.external references it"
             data = await self._read_secret(part.secret_name, (part.key,), why, "the database URL")
-            url, owner_url = _decode(data[part.key]), _decode(data.get(OWNER_KEY, ""))
+            url, owner_url = decode(data[part.key]), decode(data.get(OWNER_KEY, ""))
             reader = self._check_reader(
-                _decode(data.get(READER_KEY, "")),
+                decode(data.get(READER_KEY, "")),
                 (url, owner_url),
                 f"add the read-only role's URL to Secret {part.secret_name} as {READER_KEY}",
             )
@@ -172,14 +172,7 @@ class ExternalDatabase:
         """Return `url` if read replicas need it, and its role is not that of the `others`."""
         if self.inputs.spec.read_replicas is None:
             return None
-        problem = "the database has no reader URL"
-        if url and _get_user(url) is None:
-            problem = "the reader URL is malformed or names no role"
-        elif url and _get_user(url) in map(_get_user, others):
-            problem = "the reader URL has the role of the nodes or the owner"
-        elif url:
-            return url
-        return Blocker(READER_MISSING, f"{problem}; remedy: {remedy}")
+        return find_reader_problem(url, others, remedy) or url
 
     async def _publish(self, url: str, owner_url: str, ca: str, reader: _Reader) -> Database:
         """Write the connection Secret. The writer reports a failed write."""
@@ -232,7 +225,7 @@ class ExternalDatabase:
 
     async def _read_login(self, name: str, why: str) -> tuple[str, str]:
         data = await self._read_secret(name, ("username", "password"), why, "username and password")
-        return _decode(data["username"]), _decode(data["password"])
+        return decode(data["username"]), decode(data["password"])
 
     async def _read_secret(
         self, name: str, keys: tuple[str, ...], why: str, content: str
@@ -250,7 +243,7 @@ class ExternalDatabase:
         """Return only the certificates of a PEM file, which may also hold a private key."""
         content = f"the CA certificates in {ca.key}"
         if ca.kind is CaKind.SECRET:
-            text = _decode((await self._read_secret(ca.name, (ca.key,), why, content))[ca.key])
+            text = decode((await self._read_secret(ca.name, (ca.key,), why, content))[ca.key])
         else:
             live = await self.kube.get(k.CONFIG_MAP, self.inputs.namespace, ca.name)
             text = ((live or {}).get("data") or {}).get(ca.key, "")
@@ -270,7 +263,21 @@ class ExternalDatabase:
         return certificates
 
 
-def _decode(raw: str) -> str:
+def find_reader_problem(url: str, others: Sequence[str], remedy: str) -> Blocker | None:
+    """Return why read replicas may not use `url`, given the URLs of the roles that can write."""
+    if not url:
+        problem = "the database has no reader URL"
+    elif _get_user(url) is None:
+        problem = "the reader URL is malformed or names no role"
+    elif _get_user(url) in map(_get_user, others):
+        problem = "the reader URL has the role of the nodes or the owner"
+    else:
+        return None
+    return Blocker(READER_MISSING, f"{problem}; remedy: {remedy}")
+
+
+def decode(raw: str) -> str:
+    """Return the text of a base64-encoded value in a Secret."""
     return base64.b64decode(raw).decode("utf-8-sig", errors="replace")
 
 
@@ -278,7 +285,7 @@ def _describe_plain(database: Database, data: Mapping[str, str]) -> Database:
     """Describe a user's Secret that pods mount as it is."""
     raw, owner_raw = data[database.key], data.get(OWNER_KEY)
     return replace(
-        _add_servers(database, _decode(raw), _decode(owner_raw or "")),
+        _add_servers(database, decode(raw), decode(owner_raw or "")),
         # Hashing the base64-encoded URLs detects changes without revealing the URLs.
         fingerprint=compute_hash(["gossip-price database", raw, owner_raw]),
         owner_key=None if owner_raw is None else OWNER_KEY,

@@ -10,6 +10,8 @@ import base64
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from gossip_price.network.presets import make_coinbase_like
+from gossip_price.network.source_mapping import format_sources
 from gossip_price.network.spec_serving import (
     READ_REPLICAS_MAX,
     ReadReplicasPart,
@@ -55,6 +57,9 @@ _JOURNAL_SIZE: Final = "256Mi"
 _JOURNAL_VOLUME_SIZE: Final = "512Mi"
 #: A deleted pod keeps serving for this long, until proxies have stopped sending it requests.
 _DRAIN_S: Final = 5
+#: Makes a replica label its prices as simulated. It is never queried, and stands in for the real
+#: sources, which may have credentials.
+_SIMULATED: Final = make_coinbase_like("simulated", "http://unused.invalid", simulated=True)
 
 
 def list_replica_pods(network: str) -> list[str]:
@@ -158,5 +163,7 @@ def _make_env(inputs: Inputs) -> list[Manifest]:
     }
     if spec.has_route and not spec.sets_trusted_proxies:
         variables["GP_TRUSTEDPROXIES"] = PRIVATE_RANGES
+    if any(source.simulated for source in spec.price.sources):
+        variables["GP_SOURCES"] = format_sources([_SIMULATED])
     given = ({"name": name, "value": value} for name, value in variables.items())
     return [*make_address_env(inputs), *given]

@@ -12,7 +12,7 @@ import pytest
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, parse_secret
 from gossip_price.network.spec import SpecError, list_new_settings
-from gossip_price.settings import Settings
+from gossip_price.settings import Settings, load_source_settings
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.kube import RefusedError
@@ -306,8 +306,11 @@ async def test_database_with_a_single_role_needs_a_secret_for_the_reader() -> No
     labels = names.make_labels("eth", names.POSTGRES)
     cluster.server.objects[k.SECRET, "eth-postgres"]["metadata"]["labels"] = labels
     await assert_no_reader(cluster, "set spec.readReplicas.databaseSecretName")
-    put_secret(cluster, "own", {"reader-url": READER, "url": WRITER})
+    put_secret(cluster, "own", {"reader-url": WRITER, "url": WRITER})
     await change(cluster, readReplicas={"databaseSecretName": "own"})
+    await assert_no_reader(cluster, "Secret own: the reader URL has the role of the nodes")
+    put_secret(cluster, "own", {"reader-url": READER})
+    await cluster.reconcile()
     assert read_mounted(cluster)["database"] == {"url": READER}
 
 
@@ -328,6 +331,17 @@ def test_only_replicas_behind_a_route_trust_proxies_by_default(
     assert read_env(made["Deployment", "eth-node-0"]).get("GP_TRUSTEDPROXIES") == on_nodes
     assert read_env(made["StatefulSet", NAME]).get("GP_TRUSTEDPROXIES") == on_replicas
     assert list_new_settings(inputs.spec) == (["spec.api.trustedProxies"] if on_nodes else [])
+
+
+@pytest.mark.parametrize("is_simulated", [False, True])
+def test_replicas_know_that_prices_are_simulated_but_not_the_sources(is_simulated: bool) -> None:
+    source = {"name": "own", "url": "https://a.example/{pair}?key=hidden", "path": ["p"]}
+    inputs = make_inputs({**TWO, "price": {"sources": [{**source, "simulated": is_simulated}]}})
+    made = {(one["kind"], one["metadata"]["name"]): one for one in render_all(inputs)}
+    env = read_env(made["StatefulSet", NAME])
+    settings = load_source_settings({name: env[name] for name in env if name.startswith("GP_")})
+    assert any(one.simulated for one in settings.sources) is is_simulated
+    assert "hidden" not in json.dumps(env)
 
 
 def test_node_knows_the_variables_and_replicas_are_scraped_separately() -> None:

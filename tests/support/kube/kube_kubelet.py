@@ -279,7 +279,7 @@ class Kubelet:
             if pod is None or (is_ready and not is_new):
                 await self._make_pod(
                     template,
-                    None if is_broken else "127.0.0.1",
+                    None if is_broken else _take_address(),
                     owner=metadata["name"],
                     name=name,
                     labels={_REVISION: revision},

@@ -85,11 +85,12 @@ class ScriptedNode(ThreadingHTTPServer):
         self.seen = []
         self.stopped = threading.Event()
         self._events = queue.Queue()
+        self._reader = None
         self._thread = threading.Thread(target=self.serve_forever, args=(0.005,))
         self._thread.start()
 
     def publish(self, prices):
-        """Send an event to the stream's reader, or close the stream if `prices` is None."""
+        """Send an event to the newest stream, or close that stream if `prices` is None."""
         self._events.put(prices)
 
     def stop(self):
@@ -117,11 +118,12 @@ class ScriptedNode(ThreadingHTTPServer):
             handler.send(200, msgspec.json.encode({"prices": prices}))
 
     def _stream(self, prices, handler):
+        self._reader = handler  # a stream that the client has left must not take events
         handler.send(200, b": keepalive\r\n\r\n")
         while prices is not None:
             data = msgspec.json.encode({"prices": prices})
             handler.wfile.write(b"event: prices\ndata: " + data + b"\n\n")
-            while self._events.empty():
+            while self._events.empty() or self._reader is not handler:
                 if self.stopped.wait(0.005):
                     return
             prices = self._events.get()

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from support.kube.kube_api import Api
+from support.kube.kube_api import PATHS, Api
 from support.kube.kube_cluster import OPERATORS, Cluster, run_cluster
 from support.kube.kube_kubelet import Kubelet, stop_task
 from support.kube.kube_operator import Operator
@@ -32,6 +32,14 @@ async def api(cluster: Cluster, request: pytest.FixtureRequest) -> AsyncIterator
         response = await client.post("/api/v1/namespaces", json={"metadata": {"name": name}})
         assert response.status_code == 201, response.text
         yield Api(client, name)
+
+
+@pytest.fixture
+async def no_other_networks(api: Api) -> None:
+    """Delete earlier tests' networks, which would keep a cluster-wide operator busy."""
+    listed = (await api.client.get(f"/{PATHS['pricenetworks']}/pricenetworks")).raise_for_status()
+    for namespace in {found["metadata"]["namespace"] for found in listed.json()["items"]}:
+        await Api(api.client, namespace).delete("pricenetworks", "")
 
 
 @pytest.fixture

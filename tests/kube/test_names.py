@@ -30,6 +30,7 @@ async def test_networks_with_long_or_similar_names_coexist(
     assert len(ids) == len(listed)
 
 
+@pytest.mark.usefixtures("no_other_networks")
 @pytest.mark.parametrize("is_all", [True, False], ids=["all", "two"])
 async def test_operator_manages_same_name_in_two_namespaces(
     cluster: Cluster, api: Api, kubelet: Kubelet, is_all: bool

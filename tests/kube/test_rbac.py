@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 import httpx
+import pytest
 
 from gossip_price_operator import kube as k
 from support.kube.access_cases import HTTP_ROUTE, INGRESS
@@ -61,6 +62,7 @@ async def optional_kinds(client: httpx.AsyncClient) -> AsyncIterator[None]:
             await client.delete(f"{CRDS}/{kind.plural}.{group}")
 
 
+@pytest.mark.usefixtures("no_other_networks")
 async def test_every_permission_is_used(cluster: Cluster, api: Api, kubelet: Kubelet) -> None:
     # Watching all namespaces needs the most permissions.
     operator = Operator(cluster, api.namespace)

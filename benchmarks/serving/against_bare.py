@@ -44,12 +44,16 @@ def measure_latest(rig: Rig) -> None:
 def measure_streams(rig: Rig) -> None:
     """Print the cost of an event with thousands of open price streams."""
     idle, pid = rig.idle[0], rig.nodes.get_pid(1)
-    count, size, ours = _subscribe(rig, 1, pid, list_stream_paths(rig), idle)
+    paths = list_stream_paths(rig)
+    _, _, same = _subscribe(rig, 1, pid, paths[:1] * STREAMS, idle)
+    time.sleep(INTERVAL_S)  # until the node has noticed that those streams have ended
+    count, size, mixed = _subscribe(rig, 1, pid, paths, idle)
     with _run_bare(rig) as bare:
         *_, theirs = _subscribe(rig, BARE, bare, [f"/stream/{size}"] * STREAMS, 0)
     rig.figures.add("Price streams on one node", count, at_least=STREAMS)
-    rig.figures.add("Price stream event, × bare", ours / theirs, at_most=1)
-    rig.figures.note(f"{ours:,.0f} against {theirs:,.0f} µs for {size:,} bytes")
+    for name, ours in (("all want one pair", same), ("200 different pairs", mixed)):
+        rig.figures.add(f"Price stream event, {name}, × bare", ours / theirs, at_most=1)
+        rig.figures.note(f"{ours:,.0f} against {theirs:,.0f} µs for {size:,} bytes")
 
 
 def _subscribe(

@@ -7,20 +7,26 @@ import itertools
 import json
 import resource
 import statistics
+import tempfile
+import time
 from collections.abc import Sequence
+from contextlib import closing
 from pathlib import Path
 from typing import Final
 
 import httpx
 from database import Database
+from journals import write_journal
 from load import CLIENTS, make_client_command, run_process
-from processes import read_cpu_s
+from processes import Nodes, read_cpu_s
 from rig import RELEASE, REPLICAS, Rig
 
 from compat.source_tree import SourceTree
 from gossip_price.formats.rfc3339 import format_s
 
 _PAGE: Final = 500
+#: A node is left to read its journal for this long after it starts.
+_START_S: Final = 3
 #: A client's first rounds include its start-up.
 _WARM_UP_ROUNDS: Final = 2
 
@@ -44,12 +50,17 @@ def measure_export(rig: Rig) -> None:
 
 
 def measure_proofs(rig: Rig) -> None:
-    """Print the cost of a page from the database. No two pages share a report."""
+    """Print the cost of a page from a member's journal, and from the database."""
     count, history = rig.scale(10), rig.history
+    first, later = zip(*(_read_journal_pages(rig, tree, count) for tree in rig.trees), strict=True)
+    _compare(rig, f"{_PAGE} prices of one pair with proofs", later, 0.35)
+    _compare(rig, "The first such page after a start", first)
+
+    # No two pages from the database share a report.
     database, rounds = rig.make_database(), history.list_rounds(3 * (count + 1))
     database.insert(history, history.sign(rounds))
     queries = [f"to={format_s(round_ + 1)}" for round_ in rounds[2::3]]
-    _compare(rig, f"{_PAGE} prices with proofs", _read_pages(rig, database, queries), 0.35)
+    _compare(rig, f"{_PAGE} stored prices of all pairs", _read_pages(rig, database, queries))
 
     database, rounds = rig.make_database(), history.list_rounds(_PAGE * (rig.scale(3, 1) + 1))
     database.insert_packed(history, rounds)
@@ -87,6 +98,19 @@ def _run(tree: SourceTree, *arguments: str | Path) -> tuple[float, str]:
     output = tree.run(*arguments)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     return 1000 * (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime), output
+
+
+def _read_journal_pages(rig: Rig, tree: SourceTree, count: int) -> tuple[float, float]:
+    """Return the CPU milliseconds for the first page, and for each of other pairs after it."""
+    history = rig.history.copy(Path(tempfile.mkdtemp(dir=rig.directory)) / "network")
+    write_journal(history, 1, history.sign(history.list_rounds(_PAGE)))
+    paths = [f"/api/v1/prices?limit={_PAGE}&pair={pair}" for pair in rig.pairs[: count + 1]]
+    with closing(Nodes(history, PYTHONPATH=tree.environment()["PYTHONPATH"])) as nodes:
+        nodes.start(1)
+        time.sleep(_START_S)
+        first, later = nodes.measure(1, paths[:1]), nodes.measure(1, paths[1:])
+    assert len(first.body["prices"]) == len(later.body["prices"]) == _PAGE
+    return first.cpu_ms, later.cpu_ms
 
 
 def _read_pages(rig: Rig, database: Database, queries: Sequence[str]) -> list[float]:

@@ -50,6 +50,8 @@ def measure_quorum(rig: Rig) -> None:
             stack.enter_context(run_process("nice", "-n19", *command, tree=rig.trees[0]))
         streams = Subscribers(rig.port + 1, list_stream_paths(rig), [STREAM] * _UNREAD)
         stack.enter_context(closing(streams)).wait_until_open()
+        # Start and end when the events of a round have been sent.
+        time.sleep(1.9 * INTERVAL_S - time.time() % INTERVAL_S)
         began_s, events, sizes = time.time(), streams.events, []
         runs = [
             pool.submit(run_wrk, url, seconds, delay_ms=delay_ms, encoding="gzip")
@@ -62,12 +64,14 @@ def measure_quorum(rig: Rig) -> None:
         for _ in range(seconds):
             time.sleep(1)
             sizes.append(member.memory_info().rss)
-        loaded_ms, events = rig.read_quorum_ms(began_s), streams.events - events
+        events = streams.events - events
+        loaded_ms = rig.read_quorum_ms(began_s)
         rates = " + ".join(f"{run.result().good // seconds:,}" for run in runs)
         failed, count = sum(run.result().failed for run in runs), len(streams.open)
     rig.figures.add("Time to quorum under all loads, × idle", loaded_ms / idle_ms, at_most=2)
     rig.figures.note(f"{loaded_ms:,.0f} against {idle_ms:,.0f} ms")
-    rig.figures.note(f"{rates} requests per second, {failed} failed; {events:,} stream events")
+    rig.figures.note(f"{rates} requests per second, {failed} failed")
+    rig.figures.add("Stream events delivered, %", 100 * events / (STREAMS * seconds / INTERVAL_S))
     rig.figures.add(f"Streams still open beside {_UNREAD} unread ones", count, at_least=STREAMS)
     rig.figures.add("Peak RSS of that member, MB", max(sizes) / 1e6)
     rig.figures.note(f"{before / 1e6:,.0f} MB before, {sizes[-1] / 1e6:,.0f} MB at the end")

@@ -25,6 +25,9 @@ KEYLESS_SHARE: Final = 0.8
 #: The same for one client, which leaves part of the total for the others.
 CLIENT_SHARE: Final = 0.35
 CLIENT_BURST_S: Final = 0.5
+#: The client that stands for all price streams. Its steps each serve many subscribers, so they go
+#: before other clients' while it is within its budget. No address has this key.
+STREAMS: Final = "%streams"
 #: A load within this share and burst is too light to delay a round, so it does not wait for one.
 LIGHT_SHARE: Final = 0.05
 LIGHT_BURST_S: Final = 0.01
@@ -56,6 +59,7 @@ class Pacer:
         self._waiting: deque[tuple[asyncio.Future[None], str | None]] = deque()
         #: Each waiting step that has priority, with its client and the end of its priority.
         self._preferred: deque[tuple[asyncio.Future[None], str, float]] = deque()
+        self._streams: deque[asyncio.Future[None]] = deque()
         self._next: asyncio.Handle | None = None
 
     def request_turn(
@@ -73,7 +77,7 @@ class Pacer:
         elif is_urgent:
             self._waiting.appendleft((turn, None))
         else:
-            self._waiting.append((turn, client))
+            self._enqueue(turn, client)
         if isinstance(self._next, asyncio.TimerHandle):
             self._next.cancel()
             self._next = None
@@ -88,13 +92,19 @@ class Pacer:
         room_s = (_HEAVY_MEMORY_S - self._light.get_delay_s(0)) * LIGHT_SHARE + LIGHT_BURST_S
         self._light.spend(max(0.0, min(seconds, room_s)))
 
+    def _enqueue(self, turn: asyncio.Future[None], client: str) -> None:
+        if client == STREAMS:
+            self._streams.append(turn)
+        else:
+            self._waiting.append((turn, client))
+
     def _grant(self) -> None:
         """Start one step. It runs, and is charged, before this is called again."""
         turn = self._take_next()
         if turn is not None and not turn.cancelled():
             turn.set_result(None)
         loop = asyncio.get_running_loop()
-        if not self._waiting and not self._preferred:
+        if not (self._waiting or self._preferred or self._streams):
             self._next = None
         elif turn is None:
             self._next = loop.call_later(_POLL_S, self._grant)
@@ -106,9 +116,11 @@ class Pacer:
             turn, owner, until_s = self._preferred.popleft()
             if self.now_s() < until_s:
                 return turn
-            self._waiting.append((turn, owner))
+            self._enqueue(turn, owner)
         if self._total.get_delay_s(0) or (self._light.get_delay_s(0) and self._is_agreeing()):
             return None
+        if self._streams and not self._clients.get(STREAMS).get_delay_s(0):
+            return self._streams.popleft()
         over_budget: set[str] = set()
         for place, (turn, client) in enumerate(self._waiting):
             if client in over_budget:

@@ -17,6 +17,7 @@ from weakref import WeakValueDictionary
 
 from starlette.types import Scope
 
+from gossip_price.api.pacer import STREAMS
 from gossip_price.api.pacing import start_paced
 from gossip_price.api.price_events import SharedEvents, split_events
 from gossip_price.api.price_list import PriceOptions
@@ -156,7 +157,7 @@ class _Lane:
         members[subscriber] = group
         if self._task is None or self._task.done():
             self._task = start_paced(
-                scope, self._run, client=f"lane {id(self)}", get_priority_s=self._get_priority_s
+                scope, self._run, client=STREAMS, get_priority_s=self._get_priority_s
             )
         try:
             while subscriber in members and stream.is_open and not self._proven.is_closed:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable
+from functools import lru_cache
 from ipaddress import IPv6Address, ip_address
 from typing import Final, NamedTuple
 
@@ -92,7 +93,11 @@ def explain_ignored_proxy(scope: Scope) -> str:
 
 def find_client(scope: Scope) -> str:
     """Return the rate limit key for a request's client address."""
-    host = _get_host(scope).partition("%")[0][:_HOST_CHARS_MAX]
+    return _make_key(_get_host(scope).partition("%")[0][:_HOST_CHARS_MAX])
+
+
+@lru_cache(maxsize=CLIENTS_MAX)
+def _make_key(host: str) -> str:
     try:
         address = ip_address(host)
     except ValueError:

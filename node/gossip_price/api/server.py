@@ -11,10 +11,11 @@ import contextlib
 import heapq
 import socket
 import struct
+import time
 from collections import Counter
 from collections.abc import Callable, Generator, Sequence
 from email.utils import formatdate
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, Final, cast
 
 from prometheus_client import CollectorRegistry
@@ -197,7 +198,7 @@ class _Protocol(H11Protocol):
 
     def handle_events(self) -> None:
         # uvicorn refreshes this header on a timer, which would wake an idle process.
-        self.server_state.default_headers = [(b"date", formatdate(usegmt=True).encode())]
+        self.server_state.default_headers = [(b"date", _format_date(int(time.time())))]
         super().handle_events()
 
     def on_response_complete(self) -> None:
@@ -301,6 +302,11 @@ class _Server(Server):
     @contextlib.contextmanager
     def capture_signals(self) -> Generator[None, None, None]:
         yield
+
+
+@lru_cache(maxsize=1)
+def _format_date(unix_s: int) -> bytes:
+    return formatdate(unix_s, usegmt=True).encode()
 
 
 def _parse_address(address: str) -> tuple[str, int]:

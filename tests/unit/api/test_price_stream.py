@@ -14,7 +14,7 @@ import pytest
 from starlette.types import Message
 
 from gossip_price.api import price_fanout, streaming
-from gossip_price.api.pacer import Pacer
+from gossip_price.api.pacer import CLIENT_BURST_S, STREAMS, Pacer
 from gossip_price.core.types import SignedReport
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.archive import ProvenPrices, ProvenReport
@@ -390,6 +390,15 @@ async def test_large_stream_waits_for_the_budget_but_its_end_does_not(
         node.proven.close()
         await asyncio.wait_for(listener.task, 20)
     assert listener.chunks.empty()
+
+
+@pytest.mark.parametrize(("spent_s", "first"), [(0, STREAMS), (1.1 * CLIENT_BURST_S, "client")])
+async def test_streams_go_before_requests_while_within_their_budget(spent_s, first) -> None:
+    pacer = Pacer(now_s=lambda: 0.0)
+    pacer.charge(STREAMS, spent_s)
+    turns = {client: pacer.request_turn(client) for client in ("client", STREAMS)}
+    await turns[first]
+    assert [client for client, turn in turns.items() if turn.done()] == [first]
 
 
 async def test_priority_ends_on_time() -> None:

@@ -2,6 +2,7 @@
 
 import { NodeError } from "./client-errors.js";
 import { monotonicS } from "./client-waiting.js";
+import { concatBytes } from "./vendor/noble-hashes/utils.js";
 
 /** How long to wait for a node whose previous request timed out. */
 export const GRACE_S = 0.25;
@@ -15,6 +16,7 @@ const STREAM_IDLE_S = 35;
 const STREAM_BYTES_PER_S = 2 * 2 ** 20;
 /** The least that a line or chunk counts towards the stream's rate, since each costs CPU time. */
 const LINE_BYTES_MIN = 1024;
+const LINE_FEED = 0x0a;
 const PROBLEM_BYTES_MAX = 4096;
 const CAUSE_CHARS_MAX = 300;
 
@@ -105,14 +107,17 @@ export class RemoteNode {
       ];
       const opening = this.#open("prices/stream", query, headers, controller.signal);
       const reader = (await limit(this.#timeoutS, opening)).body.getReader();
-      let [name, data] = ["", ""];
+      let [name, data, size] = ["", [], 0];
       for await (const line of readLines(scope, () => limit(STREAM_IDLE_S, reader.read()))) {
         if (/^event(:|$)/.test(line)) name = line.slice(6).replace(/^ /, "");
-        if (line.startsWith("data:")) data += `${line.slice(5)}\n`;
-        checkSize(data.length, BYTES_MAX);
+        if (line.startsWith("data:")) {
+          data.push(line.slice(5));
+          size += data.at(-1).length + 1;
+          checkSize(size, BYTES_MAX);
+        }
         if (line !== "") continue;
-        if (name === "prices") yield data;
-        [name, data] = ["", ""];
+        if (name === "prices") yield data.join("\n"); // a single line is not copied
+        [name, data, size] = ["", [], 0];
       }
       throw new NodeError("the node closed the stream");
     } catch (error) {
@@ -207,30 +212,39 @@ async function read(response, limit) {
   }
 }
 
-/** Yield a stream's lines, slowing down a node that sends more than one second's allowance. */
+/**
+ * Yield a stream's lines, slowing down a node that sends more than one second's allowance. Each line
+ * is decoded whole, because Node.js decodes a stream into strings that are much slower to parse.
+ */
 async function* readLines(scope, readChunk) {
   const decoder = makeDecoder();
-  let [rest, busyUntil] = ["", -Infinity];
+  let [buffer, length, busyUntil] = [new Uint8Array(), 0, -Infinity];
   const charge = async (size) => {
     const now = monotonicS();
     busyUntil = Math.max(busyUntil, now - 1) + size / STREAM_BYTES_PER_S;
     if (busyUntil > now) await scope.sleep(busyUntil - now);
   };
+  const append = (bytes) => {
+    // Doubling the size keeps the cost of many small chunks linear.
+    if (length + bytes.length > buffer.length) buffer = concatBytes(buffer, buffer, bytes);
+    buffer.set(bytes, length);
+    length += bytes.length;
+  };
   while (!scope.isClosed) {
     const { done, value } = await readChunk();
     if (done) return;
     await charge(value.length + LINE_BYTES_MIN);
-    const ends = decoder.decode(value, { stream: true }).split("\n");
-    const start = ends.pop();
-    for (const end of ends) {
+    let start = 0;
+    for (let end; (end = value.indexOf(LINE_FEED, start)) >= 0; start = end + 1) {
       if (scope.isClosed) return;
-      const line = rest + end;
+      append(value.subarray(start, end));
+      const line = decoder.decode(buffer.subarray(0, length));
       yield line.endsWith("\r") ? line.slice(0, -1) : line;
-      rest = "";
+      length = 0;
       await charge(LINE_BYTES_MIN);
     }
-    rest += start;
-    checkSize(rest.length, BYTES_MAX);
+    append(value.subarray(start));
+    checkSize(length, BYTES_MAX);
   }
 }
 

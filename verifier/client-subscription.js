@@ -16,6 +16,8 @@ const POLLED_PAIRS_MAX = 20;
 /** A pause after each polling request and refused price, which bounds the work for one node. */
 const PAUSE_S = 0.1;
 const CHECK_S = 1;
+const RECENT_EVENTS_MAX = 8;
+const RECENT_CHARS_MAX = 2 ** 20;
 /** The shortest timer, which lets other nodes' events run. */
 const YIELD_S = 0.001;
 /** The default maximum age is two intervals plus this margin (VERIFY-3). */
@@ -30,6 +32,8 @@ export class Subscription {
   #rounds;
   /** Only each pair's newest price waits for a slow reader. */
   #unread = new Map();
+  /** The last events, with the rounds that they claim. Most nodes send exactly the same text. */
+  #recent = [];
   #wake = () => {};
   #arrivedAt = monotonicS();
   #failures = new Map();
@@ -148,10 +152,24 @@ export class Subscription {
     return round > last || last > Date.now() / 1000 + AHEAD_MAX_S;
   }
 
+  /** Whether an event repeats a recent one and has no newer price, so it need not be parsed. */
+  #isRedundant(text) {
+    const claims = this.#recent.find((one) => one.text === text)?.claims;
+    return claims?.every(({ pair, round }) => !this.#isNewer(pair, round)) ?? false;
+  }
+
+  #remember(text, listed) {
+    if (text.length > RECENT_CHARS_MAX) return;
+    const claims = Array.from(listed, ([pair, item]) => ({ pair, round: peekRound(item) }));
+    this.#recent = [{ text, claims }, ...this.#recent].slice(0, RECENT_EVENTS_MAX);
+  }
+
   async #accept(node, text) {
+    if (this.#isRedundant(text)) return;
     const listed = listPrices(text);
     if (![...listed.keys()].every((pair) => this.#rounds.has(pair)))
       throw new NodeError("it sent a pair that was not requested");
+    this.#remember(text, listed);
     const refused = new Set();
     let admitted, document;
     for (const [pair, item] of listed) {

@@ -3,8 +3,10 @@
 import re
 import subprocess
 import threading
+import time
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from gossip_price.client import ClientError
@@ -40,6 +42,40 @@ def test_reconnects_after_an_unrequested_pair_and_a_closed_stream(connect, hones
         honest.publish(event)
         assert take(stream) == [("ETH-USD", round_)]
     assert honest.requests["stream"] == 3
+
+
+def test_reads_events_however_they_are_split(connect, honest, way, now):
+    def write_pieces(handler):
+        handler.send(200)
+        # Lines and characters span chunks, and a shorter line follows a longer one.
+        for round_, size in ((now - 4, 7), (now - 3, 4096)):
+            body = {"prices": sign_prices(way[-1], round_), "note": "€" * 20}
+            lines = msgspec.json.format(msgspec.json.encode(body)).decode().splitlines()
+            event = "\r\ndata:".join(["event: prices", "", *lines]).encode() + b"\r\n\r\n"
+            for start in range(0, len(event), size):
+                handler.wfile.write(event[start : start + size])
+                time.sleep(0.001)
+            assert is_read.acquire(timeout=20)
+
+    is_read = threading.Semaphore(0)
+    honest.faults["stream"] = write_pieces
+    stream = connect(honest).stream(*PAIRS)
+    for round_ in (now - 4, now - 3):
+        assert take(stream, 2) == [(pair, round_) for pair in PAIRS]
+        is_read.release()
+
+
+def test_event_that_was_refused_is_read_again(connect, honest, way, now, set_clock):
+    client = connect(honest)
+    stream = client.stream(*PAIRS)
+    take(stream, 2)
+    early = sign_prices(way[-1], now + 50)
+    honest.publish(early)
+    honest.publish(sign_prices(way[-1], now - 4))
+    assert take(stream, 2) == [(pair, now - 4) for pair in PAIRS]
+    set_clock(client, 30)
+    honest.publish(early)
+    assert take(stream, 2) == [(pair, now + 50) for pair in PAIRS]
 
 
 def test_follows_a_handover_when_a_price_names_the_new_epoch(connect, honest, way, now):

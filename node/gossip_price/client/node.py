@@ -212,12 +212,13 @@ async def _read_lines(response: httpx.Response) -> AsyncIterator[bytes]:
         if chunk is None:
             return
         await charge(len(chunk) + _LINE_BYTES_MIN)
-        *ends, start = chunk.split(b"\n")
-        for end in ends:
-            yield bytes(rest + end).removesuffix(b"\r")
+        start = 0
+        while (end := chunk.find(b"\n", start)) >= 0:  # `split` is much slower on long lines
+            yield b"".join((rest, chunk[start:end])).removesuffix(b"\r")
             rest.clear()
+            start = end + 1
             await charge(_LINE_BYTES_MIN)
-        rest += start
+        rest += chunk[start:]
         _check_size(rest, BYTES_MAX)
 
 

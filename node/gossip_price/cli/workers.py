@@ -13,7 +13,6 @@ from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
-from itertools import islice
 from pathlib import Path
 from typing import Final, NoReturn, TypeVar
 
@@ -95,20 +94,32 @@ def make_batches(
 
 
 def map_in_order(
-    function: Callable[[_In], _Out], batches: Iterable[_In], jobs: int
+    function: Callable[[_In], _Out],
+    batches: Iterable[_In],
+    jobs: int,
+    is_light: Callable[[_Out], bool] = lambda _: False,
 ) -> Generator[_Out]:
-    """Yield `function(batch)` for each batch, using up to `jobs` processes.
+    """Yield `function(batch)` for each batch, using this process and up to `jobs` - 1 workers.
 
     At most two batches per process are read ahead. An error from `batches` is raised after the
     results before it, as in a single process. Closing the generator stops the workers.
+
+    `is_light` tells from a result that its batch was too little work to be worth copying to a
+    worker. Such batches do not count towards `INLINE_BATCHES`.
     """
-    batches = iter(batches)
-    yield from map(function, islice(batches, INLINE_BATCHES if jobs > 1 else None))
-    if (first := next(batches, None)) is None:
+    batches, count = iter(batches), 0
+    for first in batches:
+        if jobs > 1 and count >= INLINE_BATCHES:
+            break
+        result = function(first)
+        count += not is_light(result)
+        yield result
+    else:
         return
+    workers = jobs - 1
     try:
         # A forked worker would inherit the database connection and the locks of other threads.
-        pool = ProcessPoolExecutor(jobs, multiprocessing.get_context("spawn"), _exit_with_parent)
+        pool = ProcessPoolExecutor(workers, multiprocessing.get_context("spawn"), _exit_with_parent)
     except (OSError, NotImplementedError):  # no semaphores, as in a container without /dev/shm
         yield function(first)
         yield from map(function, batches)
@@ -125,7 +136,9 @@ def map_in_order(
                 if isinstance(error, StopIteration):
                     return
                 raise
-            pending.append(_submit(pool, function, batch))
+            # Copying a batch costs time too, so this process keeps what the workers cannot take.
+            is_full = sum(not one.done() for one in pending) >= 2 * workers
+            pending.append(_run(function, batch) if is_full else _submit(pool, function, batch))
             if len(pending) >= 2 * jobs:
                 yield _get_result(pending.popleft(), threads)
     except BrokenProcessPool as error:
@@ -134,6 +147,16 @@ def map_in_order(
         ) from error
     finally:
         pool.shutdown(cancel_futures=True)
+
+
+def _run(function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
+    """Run a batch in this process. Its result or error waits for its turn, like a worker's."""
+    future: Future[_Out] = Future()
+    try:
+        future.set_result(function(batch))
+    except Exception as error:  # noqa: BLE001  # raised by `future.result()`
+        future.set_exception(error)
+    return future
 
 
 def _submit(pool: ProcessPoolExecutor, function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:

@@ -40,4 +40,5 @@ def parse_price(text: str) -> int:
             f"expected a decimal with up to 11 digits before the point and {PRICE_DECIMALS} after"
             f" it, got {text[:QUOTED_CHARS_MAX]!r}"
         )
-    return int(match[1] + (match[2] or "").ljust(PRICE_DECIMALS, "0"))
+    whole, fraction = match.groups("")
+    return int(whole + fraction.ljust(PRICE_DECIMALS, "0"))

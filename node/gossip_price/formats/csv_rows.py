@@ -10,7 +10,13 @@ from itertools import chain, islice
 from operator import itemgetter
 from typing import BinaryIO, Final
 
-from gossip_price.formats.export_rows import COLUMNS, Cells, ExportError, find_columns
+from gossip_price.formats.export_rows import (
+    COLUMNS,
+    REPORT_COLUMNS,
+    Cells,
+    ExportError,
+    find_columns,
+)
 from gossip_price.formats.json_values import ENTRIES_MAX
 from gossip_price.formats.price_json import PriceFormatError
 from gossip_price.user_files import JSON_BYTES_MAX, format_size
@@ -23,7 +29,7 @@ ROW_DELIMITERS_MAX: Final = ENTRIES_MAX
 
 _DELIMITERS: Final = ",;\t|"
 _NAME: Final = re.compile(rf"""[\s"'\ufeff]*({"|".join(COLUMNS)})[\s"']*""", re.IGNORECASE)
-_PLAIN: Final = re.compile(r"[0-9]+(\.[0-9]+)?")
+_PLAIN: Final = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 _AMBIGUOUS: Final = re.compile(r"[1-9][0-9]{0,2},[0-9]{3}")
 _LOCALIZED: Final = re.compile(
     r"(?P<whole>[0-9]+|[1-9][0-9]{0,2}(?P<group>[,.'\s])[0-9]{3}(?:(?P=group)[0-9]{3})*)"
@@ -74,16 +80,17 @@ class CsvTable:
         except (csv.Error, PriceFormatError) as error:
             raise ExportError(f"line {skipped + 1}: {error}") from error
 
-    def __iter__(self) -> Iterator[tuple[str, list[str], int]]:
-        """Yield each row's location, cells and number of characters."""
+    def __iter__(self) -> Iterator[tuple[str, list[str], int, object]]:
+        """Yield each row's location, cells, number of characters and `REPORT_COLUMNS`."""
         lines, header = self._lines, self._header
+        share = itemgetter(*[at for name, at in self.places.items() if name in REPORT_COLUMNS])
         line = lines.count + 1
         try:
             for cells in map(self._split, self._rest):
                 if cells != header and any(cells):
                     if len(cells) != len(header):
                         self._fill(cells)
-                    yield f"line {line}", cells, lines.row_chars
+                    yield f"line {line}", cells, lines.row_chars, share(cells)
                 lines.row_chars = lines.row_delimiters = 0
                 line = lines.count + 1
         except (csv.Error, PriceFormatError) as error:
@@ -94,7 +101,7 @@ class CsvTable:
         cells = list(map(itemgetter(self.places[name]), rows))
         if name in ("root", "proof", "epochs"):
             return ["" if cell in _EMPTY else cell for cell in cells]
-        if name in ("price", "round"):
+        if name in ("price", "round") and not all(map(_PLAIN.fullmatch, cells)):
             return [_normalize_number(cell, self._delimiter) for cell in cells]
         return cells
 
@@ -139,16 +146,21 @@ class _Lines:
 
     def __iter__(self) -> Iterator[str]:
         parts: list[str] = []
+        safe_chars = min(ROW_CHARS_MAX, ROW_DELIMITERS_MAX)
         for chunk in self._chunks:
             start = 0
             while end := chunk.find("\n", start) + 1:
-                parts.append(self._measure(chunk[start:end]))
+                line = chunk[start:end]
+                if self.row_chars or '"' in line or len(line) > safe_chars:
+                    line = "".join([*parts, self._measure(line)])
+                    parts.clear()
+                else:  # a whole row, and too short to exceed either limit
+                    self.row_chars = len(line)
                 self.count += 1
-                # Concatenated files keep their byte order marks.
-                yield "".join(parts).lstrip("\ufeff")
-                parts.clear()
+                yield line.lstrip("\ufeff")  # concatenated files keep their byte order marks
                 start = end
-            parts.append(self._measure(chunk[start:]))
+            if rest := chunk[start:]:
+                parts.append(self._measure(rest))
         yield "".join(parts).removesuffix("\x1a")  # `copy a+b` appends Ctrl-Z
 
     def _measure(self, part: str) -> str:

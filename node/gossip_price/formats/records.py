@@ -12,7 +12,6 @@ import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from itertools import chain
-from operator import itemgetter
 from pathlib import Path
 from typing import Any, BinaryIO, Final, NamedTuple
 
@@ -110,8 +109,7 @@ def _read_text(chunks: Iterator[str]) -> Iterator[Record]:
 
 def _read_csv(chunks: Iterator[str], skipped: int, delimiter: str) -> Iterator[Record]:
     table = CsvTable(chunks, skipped, delimiter)
-    share = itemgetter(*[at for name, at in table.places.items() if name in REPORT_COLUMNS])
-    for group in _group((place, cells, size, share(cells)) for place, cells, size in table):
+    for group in _group(table):
         yield _join_rows(group, table.places, table.read_column)
 
 

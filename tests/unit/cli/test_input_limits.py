@@ -135,6 +135,16 @@ def test_oversized_text_is_refused(text, expected, tmp_path, capsys, monkeypatch
     assert expected in error
 
 
+@pytest.mark.parametrize("row", ["," * 1_001, "," * 600 + '"\nplain\n"' + "," * 600], ids=range(2))
+@pytest.mark.parametrize("size", [7, 10_000])
+def test_delimiter_limit_holds_across_lines_and_chunks(row, size, monkeypatch):
+    monkeypatch.setattr(csv_rows, "ROW_DELIMITERS_MAX", 1_000)
+    text = ",".join(COLUMNS) + f"\n\n{row}\n"
+    chunks = (text[at : at + size] for at in range(0, len(text), size))
+    with pytest.raises(ValueError, match="line 3: the row exceeds the limit of 1,000 delimiters"):
+        list(csv_rows.CsvTable(chunks, 0, ","))
+
+
 def test_delimiters_are_counted_per_row(tmp_path, capsys, monkeypatch):
     path = write(tmp_path / "prices.csv")
     most = max(line.count(",") for line in path.read_text().splitlines())

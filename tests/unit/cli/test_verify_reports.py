@@ -2,19 +2,20 @@
 
 import csv
 import json
+import os
 import random
 
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
-from gossip_price.cli import run
+from gossip_price.cli import run, workers
 from gossip_price.cli.verify import files
 from gossip_price.cli.verify.reports import match_report
 from gossip_price.core.merkle import PriceTree, compute_leaves
 from gossip_price.core.notation import format_price
 from gossip_price.core.types import PRICE_MAX, Report, compute_price_id
-from gossip_price.formats import records
+from gossip_price.formats import export_rows, records
 from gossip_price.formats.export_rows import COLUMNS
 from support.export.exported import verify, write
 from support.protocol.networks import make_network
@@ -78,7 +79,7 @@ def list_changes(rng, cell, others):
 @pytest.mark.parametrize("column", COLUMNS)
 @pytest.mark.parametrize("suffix", ["csv", "jsonl"])
 def test_changed_cell_has_the_same_result_as_alone(suffix, column, table, compare, tmp_path):
-    rng, codes = random.Random(suffix + column), set()
+    rng, codes = random.Random(suffix + column), set()  # noqa: S311  # not a secret
     at = rng.choice((6, 7, 8))
     for cell in list_changes(rng, table[at][column], [row[column] for row in table]):
         # A change to all rows keeps them together even if the column is a shared one.
@@ -113,7 +114,7 @@ def test_json_rows_with_other_columns_or_notations_are_not_joined(table, compare
 
 
 def test_any_selection_and_order_of_rows_is_proven(table, compare, tmp_path):
-    rng = random.Random(1)
+    rng = random.Random(1)  # noqa: S311  # not a secret
     for count in (2, 4, 5, 5):
         rows = table[:1] + rng.sample(table[5:], count) + rng.choices(table, k=2)
         assert compare(save(tmp_path / "some.csv", rows)) == 0
@@ -158,6 +159,20 @@ def test_whole_report_is_parsed_once(suffix, tmp_path, capsys, monkeypatch):
     path = write(tmp_path / f"prices.{suffix}", ROWS, EPOCHS)
     assert verify(capsys, path, *TRUST) == (0, len(ROWS), set())
     assert len(parsed) == 2
+
+
+@pytest.mark.parametrize("is_whole", [True, False])
+def test_only_incomplete_reports_start_workers(is_whole, tmp_path, capsys, monkeypatch):
+    network = make_network(4, pairs=tuple(f"C{number:03}-USD" for number in range(100)))
+    reports = [network.rows(network.signed(index, prices=(1,) * 100)) for index in range(8)]
+    rows = [row for report in reports for row in (report if is_whole else report[1:])]
+    monkeypatch.setattr(export_rows, "REPEATED_CHARS_MAX", 0)  # only the first row has epochs
+    path = write(tmp_path / "prices.csv", rows, {network.document: None})
+    monkeypatch.setattr(files, "BATCH_ROWS", 11)
+    monkeypatch.setattr(workers, "INLINE_BATCHES", 3)
+    before = os.times().children_user
+    assert verify(capsys, path, "--jobs", "2") == (0, len(rows), set())
+    assert (os.times().children_user == before) == is_whole
 
 
 @pytest.mark.parametrize(("limit", "value"), [("RECORD_ROWS_MAX", 3), ("RECORD_CHARS_MAX", 2_500)])

@@ -38,6 +38,26 @@ def test_small_input_starts_no_process():
     assert set(map_in_order(lambda _: os.getpid(), batches, 4)) == {os.getpid()}
 
 
+def test_light_batches_start_no_process():
+    batches = range(10 * INLINE_BATCHES)
+    assert set(map_in_order(lambda _: os.getpid(), batches, 4, lambda _: True)) == {os.getpid()}
+
+
+def test_heavy_batches_after_light_ones_start_one_worker_fewer_than_jobs():
+    before = set(multiprocessing.active_children())
+    with closing(map_in_order(abs, itertools.count(), 2, lambda result: result < 50)) as results:
+        assert list(itertools.islice(results, 100)) == list(range(100))
+        assert len(set(multiprocessing.active_children()) - before) == 1
+
+
+@pytest.mark.parametrize("count", range(INLINE_BATCHES, INLINE_BATCHES + 4))
+def test_error_in_any_process_follows_the_results_before_it(count):
+    results = map_in_order(int, [*map(str, range(count)), "x", "0", "0", "0"], 2)
+    assert list(itertools.islice(results, count)) == list(range(count))
+    with pytest.raises(ValueError, match="'x'"):
+        next(results)
+
+
 def test_reading_ahead_is_bounded_and_closing_stops_the_workers():
     source, before = itertools.count(), set(multiprocessing.active_children())
     with closing(map_in_order(abs, source, 2)) as results:

@@ -12,9 +12,8 @@ import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, suppress
 from itertools import groupby
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from gossip_price.cli.export.node import NodeReader, open_node
 from gossip_price.cli.export.output import FORMATS, OutputError, choose_writer
 from gossip_price.cli.export.progress import show_progress
 from gossip_price.cli.output_file import open_output
@@ -29,6 +28,9 @@ from gossip_price.core.proof import UnprovenError
 from gossip_price.formats.export_rows import COLUMNS, VALUE_COLUMNS, Cells, attach_epochs
 from gossip_price.legacy.trust import Epochs
 from gossip_price.network.document import PAIR_PATTERN, Document
+
+if TYPE_CHECKING:
+    from gossip_price.cli.export.node import NodeReader
 
 EXPORTED: Final = 0
 INVALID: Final = 1
@@ -146,6 +148,8 @@ def _export(options: argparse.Namespace, rows: _Rows) -> None:
         if options.database is not None:
             source = stack.enter_context(open_snapshot(options.database, trust))
         else:
+            from gossip_price.cli.export.node import open_node  # noqa: PLC0415  # httpx is slow
+
             source = stack.enter_context(open_node(options.url, trust))
         epochs = _list_trusted(source, trust)
         _require_pairs(selection, epochs, source.place)

@@ -6,9 +6,6 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from rich.console import Console
-from rich.progress import BarColumn, Progress, TaskProgressColumn, TextColumn, TimeRemainingColumn
-
 
 @contextmanager
 def show_progress(last: int | None, *, is_wanted: bool) -> Iterator[Callable[[int, int], None]]:
@@ -20,22 +17,25 @@ def show_progress(last: int | None, *, is_wanted: bool) -> Iterator[Callable[[in
     if not (is_wanted and sys.stderr and sys.stderr.isatty()):
         yield lambda *_: None
         return
-    columns = (TextColumn("{task.description}"), BarColumn(), TaskProgressColumn())
+    from rich import console, progress  # noqa: PLC0415  # slow to import
+
     first: int | None = None
-    with Progress(
-        *columns,
-        TimeRemainingColumn(),
-        console=Console(stderr=True),
+    with progress.Progress(
+        progress.TextColumn("{task.description}"),
+        progress.BarColumn(),
+        progress.TaskProgressColumn(),
+        progress.TimeRemainingColumn(),
+        console=console.Console(stderr=True),
         transient=True,
         redirect_stdout=False,
-    ) as progress:
-        task = progress.add_task("exporting", total=None)
+    ) as bar:
+        task = bar.add_task("exporting", total=None)
 
         def update(round_: int, count: int) -> None:
             nonlocal first
             first = round_ if first is None else first
             total = max(1, abs((last or first) - first))
             text = f"exporting: {count:,} prices"
-            progress.update(task, total=total, completed=abs(round_ - first), description=text)
+            bar.update(task, total=total, completed=abs(round_ - first), description=text)
 
         yield update

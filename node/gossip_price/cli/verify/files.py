@@ -37,6 +37,9 @@ BATCH_ROWS: Final = 500
 _BATCH_CHARS: Final = 4 << 20
 #: This many rows of a report take about as long as a row on its own.
 _ROWS_PER_WEIGHT: Final = 10
+#: From this many prices per signature, a whole report takes about as long to verify as to read and
+#: copy. Workers would then add CPU time and save little waiting.
+_LIGHT_PRICES_PER_SIGNATURE: Final = 25
 #: With --current, each price is held in memory until all epochs have been read.
 CURRENT_PRICES_MAX: Final = 100_000
 
@@ -59,7 +62,7 @@ def check_file(name: str, trust: Trust, since: int | None, check: Check, jobs: i
             given = records if check.current is None else _refuse_exports(records)
             batches = make_batches(epochs.attach(given), _weigh, BATCH_ROWS)
             verify = partial(_verify_batch, since=since or 0)
-            with closing(map_in_order(verify, batches, jobs)) as results:
+            with closing(map_in_order(verify, batches, jobs, _is_light)) as results:
                 for outcome in (one for result in results for one in result):
                     _record(outcome, check, pending)
     except StopError:
@@ -109,6 +112,13 @@ def _record(
 def _weigh(item: _Item) -> int:
     record, _ = item
     return 1 + len(record.places) // _ROWS_PER_WEIGHT + record.size * BATCH_ROWS // _BATCH_CHARS
+
+
+def _is_light(outcomes: list[Proven | Failure | PriceFormatError]) -> bool:
+    return all(
+        isinstance(one, Proven) and one.prices >= _LIGHT_PRICES_PER_SIGNATURE * one.signers
+        for one in outcomes
+    )
 
 
 class _FileEpochs:

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from gossip_price.core.merkle import PriceTree, compute_leaves
+from gossip_price.core.merkle import PriceTree, compute_leaves, compute_price_ids
 from gossip_price.core.notation import parse_price
-from gossip_price.core.types import PRICE_MAX, Report, compute_price_id
+from gossip_price.core.types import PRICE_MAX, Report
 from gossip_price.formats.export_rows import is_amount
 from gossip_price.network.document import Document
 
@@ -34,12 +34,12 @@ def match_report(
     tree = PriceTree(compute_leaves(pairs, amounts))
     if tree.root != report.prices:
         return None
-    report_id = report.compute_id(document.separator)
-    ids = [compute_price_id(report_id, leaf) for leaf in tree.leaves]
+    ids = compute_price_ids(report.compute_id(document.separator), tree.leaves)
+    shown = tuple(columns.get("price", texts))
     is_match = (
         list(columns["id"]) == ["0x" + id_.hex() for id_ in ids]
         and list(columns.get("proof", ())) == tree.format_proofs(" ")
         and tuple(columns.get("pair", pairs)) == pairs
-        and all(map(is_amount, columns.get("price", texts), texts))
+        and (shown == texts or all(map(is_amount, shown, texts)))
     )
     return ids if is_match else None

@@ -10,9 +10,10 @@ from typing import Final, Literal, NamedTuple
 
 from gossip_price.cli.verify.result import Failure, Proven
 from gossip_price.cli.workers import make_batches, map_in_order
+from gossip_price.core.merkle import compute_price_ids
 from gossip_price.core.packed import PackedReport, unpack_report
 from gossip_price.core.proof import Price, UnprovenError, check_first_signer, read_row, verify_price
-from gossip_price.core.types import ClaimedRow, compute_price_id, make_price_tree, unpack_prices
+from gossip_price.core.types import ClaimedRow, make_price_tree, unpack_prices
 from gossip_price.formats.export_rows import (
     Cells,
     get_value,
@@ -151,7 +152,7 @@ def _verify_packed(
     if columns == "none":
         return proven
     tree = make_price_tree(document.pairs, signed.prices)
-    ids = [compute_price_id(record.id, leaf) for leaf in compress(tree.leaves, selected)]
+    ids = compute_price_ids(record.id, compress(tree.leaves, selected))
     values = compress(priced, selected), compress(filter(None, amounts), selected)
     if columns == "values":
         cells = list(map(partial(make_values, packed.round), *values))

@@ -8,7 +8,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from gossip_price.adapters.network_file import parse_documents
 from gossip_price.cli.verify.result import UncheckableError
 from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.proof import UnprovenError
@@ -73,6 +72,9 @@ def read_trust(options: argparse.Namespace) -> Trust:
             return Trust(epochs, {read_hex(options.trust, 32)})
     if options.network is None:
         return Trust(epochs, None)
+    # Every worker imports this module, and needs neither network files nor their asyncio.
+    from gossip_price.adapters.network_file import parse_documents  # noqa: PLC0415
+
     with _reading(f"--network {options.network}"):
         documents = parse_documents(read_text(options.network, limit=JSON_BYTES_MAX))
     return Trust(dict.fromkeys(documents) | epochs, {document.hash for document in documents})

@@ -18,7 +18,7 @@ from compat.source_tree import CURRENT
 
 def measure_latest(rig: Rig) -> None:
     """Print the cost of a request for the latest prices."""
-    seconds, idle = rig.scale(2, 1) * INTERVAL_S, rig.idle[0]
+    seconds, idle = rig.scale(4, 1) * INTERVAL_S, rig.idle[0]
 
     def measure_us(pid: int, url: str, encoding: str, idle: float = 0) -> float:
         began_s = read_cpu_s(pid)

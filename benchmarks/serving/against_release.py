@@ -71,7 +71,7 @@ def measure_proofs(rig: Rig) -> None:
 
 def measure_clients(rig: Rig) -> None:
     """Print each client's cost of a round, and the time from its start to its last price."""
-    count = rig.scale(6)
+    count = rig.scale(15)
     rig.nodes  # noqa: B018  # starts the network
     for language in CLIENTS:
         costs, delays = [], []

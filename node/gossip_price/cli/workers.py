@@ -35,7 +35,7 @@ def add_jobs_option(parser: argparse.ArgumentParser) -> None:
         "--jobs",
         metavar="N",
         type=_parse_jobs,
-        help="verify in up to this many processes (default: one per CPU, within the container's limit)",
+        help="use up to this many processes (default: one per CPU, within the container's limit)",
     )
 
 

@@ -37,8 +37,8 @@ kind-down: ## delete the kind cluster, with its keys and prices
 test: .venv/.ready ## run the unit, property, integration and browser tests (no cluster needed)
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
-	@# Use one more worker than there are cores, because many tests spend their time waiting.
-	@exec .venv/bin/python -m pytest -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) --dist worksteal --deselect=tests/sim/ --deselect=$(HOSTILE) $(ARGS)
+	@# Use two more workers than there are cores, because many tests spend their time waiting.
+	@exec .venv/bin/python -m pytest -n $$(($$(getconf _NPROCESSORS_ONLN) + 2)) --dist worksteal --deselect=tests/sim/ --deselect=$(HOSTILE) $(ARGS)
 
 test-sim: .venv/.ready ## run the simulator on a fixed set of seeds, and each mutant on its recorded seed
 	@exec .venv/bin/python -m pytest -n auto --dist worksteal tests/sim $(ARGS)
@@ -47,7 +47,7 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 	@exec .venv/bin/python -m pytest tests/install -m '$(MARKERS)' $(ARGS)
 
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
-	@exec .venv/bin/python -m pytest tests/compat/live -m '$(MARKERS)' $(ARGS)
+	@exec .venv/bin/python -m pytest -n 2 --dist loadfile tests/compat/live -m '$(MARKERS)' $(ARGS)
 
 test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, the database code against PgBouncer, and the API behind nginx
 	@scripts/check-prerequisites pooler proxy >/dev/null
@@ -67,7 +67,7 @@ faults: .venv/.ready ## test real processes with fault injection and hostile pee
 
 test-kube: .venv/.ready ## test the operator on a real API server (needs Helm and KUBEBUILDER_ASSETS)
 	@# Each worker has its own API server, and mostly waits for the operator.
-	@exec .venv/bin/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder tests/kube -m '$(MARKERS)' $(ARGS)
+	@exec .venv/bin/python -m pytest -n 3 --dist loadfile --no-loadscope-reorder tests/kube -m '$(MARKERS)' $(ARGS)
 
 e2e: .venv/.ready ## run the end-to-end tests (needs Docker, kind, kubectl, Helm; KEEP=1 keeps the cluster)
 	@scripts/check-test-tools

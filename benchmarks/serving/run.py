@@ -1,6 +1,6 @@
 """Measure what it costs to serve prices to many consumers, and compare it with the targets.
 
-    make bench-serving                                     every part, in about 6 minutes
+    make bench-serving                                     every part, in about 8 minutes
     make bench-serving ARGS='--part latest --part streams'
     make bench-serving ARGS='--scale 0.2'                  a quick and less precise run
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import urllib.request
 
+import pytest
+
 from e2e.network import Network
 from e2e.port_forward import PortForward
 from e2e.programs import attempt, run
@@ -42,6 +44,7 @@ def test_make_kind_verifies_a_price_and_prints_working_commands(quickstart: Quic
     assert "ETH-USD" in eventually("status reports a healthy network", read_healthy_status)
 
 
+@pytest.mark.long
 def test_make_kind_again_keeps_pods_keys_and_prices(quickstart: Quickstart) -> None:
     network = Network(quickstart.cluster, "prices")
 

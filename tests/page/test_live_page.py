@@ -6,10 +6,11 @@ import asyncio
 import json
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Page, Route, expect
+from playwright.async_api import Error, Page, Route, expect
 from starlette.responses import JSONResponse
 
 from page.checks import MANY_PAIRS, MARKUP, expect_no_overflow, expect_text
@@ -48,7 +49,9 @@ async def test_links_no_metrics_behind_a_route(
             await route.abort()
         else:
             url = route.request.url.replace(public, node.url)
-            await route.fulfill(response=await route.fetch(url=url))
+            # A request may outlive the page, and its error would fail the next test.
+            with suppress(Error):
+                await route.fulfill(response=await route.fetch(url=url))
 
     page = await open_page("about:blank")
     await page.route("**/*", forward)

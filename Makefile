@@ -67,7 +67,7 @@ faults: .venv/.ready ## test real processes with fault injection and hostile pee
 
 test-kube: .venv/.ready ## test the operator on a real API server (needs Helm and KUBEBUILDER_ASSETS)
 	@# Each worker has its own API server, and mostly waits for the operator.
-	@exec .venv/bin/python -m pytest -n 3 --dist loadfile --no-loadscope-reorder tests/kube -m '$(MARKERS)' $(ARGS)
+	@exec .venv/bin/python -m pytest -n 2 --dist loadfile --no-loadscope-reorder tests/kube -m '$(MARKERS)' $(ARGS)
 
 e2e: .venv/.ready ## run the end-to-end tests (needs Docker, kind, kubectl, Helm; KEEP=1 keeps the cluster)
 	@scripts/check-test-tools

@@ -73,7 +73,7 @@ def read_trust(options: argparse.Namespace) -> Trust:
     if options.network is None:
         return Trust(epochs, None)
     # Every worker imports this module, and needs neither network files nor their asyncio.
-    from gossip_price.adapters.network_file import parse_documents  # noqa: PLC0415
+    from gossip_price.adapters.network_file import parse_documents  # noqa: PLC0415  # see above
 
     with _reading(f"--network {options.network}"):
         documents = parse_documents(read_text(options.network, limit=JSON_BYTES_MAX))

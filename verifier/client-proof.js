@@ -22,6 +22,7 @@ import {
   verifySignature,
 } from "./verify-encoding.js";
 import { Unproven } from "./verify-errors.js";
+import { readDecimal } from "./verify-input.js";
 
 /** Return a cache of at most `limit` results. A failure is not kept, and neither is its key. */
 function makeCache(limit) {
@@ -66,7 +67,7 @@ export function prove(given, document) {
   });
   return {
     pair,
-    price: formatPrice(amount),
+    price: readDecimal(price),
     time: new Date(1000 * report.round),
     round: report.round,
     epoch: report.epoch,
@@ -93,9 +94,4 @@ function findParent(node, sibling) {
   if (parents.size >= PARENTS_MAX) parents.clear();
   parents.set(node, { sibling, parent }).set(sibling, { sibling: node, parent });
   return parent;
-}
-
-function formatPrice(amount) {
-  const digits = String(amount).padStart(19, "0");
-  return `${digits.slice(0, -18)}.${digits.slice(-18)}`.replace(/\.?0*$/, "");
 }

@@ -14,6 +14,7 @@ from typing import Any, Final, Self, TypeVar
 import msgspec
 
 from gossip_price.crypto import compute_domain_separator, keccak256
+from gossip_price.network.bands import Edges, find_bands, omit_edges
 from gossip_price.network.keys import (
     KeyFormatError,
     format_address,
@@ -119,6 +120,16 @@ class Document(
     def pair_set(self) -> frozenset[str]:
         """The pairs, for membership tests."""
         return frozenset(self.pairs)
+
+    @cached_property
+    def bands(self) -> dict[str, Edges]:
+        """The edges of each pair that has a band."""
+        return find_bands(self.pairs)
+
+    @cached_property
+    def listed_pairs(self) -> tuple[str, ...]:
+        """The pairs that are listed, monitored and pushed: all but the edges of bands."""
+        return omit_edges(self.pairs)
 
     @cached_property
     def index_by_peer(self) -> dict[str, int]:

@@ -165,6 +165,7 @@ class Network(ResponseBody):
         ),
     ]
     pairs: list[Pair]
+    bands: Annotated[list[Pair], Meta(description="The pairs that have a band.")]
     members: list[NetworkMember]
     matrix: Matrix
     isolated: Annotated[

@@ -28,6 +28,7 @@ from gossip_price.core.handovers import Handover
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import SignedReport, StoredRow, pack_prices
 from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.network.bands import find_bands, omit_edges
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from support.api.fake_history import FakeHistory, make_pairs, make_problem
@@ -382,7 +383,8 @@ class FakeNode:
             "maxDeviation": self.document.max_deviation,
             "jumpRatio": 0.1,
             "disagreement": self.disagreement,
-            "pairs": self.pairs,
+            "pairs": list(omit_edges(self.pairs)),
+            "bands": list(find_bands(self.pairs)),
             "members": [
                 self._describe_member(index, now) | {"cannotSign": self.cannot_sign.get(index)}
                 for index in range(count)

@@ -88,6 +88,7 @@ def test_describes_healthy_network() -> None:
         "maxDeviation": 100,
         "jumpRatio": 0.1,
         "pairs": [PAIR],
+        "bands": [],
         "isolated": [],
         "deaf": [],
         "connections": {

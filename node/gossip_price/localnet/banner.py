@@ -123,7 +123,7 @@ def make_fields(start: Start, now_s: int) -> dict[str, Any]:
 def make_client_command(start: Start, now_s: int) -> str:
     """Return a shell command that prints the network's verified prices until it is interrupted."""
     chain = EpochChain(start.network.file.epochs)
-    active = chain.get_current(now_s).pairs
+    active = chain.get_current(now_s).listed_pairs
     code = _CLIENT.format(
         nodes=", ".join(f'"{url}"' for url in _list_member_urls(start.network, start.layout)[:2]),
         trust=_get_trusted_hash(start.network, now_s),

@@ -157,7 +157,7 @@ class Launch:
         stack.callback(directory.close)
         network, wanted = self._load_or_create_network(directory)
         layout = self._choose_layout(len(network.nodes))
-        pairs = network.file.epochs[-1].pairs
+        pairs = network.file.epochs[-1].listed_pairs
         existing, bounds = read_kind(directory.path), directory.read_bounds()
         if bounds is None:
             bounds = find_price_bounds(network.file)

@@ -99,6 +99,7 @@ async def _check_database(url: str, epochs: _Epochs) -> set[bool]:
                 all(
                     _is_simulated(epochs[epoch], round_s, pair, int(units))
                     for round_s, epoch, pair, units in rows
+                    if pair in epochs[epoch].listed_pairs
                 )
             )
             after = rows[-1]["round"]
@@ -130,6 +131,6 @@ def _check_report(row: dict[str, bytes], epochs: _Epochs) -> Iterator[bool]:
     signed = msgspec.msgpack.decode(row.get("signed", b""), type=SignedReport)
     if epoch := epochs.get(f"0x{signed.report.epoch.hex()}"):
         for pair, price in zip(epoch.pairs, unpack_prices(signed.prices), strict=False):
-            if price:
+            if price and pair in epoch.listed_pairs:
                 yield _is_simulated(epoch, signed.report.round, pair, price)
                 return

@@ -82,14 +82,14 @@ class SpecError(ProblemsError):
 
 def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     """Return a warning for each pair of a valid spec that all its sources exclude."""
-    pairs = spec.pairs if spec.document_ref is None else ()
+    pairs = spec.listed_pairs if spec.document_ref is None else ()
     messages = list_excluded(pairs, spec.price.sources, spec.price.derived)
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 
 def find_provider_warnings(spec: NetworkSpec) -> list[Problem]:
     """Return a warning for each way in which one provider of a valid spec counts as several."""
-    pairs, sources = spec.pairs if spec.document_ref is None else (), spec.price.sources
+    pairs, sources = spec.listed_pairs if spec.document_ref is None else (), spec.price.sources
     messages = list_provider_warnings(pairs, sources, resolve_derived(spec.price.derived, sources))
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
@@ -136,7 +136,7 @@ def parse_network(raw: object) -> PriceNetwork:
     else:
         spec = network.spec
         # With documentRef the pairs are not known here, so the nodes check them.
-        pairs = spec.pairs if spec.document_ref is None else ()
+        pairs = spec.listed_pairs if spec.document_ref is None else ()
         problems += _check_sources(pairs, spec.price)
         problems += find_pusher_problems(spec.pushers)
         if spec.backup is not None and spec.postgres.managed is None:

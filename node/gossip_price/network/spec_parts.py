@@ -24,6 +24,7 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 from pydantic_core import core_schema
 
+from gossip_price.network.bands import name_edges
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     MEMBERS_MAX,
@@ -82,6 +83,11 @@ class PairSpec(BoundsSpec):
     """A pair name such as ETH-USD, or a mapping with the name and its limits."""
 
     name: Pair = Field(description="The pair, as BASE-QUOTE in upper case.")
+    band: StrictBool | None = Field(
+        default=None,
+        description="Whether the members also sign a band that says how uncertain the price is. A"
+        " band counts as two more pairs.",
+    )
     decimals: Annotated[StrictInt, Field(ge=0, le=18)] | None = Field(
         default=None, description="Deprecated and ignored: all prices have 18 decimals."
     )
@@ -428,9 +434,22 @@ class NetworkSpec(Part):
     )
 
     @property
-    def pairs(self) -> tuple[str, ...]:
-        """The names of the pairs."""
+    def listed_pairs(self) -> tuple[str, ...]:
+        """The names in `pairs`, which exclude the edges of bands."""
         return tuple(entry if isinstance(entry, str) else entry.name for entry in self.pair_entries)
+
+    @property
+    def banded_pairs(self) -> tuple[str, ...]:
+        """The names of the pairs that have a band."""
+        return tuple(
+            entry.name for entry in self.pair_entries if isinstance(entry, PairSpec) and entry.band
+        )
+
+    @property
+    def pairs(self) -> tuple[str, ...]:
+        """The pairs of an epoch: the listed pairs and the edges of their bands."""
+        edges = (edge for pair in self.banded_pairs for edge in name_edges(pair))
+        return (*self.listed_pairs, *edges)
 
     @property
     def has_route(self) -> bool:

@@ -61,6 +61,10 @@ class BoundsSpec(Part):
         description="Ignores a source whose bid and ask are further apart than this plus one tick."
         " Defaults to 5%.",
     )
+    band_floor: Deviation | None = Field(
+        default=None,
+        description="Smallest distance from the price to each edge of its band. Defaults to 0.1%.",
+    )
 
     @property
     def bounds(self) -> PriceBounds:
@@ -100,7 +104,7 @@ def find_bounds_problems(
 ) -> Iterator[str]:
     """Yield an error for each limit that the sources can never meet, or that has no effect."""
     for pair, limits in bounds.items():
-        if pair in derived and (names := list_quote_limits(limits)):
+        if pair in derived and (names := list_quote_limits(limits._replace(band_floor=None))):
             yield (
                 f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"
                 f" components ({', '.join(derived[pair])}) instead"
@@ -154,6 +158,6 @@ def _format_limits(bounds: PriceBounds) -> dict[str, object]:
         if isinstance(value, Decimal):
             limits[to_camel(name)] = f"{value:f}"
         elif value is not None:
-            is_share = name in ("outlier_limit", "max_spread")
+            is_share = name in ("outlier_limit", "max_spread", "band_floor")
             limits[to_camel(name)] = f"{value / 100:g}%" if is_share else value
     return limits

@@ -10,6 +10,8 @@ from typing import Final, NamedTuple
 #: the standard deviation enough to pass.
 OUTLIER_LIMIT_BP: Final = 500
 SPREAD_MAX_BP: Final = 500
+#: About the typical distance between exchanges in a calm market, which one source cannot show.
+BAND_FLOOR_BP: Final = 10
 
 
 class Weights(Enum):
@@ -29,15 +31,16 @@ class PriceBounds(NamedTuple):
     outlier_limit: int | None = None
     drop_outliers: bool | None = None
     max_spread: int | None = None
+    band_floor: int | None = None
 
     @property
     def price_only(self) -> PriceBounds:
         """The limits that do not depend on which sources are used."""
-        return PriceBounds(self.min_price, self.max_price)
+        return PriceBounds(self.min_price, self.max_price, band_floor=self.band_floor)
 
     @property
     def quotes_only(self) -> PriceBounds:
-        """The limits other than those of `price_only`."""
+        """The limits other than `min_price` and `max_price`."""
         return self._replace(min_price=None, max_price=None)
 
     def find_violation(self, price: Decimal) -> str | None:

@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 
 import httpx
 
+from gossip_price.adapters.sources.band import observe_edges
 from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import SourceClient
 from gossip_price.adapters.sources.combining import Combination
@@ -40,6 +41,7 @@ from gossip_price.adapters.sources.response import (
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.sources.stream import StreamClient
 from gossip_price.core.types import SourcePrice
+from gossip_price.network.bands import omit_edges
 from gossip_price.network.conversions import ARITHMETIC, Derived
 from gossip_price.network.coverage import (
     explain_sole_rate,
@@ -137,7 +139,7 @@ class HttpPriceSource:
             raise ValueError(
                 f"timeout_s and max_age_s must be positive, got {timeout_s} and {max_age_s}"
             )
-        derived = resolve_derived(derived, sources)
+        pairs, derived = omit_edges(pairs), resolve_derived(derived, sources)
         # Fail only if no pair can be priced. Otherwise one unsupported pair from a new epoch would
         # stop the node from restarting.
         if pairs and all(find_coverage_problem((pair,), sources, derived) for pair in pairs):
@@ -146,7 +148,7 @@ class HttpPriceSource:
         self._min_sources = min_sources
         #: When the most recent observation finished (Unix ms), or None before the first.
         self.observed_ms: int | None = None
-        #: The most recent observation's price or failure reason for each pair.
+        #: The most recent observation's price or failure reason for each pair, without edges.
         self.seen: tuple[SourcePrice, ...] = ()
         #: The ways in which one provider counted as several sources in that observation.
         self.warnings: tuple[str, ...] = ()
@@ -256,6 +258,8 @@ class HttpPriceSource:
         Returns when all sources have responded, or after `deadline_s` with the quotes received so
         far. If no pair has a price by then, it goes on until one does, or until `last_s` (default:
         twice `deadline_s`). Requests for a pair without a price are retried for as long.
+
+        The edges of the bands among `pairs` are computed from their pair's quotes.
         """
         return await self._observe(pairs, deadline_s, last_s or 2 * deadline_s, is_probe=False)
 
@@ -266,7 +270,7 @@ class HttpPriceSource:
     async def _observe(
         self, pairs: Sequence[str], deadline_s: float, last_s: float, *, is_probe: bool
     ) -> tuple[SourcePrice, ...]:
-        if tuple(pairs) != self._plan.pairs:
+        if tuple(pairs) != self._plan.with_edges:
             self._plan = Plan(pairs, self._sources, self._parts)
         plan = self._plan
         by_source: dict[str, dict[str, QuoteResult]] = {
@@ -284,7 +288,7 @@ class HttpPriceSource:
             )
 
         def is_outage() -> bool:
-            priced = list(map(combine().has_price, pairs))
+            priced = list(map(combine().has_price, plan.pairs))
             # A polled source's quotes are reused, so they do not show that any source is reachable.
             queried = (by_source[one.name] for one in self._sources if not one.poll_interval_s)
             has_new = any(isinstance(one, Quote) for given in queried for one in given.values())
@@ -316,7 +320,12 @@ class HttpPriceSource:
             missing = filterfalse(results.__contains__, plan.by_source[name].requested)
             results.update(dict.fromkeys(missing, too_late))
         self._record(plan, combine())
-        return self.seen
+        if not plan.bands:
+            return self.seen
+        seen = {one.pair: one for one in self.seen} | observe_edges(
+            plan, self._newest, self._bounds
+        )
+        return tuple(map(seen.__getitem__, pairs))
 
     def _record(self, plan: Plan, outcome: Combination) -> None:
         """Keep a finished observation, and log what has changed."""

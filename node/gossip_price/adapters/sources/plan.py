@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from gossip_price.adapters.sources.response import SourceError
+from gossip_price.network.bands import find_bands, omit_edges
 from gossip_price.network.conversions import Derived, find_factors, order_derived
 from gossip_price.network.coverage import list_provider_warnings, list_requested_pairs
 from gossip_price.network.sources import Source
@@ -27,7 +28,10 @@ class Plan:
     """Everything about observing `pairs` that does not depend on the responses."""
 
     def __init__(self, pairs: Sequence[str], sources: Sequence[Source], derived: Derived) -> None:
-        self.pairs = tuple(pairs)
+        self.with_edges = tuple(pairs)
+        self.bands = find_bands(pairs)
+        #: The pairs without the edges of their bands, which no source is asked for.
+        self.pairs = pairs = omit_edges(pairs)
         #: The pairs that are not derived, and the components of those that are.
         self.required = dict.fromkeys(list_requested_pairs(pairs, (), derived))
         #: The required pairs and their conversion rates.
@@ -38,11 +42,12 @@ class Plan:
         rates = {rate for one in self.by_source.values() for rate in one.rates.values()}
         #: The pairs from which the conversion rates are computed.
         self.rate_parts = list_requested_pairs(rates, (), derived)
-        #: The pairs whose price is the only source's quote, unless bounds apply.
+        #: The pairs whose price is the only source's quote, unless bounds or a band apply.
         self.direct: tuple[str, ...] = ()
         if len(sources) == 1:
             (only,) = self.by_source.values()
             others = {*only.rates, *(part for parts in derived.values() for part in parts)}
+            others.update(self.bands)
             self.direct = tuple(pair for pair in only.requested if pair not in others)
         #: A warning for each way in which one provider counts as several sources.
         self.provider_warnings = list_provider_warnings(pairs, sources, derived)

@@ -68,7 +68,7 @@ def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteR
         check_range(price)
     except SourceError as error:
         return error.with_traceback(None)
-    return Quote(price, result.time_ms, result.volume, result.book)
+    return Quote(price, result.time_ms, result.volume, result.book, result.last, result.is_inverted)
 
 
 def aggregate(

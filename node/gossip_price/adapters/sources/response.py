@@ -80,14 +80,17 @@ class Quote(Struct, frozen=True, gc=False):
     """A price from one source, in whole units of the quote currency.
 
     `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
-    currency. `book` is the best bid and ask as the source wrote them. Each is None if the source
-    does not report it.
+    currency. `book` is the best bid and ask and `last` the last trade, as the source wrote them:
+    unscaled, unconverted, and for the opposite pair if `is_inverted`. Each is None if the source
+    does not report it, and `last` also without a book.
     """
 
     price: Decimal
     time_ms: int | None = None
     volume: Decimal | None = None
     book: tuple[Decimal, Decimal] | None = None
+    last: Decimal | None = None
+    is_inverted: bool = False
 
 
 QuoteResult = Quote | SourceError
@@ -145,7 +148,7 @@ class ParsedResponse:
         """
         if reading.echoes:
             self._check_echoes(reading)
-        price = _read_price(self._follow(reading.path, reading.pair_elements))
+        price = last = _read_price(self._follow(reading.path, reading.pair_elements))
         book = self._read_book(reading) if reading.bid_path else None
         if book is not None and all(book):
             # A last trade outside the book is older than the orders, so the nearer order counts.
@@ -167,8 +170,10 @@ class ParsedResponse:
                 if error.reason == "zero":
                     detail = "the 24-hour volume is zero, so the price is at least a day old"
                     raise SourceError("stale", detail, quote=Quote(price, time_ms)) from None
-        quote = Quote(price, time_ms, volume, book)
-        if book is not None:
+        if book is None:
+            quote = Quote(price, time_ms, volume)
+        else:
+            quote = Quote(price, time_ms, volume, book, last, reading.is_inverted)
             _check_book(quote, *book, bounds.max_spread or SPREAD_MAX_BP)
         is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
         if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:

@@ -1,0 +1,84 @@
+"""Compute a pair's band: the quartiles of its sources' bids, last trades and asks."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from decimal import Decimal
+
+from gossip_price.adapters.sources.plan import Plan
+from gossip_price.adapters.sources.pricing import Aggregate
+from gossip_price.adapters.sources.response import Quote, QuoteResult, get_quote
+from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
+from gossip_price.network.conversions import ARITHMETIC, multiply
+from gossip_price.network.price_policy import BAND_FLOOR_BP, UNBOUNDED, PriceBounds
+
+
+def observe_edges(
+    plan: Plan, outcomes: Mapping[str, Aggregate], bounds: Mapping[str, PriceBounds]
+) -> dict[str, SourcePrice]:
+    """Return the observation of each edge in `plan`. It fails if and as its pair does."""
+
+    def find_range(pair: str) -> tuple[Decimal, Decimal]:
+        if factors := plan.factors.get(pair):
+            lows, highs = {}, {}
+            for part, is_inverted in factors:
+                low, high = find_range(part)
+                lows[part], highs[part] = (high, low) if is_inverted else (low, high)
+            return multiply(factors, lows), multiply(factors, highs)
+        return _find_quartiles(outcomes[pair], bounds.get(pair, UNBOUNDED))
+
+    edges = {}
+    for pair, names in plan.bands.items():
+        seen, prices = outcomes[pair].seen, (0, 0)
+        if seen.price:
+            low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in find_range(pair))
+            floor_bp = bounds.get(pair, UNBOUNDED).band_floor or BAND_FLOOR_BP
+            margin = -(-seen.price * floor_bp // 10_000)
+            prices = (
+                max(min(math.floor(low), seen.price - margin), 1),
+                min(max(math.ceil(high), seen.price + margin), PRICE_MAX),
+            )
+        for name, price in zip(names, prices, strict=True):
+            edges[name] = SourcePrice(name, price, 0, seen.sources, seen.reason, seen.detail)
+    return edges
+
+
+def _find_quartiles(outcome: Aggregate, bounds: PriceBounds) -> tuple[Decimal, Decimal]:
+    """Return the quartiles of a pair that has a price, widened to include that price.
+
+    A quarter of the values, rounded down, is dropped from each end. Interpolation would let a
+    dropped value move the result.
+    """
+    quotes = filter(None, (_get_live(one, bounds) for one in outcome.results.values()))
+    values = sorted(value for quote in quotes for value in _list_values(quote))
+    dropped = len(values) // 4
+    ends = sorted(filter(None, (values[dropped], outcome.price, values[-1 - dropped])))
+    return ends[0], ends[-1]
+
+
+def _get_live(result: QuoteResult, bounds: PriceBounds) -> Quote | None:
+    """Return the quote of a live market, even if it was rejected for its price or its spread.
+
+    Those rejections are common in a crash, and omitting them would hide the uncertainty.
+    """
+    if isinstance(result, Quote):
+        return result
+    quote = get_quote(result)
+    if quote is None or result.reason not in ("outlier", "out_of_range", "illiquid"):
+        return None
+    is_thin = quote.volume and quote.volume < (bounds.min_volume or 0)
+    return None if is_thin or not all(quote.book or ()) else quote
+
+
+def _list_values(quote: Quote) -> list[Decimal]:
+    """Return the bid, last trade and ask in the units of the price, or the price three times."""
+    if quote.book is None or quote.last is None:
+        return [quote.price] * 3
+    bid, ask = quote.book
+    # The price was scaled and converted from this value, so the others keep their ratio to it.
+    origin = min(max(quote.last, bid), ask)
+    ratios = (
+        (origin, one) if quote.is_inverted else (one, origin) for one in (bid, quote.last, ask)
+    )
+    return [ARITHMETIC.divide(ARITHMETIC.multiply(quote.price, a), b) for a, b in ratios]

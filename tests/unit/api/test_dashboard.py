@@ -113,7 +113,7 @@ def test_first_visit_stays_within_size_budget() -> None:
         for path, asset in assets.items()
         if not path.startswith("client") and not path.endswith(("LICENSE", "manifest.json"))
     }
-    later = ("vendor/noble", "verify", "current.js")
+    later = ("vendor/noble", "verify", "current.js", "proof.js")
     verifier = sum(size for path, size in sizes.items() if path.startswith(later))
     assert sum(sizes.values()) - verifier < 147_000
     assert verifier < 130_000

@@ -1,12 +1,13 @@
 // The table of settled prices, which the user can verify as history: age does not matter here.
 
+import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
 import { formatPrice, formatTime, shorten } from "./format.js";
 import { findJump, getNow, getVerdict } from "./model.js";
 import { hasEpoch, lacksTrusted, loadVerifier, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 
 const COLUMNS = ["Round", "Price", "Signatures", "State", "ID", "Proof"];
-const INITIAL_ROWS = 12;
+export const INITIAL_ROWS = 12;
 /** The reason given when verification could not run. The price may still be valid. */
 const NOT_CHECKED = "not_checked";
 
@@ -25,6 +26,8 @@ function describeOutcome({ proven, reason, isUndecided }) {
 }
 
 let body = null;
+/** See proof.js. Null until the first verification. */
+let drawEvidence = null;
 
 /** Validate the trusted hash field and discard the results that relied on its previous value. */
 export function onTrustedHashInput(state) {
@@ -113,7 +116,7 @@ function drawCells(state, price, jump) {
 }
 
 /** Verify a price and toggle the row that shows the details. */
-export function verifyOne(state, id) {
+function verifyOne(state, id) {
   const open = state.verdicts.get(id)?.open === true;
   return verify(state, id, () => !open);
 }
@@ -152,7 +155,8 @@ async function checkPrice(state, price) {
   const skip = (detail) => ({ proven: false, reason: NOT_CHECKED, detail });
   let verifyPrice, Undecided;
   try {
-    ({ verifyPrice, Undecided } = await loadVerifier());
+    const modules = [loadVerifier(), importWithRetry(() => import("./proof.js"))];
+    [{ verifyPrice, Undecided }, { drawEvidence }] = await Promise.all(modules);
   } catch {
     return skip(OBSTACLES.verifier);
   }
@@ -254,39 +258,7 @@ function drawProof(verdict) {
   });
   cell.append(make("p", { class: "outcome" }, makeIcon(icon), title));
   if (verdict.proven) {
-    cell.append(
-      make(
-        "ul",
-        {},
-        make(
-          "li",
-          {},
-          "The Merkle proof links this pair and price to the signed root. Price ID: ",
-          make("code", {}, verdict.id),
-        ),
-        make(
-          "li",
-          {},
-          `Valid signatures from ${verdict.signers.length} distinct members (${verdict.needed} required):`,
-          make(
-            "ul",
-            { class: "signed" },
-            ...verdict.signers.map((one) => make("li", {}, makeIcon("yes"), make("code", {}, one))),
-          ),
-        ),
-        make(
-          "li",
-          {},
-          `The member list comes from the document of epoch ${verdict.epoch}, whose recomputed hash is `,
-          make("code", {}, verdict.documentHash),
-          verdict.isRelative
-            ? ". This node supplied the document, so compare the hash with one from an independent source."
-            : verdict.isDirectlyTrusted
-              ? ". It matches your trusted hash."
-              : ". The epoch chain links it to your trusted hash.",
-        ),
-      ),
-    );
+    cell.append(drawEvidence(verdict));
   } else if (verdict.reason === NOT_CHECKED) {
     cell.append(make("p", {}, `${verdict.detail}.`));
   } else {
@@ -296,5 +268,3 @@ function drawProof(verdict) {
   }
   return make("tr", { role: "row", class: "proof-row" }, cell);
 }
-
-export { INITIAL_ROWS };

@@ -9,9 +9,23 @@ export interface Price {
   networkId: string;
   report: { epoch: string; round: number; prices: string };
   proof: string[];
+  /** Absent if the pair has no band in this epoch, and null if the report lacks it. */
+  band?: { low: Edge; high: Edge; confidence?: string } | null;
   signatures: Signature[];
   /** Omitted from brief prices, whose document must be in the epoch list. */
   document?: NetworkDocument;
+}
+
+export interface Edge {
+  price: string;
+  proof: string[];
+}
+
+/** A verified band in exact decimals. `confidence` is the larger distance from the price to an edge. */
+export interface Band {
+  low: string;
+  high: string;
+  confidence: string;
 }
 
 export interface Signature {
@@ -55,6 +69,8 @@ export interface Proven {
   signers: string[];
   /** True if no trusted hash was given, so the result relies on the price's own epoch document. */
   isRelative: boolean;
+  /** Null if the price came without a band, which does not mean that it is certain. */
+  band: Band | null;
 }
 
 /** Verification failed. `reason` is the same code that `gossip-price verify` reports. */

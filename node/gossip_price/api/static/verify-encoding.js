@@ -5,7 +5,7 @@ import { secp256k1 } from "./vendor/noble-curves/secp256k1.js";
 import { keccak_256 } from "./vendor/noble-hashes/sha3.js";
 import { bytesToHex, concatBytes, hexToBytes, utf8ToBytes } from "./vendor/noble-hashes/utils.js";
 import { Unproven } from "./verify-errors.js";
-import { listOf, objectOf, readHex, readInteger, unchanged } from "./verify-input.js";
+import { listOf, objectOf, readDecimal, readHex, readInteger, unchanged } from "./verify-input.js";
 
 const REPORT_TYPE = "Report(bytes32 epoch,uint64 round,bytes32 prices)";
 const HANDOVER_TYPE =
@@ -184,6 +184,25 @@ export function checkRange(amount, written) {
 
 export const makeRootError = (root, { prices }) =>
   new Unproven("wrong_root", `the price and its proof lead to ${root}, the report has ${prices}`);
+
+/**
+ * Return {low, high, confidence} for the well-formed band of a proven price (VERIFY-5). `edges` is
+ * the pair's entry in findBands, and `findRoot` returns a root in hex. Throws Unproven.
+ */
+export function proveBand({ pair, price, band, report }, edges, findRoot) {
+  if (!edges) throw new Unproven("wrong_band", `${pair} has no band in this price's epoch`);
+  const [low, high] = ["low", "high"].map((side) => {
+    const amount = parsePrice(readDecimal(band[side].price));
+    if (isInRange(amount) && findRoot(computeLeaf(edges[side], amount), band[side].proof) === report.prices)
+      return amount;
+    throw new Unproven("wrong_band", `the band's ${side} edge is not in the price's report`);
+  });
+  const middle = parsePrice(readDecimal(price));
+  const distances = [middle - low, low - middle, middle - high, high - middle];
+  const confidence = distances.reduce((one, other) => (one > other ? one : other));
+  const format = (amount) => readDecimal(`${amount}e-18`);
+  return { low: format(low), high: format(high), confidence: format(confidence) };
+}
 
 export function checkId(claimed, digest, leaf) {
   const id = toHex(computePriceId(digest, leaf));

@@ -1,6 +1,7 @@
 // Verifies a signed price offline, in a browser or Node.js. It applies the rules of core/proof.py
 // and makes no network requests. A copy needs every verify*.js file and vendor/noble-*.
 
+import { findBands } from "./verify-bands.js";
 import {
   ADDRESS,
   DOCUMENT_FIELDS,
@@ -19,6 +20,7 @@ import {
   isInRange,
   makeRootError,
   parsePrice,
+  proveBand,
   readDocument,
   readSignatures,
   toHex,
@@ -56,6 +58,7 @@ const TIMESTAMP_END_S = 253_402_300_800;
 /** Maximum length of a Merkle proof, which is enough for 50,000 pairs. */
 const PROOF_HASHES_MAX = 16;
 
+const readEdge = objectOf({ price: unchanged, proof: listOf(readHex) });
 const readPrice = objectOf({
   id: readHex,
   pair: unchanged,
@@ -65,6 +68,7 @@ const readPrice = objectOf({
   networkId: readHex,
   report: objectOf({ epoch: readHex, round: readInteger, prices: readHex }),
   proof: listOf(readHex),
+  band: objectOf({ low: readEdge, high: readEdge, confidence: unchanged }),
   signatures: readSignatures,
   observed: unchanged,
   document: readDocument,
@@ -77,8 +81,8 @@ const readPrice = objectOf({
  * `trusted` lists trusted epoch hashes. If it is empty, the price is checked only against the epoch
  * document that it includes. `epochs`, from /api/v1/epochs, links trusted epochs to other epochs.
  *
- * Returns {id, documentHash, epoch, needed, signers, isRelative}. Throws Unproven, or its subclass
- * Undecided if the JSON is incomplete or has lost information.
+ * Returns {id, documentHash, epoch, needed, signers, isRelative, band}. Throws Unproven, or its
+ * subclass Undecided if the JSON is incomplete or has lost information.
  */
 export function verifyPrice(price, trusted = [], epochs = []) {
   return readingInput(() => prove(readPrice(price, "the price"), readTrust(trusted), epochs));
@@ -181,7 +185,9 @@ function prove(given, trusted, epochs, current) {
     verifySignature(digest, one.signer, one.signature),
   );
   // Last, so that lost information never hides an invalid signature.
-  if (roundedPrice || unclearTime) throw roundedPrice ?? unclearTime;
+  if (roundedPrice) throw roundedPrice;
+  const band = price.band ? checkBand(price) : null;
+  if (unclearTime) throw unclearTime;
   if (current) book.checkCurrent(report, current);
   return {
     id: price.id,
@@ -190,6 +196,7 @@ function prove(given, trusted, epochs, current) {
     needed: document.minimumSigners,
     signers,
     isRelative: trusted.length === 0,
+    band,
   };
 }
 
@@ -205,7 +212,10 @@ function requireField(condition, field) {
 
 const areText = (...values) => values.every((one) => typeof one === "string");
 
-function checkShape({ id, networkId, pair, price, proof = [], report, signatures }) {
+const isProof = (proof) =>
+  Array.isArray(proof) && proof.length <= PROOF_HASHES_MAX && proof.every((one) => HASH.test(one));
+
+function checkShape({ id, networkId, pair, price, proof = [], band, report, signatures }) {
   requireField(HASH.test(id), "id");
   requireField(HASH.test(networkId), "networkId");
   requireField(typeof pair === "string", "pair");
@@ -214,8 +224,10 @@ function checkShape({ id, networkId, pair, price, proof = [], report, signatures
   requireField(HASH.test(report.epoch), "report.epoch");
   requireField(isCount(report.round), "report.round");
   requireField(HASH.test(report.prices), "report.prices");
-  requireField(Array.isArray(proof) && proof.length <= PROOF_HASHES_MAX, "proof");
-  requireField(proof.every((one) => HASH.test(one)), "proof");
+  requireField(isProof(proof), "proof");
+  for (const edge of band ? [band.low, band.high] : [])
+    requireField(PRICE.test(readDecimal(edge?.price)) && isProof(edge.proof), "band");
+  requireField(PRICE.test(readDecimal(band?.confidence ?? 0)), "band");
   requireField(Array.isArray(signatures) && signatures.length <= 256, "signatures");
   requireField(signatures.every((one) => areText(one.signer, one.signature)), "signatures");
 }
@@ -279,6 +291,21 @@ function checkAmount({ report, pair, price, proof, observed }) {
   }
   checkRange(given, price);
   throw makeRootError(getRoot(given), report);
+}
+
+/** Return the band of a proven price. Its unsigned `confidence`, if present, must be correct. */
+function checkBand(price) {
+  const { low, high, confidence } = price.band;
+  try {
+    const edges = findBands(price.document.pairs).get(price.pair);
+    const band = proveBand(price, edges, (leaf, proof) => toHex(computeRoot(leaf, proof)));
+    if (readDecimal(confidence ?? band.confidence) === band.confidence) return band;
+    throw new Unproven("wrong_band", `the band's edges give a confidence of ${band.confidence}`);
+  } catch (error) {
+    if (areText(low.price, high.price, confidence ?? "")) throw error;
+    const fix = "fetch the price again and keep the band's values strings";
+    throw new Undecided("rounded_price", `${error.message}, but digits may have been lost; ${fix}`);
+  }
 }
 
 /** Return the median of the observations, which are not verified, or 0 if there are none. */

@@ -363,3 +363,14 @@ async def test_command_resumes_after_sigkill_in_the_middle_of_a_batch(url, sql, 
 async def test_command_explains_why_it_cannot_run(empty_url, capsys, arguments, code, message):
     assert await asyncio.to_thread(run, ["compact", "--database", empty_url, *arguments]) == code
     assert message in capsys.readouterr().err
+
+
+async def test_pairs_of_a_report_are_read_from_both_tiers(url, reader):
+    await maintain(url, NOW, HOUR_S)
+    for index_rows in (ROWS[:2], first_rows(1), ROWS[-2:]):
+        report = index_rows[0].report
+        for rows in (index_rows, index_rows[:1]):
+            found = await reader.read_pairs({report: [row.pair for row in rows]})
+            assert {try_read_verified_row(one, BOOK).row.id for one in found} == {
+                row.id for row in rows
+            }

@@ -13,6 +13,7 @@ from gossip_price.api.problems import ECHO_CHARS_MAX, ProblemError
 from gossip_price.core.proof import parse_hash
 from gossip_price.core.types import Key
 from gossip_price.formats import rfc3339
+from gossip_price.network.bands import omit_edges
 from gossip_price.network.document import INTEGER_MAX
 
 _CURSOR: Final = re.compile(r"([0-9]{1,16})-([0-9a-f]{64})")
@@ -52,11 +53,11 @@ class Parameters:
             raise _make_pair_error("missing parameter", pairs)
         return pair
 
-    def get_pairs(self, pairs: Collection[str]) -> list[str]:
-        """Return the comma-separated pairs in the `pair` parameter, or all `pairs` if omitted."""
+    def get_pairs(self, pairs: Collection[str], default: Collection[str]) -> list[str]:
+        """Return the comma-separated `pairs` in the `pair` parameter, or `default` if omitted."""
         text = self._values.get("pair")
         if text is None:
-            return list(pairs)
+            return list(default)
         named = list(dict.fromkeys(text.split(",")))
         for pair in named:
             if pair not in pairs:
@@ -153,6 +154,7 @@ def format_pairs(pairs: Collection[str]) -> str:
 
 
 def _make_pair_error(problem: str, pairs: Collection[str]) -> ProblemError:
+    pairs = omit_edges(pairs)
     hint = " (/api/v1/network lists them)" if len(pairs) > _PAIRS_SHOWN else ""
     return _make_error("pair", problem, f"expected one of: {format_pairs(pairs)}{hint}")
 

@@ -76,6 +76,9 @@ def encode_prices(prices: Iterable[FoundPrice], *, is_brief: bool) -> Iterator[S
             mapping["proof"] = ["0x" + one.hex() for one in row.proof]
             if not is_brief:
                 mapping["observed"] = make_observed(row.observed or ())
+            if price.document.bands:
+                mapping.pop("band", None)
+                mapping |= price.describe_band()
         encoded = msgspec.json.encode(mapping)
         if is_brief:
             yield (encoded,)

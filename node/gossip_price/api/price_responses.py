@@ -66,7 +66,24 @@ class Local(ResponseBody):
     writer: Address | None
 
 
-class BriefPrice(ResponseBody):
+class Edge(ResponseBody):
+    """One edge of a band. Its proof leads to the same `report.prices` as that of the price."""
+
+    price: Decimal
+    proof: list[Hash]
+
+
+class Band(ResponseBody):
+    """How uncertain a price is (docs/sources.md#bands)."""
+
+    low: Edge
+    high: Edge
+    confidence: Annotated[
+        Decimal, Meta(description="The larger distance from the price to an edge. Not signed.")
+    ]
+
+
+class BriefPrice(ResponseBody, kw_only=True):
     """A price and its proof. Verifying it needs the epoch document from `/api/v1/epochs`."""
 
     id: Annotated[Hash, Meta(description="Keccak-256 of the report ID and the price's leaf.")]
@@ -91,6 +108,13 @@ class BriefPrice(ResponseBody):
             "also in the database."
         ),
     ]
+    band: (
+        Annotated[
+            Band | None,
+            Meta(description="Omitted if the pair has no band. Null if an edge is missing."),
+        ]
+        | UnsetType
+    ) = UNSET
 
 
 class Price(BriefPrice):

@@ -38,7 +38,7 @@ class PriceStream:
     def __init__(self, archive: Archive) -> None:
         self._archive = archive
         self._proven = archive.proven
-        self._fanout = Fanout(archive.proven, lambda: len(archive.get_documents()[-1].pairs))
+        self._fanout = Fanout(archive.proven, lambda: len(archive.get_documents()[-1].listed_pairs))
         #: The searches in progress, at most one per subscriber.
         self._searches: dict[tuple[object, ...], asyncio.Task[_Encoded]] = {}
 
@@ -46,7 +46,8 @@ class PriceStream:
         """Stream prices until the client disconnects or the node shuts down."""
         request, proven = Request(scope), self._proven
         parameters = Parameters(request, ("pair", "encoding", "maxAge", "brief"))
-        pairs = parameters.get_pairs(self._archive.list_pairs())
+        listed = self._archive.list_pairs(has_edges=False)
+        pairs = parameters.get_pairs(self._archive.list_pairs(), listed)
         options = read_price_options(parameters)
         if request.method == "HEAD":
             await send_head(send)

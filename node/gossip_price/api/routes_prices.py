@@ -46,8 +46,9 @@ DOCUMENT_BYTES_MAX: Final = 128 * 1024 * 1024
 #: The Retry-After value while the database is unavailable. The node reconnects after a second, but
 #: a database restart takes several.
 RETRY_S: Final = "5"
-#: The preference (RFC 7240) with which a list includes rounds that are ahead. It is not a query
-#: parameter, because `export` also sends it to earlier releases, which refuse unknown ones.
+#: The preference (RFC 7240) with which a list has every row: also rounds that are ahead, and the
+#: edges of bands. Every release of `export` sends it. It is not a query parameter, because earlier
+#: nodes refuse unknown ones.
 INCLUDE_FUTURE: Final = "include-future"
 #: Memory for encoded responses. Pages have their own, so that they cannot evict the latest prices.
 LATEST_CACHE_BYTES: Final = 24 * 1024 * 1024
@@ -75,7 +76,7 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
 
         async def build() -> Built:
             try:
-                page = await archive.read_page(pair, before, begin, limit)
+                page = await archive.read_page(pair, before, begin, limit, has_edges=has_future)
             except OlderUnavailableError as error:
                 raise _make_unavailable_error(error) from error
             rest: dict[str, Any] = {"next": None if page.next is None else format_cursor(page.next)}
@@ -103,7 +104,7 @@ def _make_latest_route(archive: Archive) -> Route:
 
     async def latest(request: Request) -> Response:
         parameters = Parameters(request, ("pair", "encoding", "state", "maxAge", "brief"))
-        pairs = parameters.get_pairs(archive.list_pairs())
+        pairs = parameters.get_pairs(archive.list_pairs(), archive.list_pairs(has_edges=False))
         options = read_price_options(parameters)
         is_proven = _asks_for_proven(parameters)
         now_ms = archive.proven.wall_ms()
@@ -137,7 +138,7 @@ def _make_price_route(archive: Archive) -> Route:
             raise _make_invalid_row_error(error) from error
         if found is not None:
             body = await encode_body({**describe_price(found), "verified": True})
-            return await respond(request, body, FINAL if found.is_stored else CURRENT)
+            return await respond(request, body, _choose_lifetime(found))
         if is_proven:
             raise ProblemError(404, f"no proven price has the id 0x{id_.hex()}")
         hint = "for a price that has not settled yet, add state=proven"
@@ -163,9 +164,14 @@ def _make_price_at_route(archive: Archive) -> Route:
             raise ProblemError(404, f"{problem}, or retention has deleted it")
         final = archive.is_final(found, time_s)
         body = await encode_body({**describe_price(found), "final": final})
-        return await respond(request, body, FINAL if final and found.is_stored else CURRENT)
+        return await respond(request, body, _choose_lifetime(found) if final else CURRENT)
 
     return Route("/api/v1/prices/at", price_at, methods=["GET"])
+
+
+def _choose_lifetime(price: FoundPrice) -> str:
+    # The audit may still restore the row of a missing edge.
+    return FINAL if price.is_stored and not price.lacks_band else CURRENT
 
 
 def _asks_for_proven(parameters: Parameters) -> bool:

@@ -75,6 +75,12 @@ class Table:
         self._record_read()
         return self.rows.get(id_)
 
+    async def read_pairs(self, wanted) -> Sequence[HistoryRow]:
+        """Return the pairs' rows of all rounds, as an untrusted database may."""
+        self._record_read()
+        pairs = {pair for pairs in wanted.values() for pair in pairs}
+        return [row for row in self.rows.values() if row.claim.pair in pairs]
+
     async def read_epochs(self) -> Mapping[Document, Handover]:
         self._record_read()
         return self.epochs

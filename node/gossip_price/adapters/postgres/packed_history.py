@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Final
 
 from gossip_price.adapters.postgres.connection import Connection
@@ -12,7 +12,7 @@ from gossip_price.adapters.postgres.packed_ids import WINDOW_S, find_windows
 from gossip_price.adapters.postgres.planner import USE_INDEXES
 from gossip_price.core.packed import PackedReport, unpack_report
 from gossip_price.core.proof import UnprovenError, format_price, make_rows
-from gossip_price.core.types import ClaimedRow, Key, StoredRow
+from gossip_price.core.types import ClaimedRow, Key, Report, StoredRow
 from gossip_price.crypto import keccak256
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
@@ -21,6 +21,11 @@ from gossip_price.readmodel.archive.found import HistoryRow
 _OF_ALL: Final = f"""
 SELECT {PACKED} FROM packed_reports AS r WHERE r.round BETWEEN $1 AND $2
 ORDER BY r.round DESC LIMIT $3
+"""  # noqa: S608  # only a constant is interpolated
+
+_OF_REPORTS: Final = f"""
+SELECT {PACKED} FROM packed_reports AS r
+WHERE (r.round, r.root, r.epoch) IN (SELECT * FROM unnest($1::bigint[], $2::bytea[], $3::bytea[]))
 """  # noqa: S608  # only a constant is interpolated
 
 #: A pair's page reads this many reports before it relies on candles, which are derived data.
@@ -109,6 +114,13 @@ async def select_candidates(connection: Connection, id_: bytes) -> list[PackedRe
                 return found
             found.append(packed)
     return found
+
+
+async def select_reports(connection: Connection, reports: Collection[Report]) -> list[PackedReport]:
+    """Return those of `reports` that are packed. Needs an open transaction."""
+    keys = [(one.round, one.prices, one.epoch) for one in reports]
+    await connection.execute(USE_INDEXES)
+    return [to_packed(one) for one in await connection.fetch(_OF_REPORTS, *zip(*keys, strict=True))]
 
 
 def expand(packed: PackedReport, document: Document | None, pair: str | None) -> list[HistoryRow]:

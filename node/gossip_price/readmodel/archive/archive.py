@@ -14,18 +14,20 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Final, NamedTuple, Protocol
 
+from msgspec import structs
+
 from gossip_price.core.handovers import Handover
 from gossip_price.core.proof import EpochBook, UnprovenError
-from gossip_price.core.types import Key
+from gossip_price.core.types import Key, Report, StoredRow
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive.epochs import KnownEpochs
-from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
+from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow, make_band
 from gossip_price.readmodel.archive.older import read_verified_row, try_read_verified_row
 from gossip_price.readmodel.archive.proven import ProvenPrices
-from gossip_price.readmodel.archive.recent import RecentPage, RecentPrices
+from gossip_price.readmodel.archive.recent import RecentPage, RecentPrices, Wanted
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
 #: Maximum prices per page. With four members that is 1.4 MB, half of it epoch documents.
@@ -36,6 +38,9 @@ PAGE_SIGNATURES_MAX: Final = 2_048
 #: Maximum number of pages of invalid rows to skip when searching for a valid price, and their size.
 _INVALID_PAGES_MAX: Final = 4
 _INVALID_PAGE: Final = 50
+#: A page without edges reads three rows for each price, and this many more, because the rows of a
+#: round are in random order. It is short only if that was not enough.
+_SPARE_ROWS: Final = 64
 
 
 class OlderUnavailableError(Exception):
@@ -76,6 +81,9 @@ class History(Protocol):
     async def find(self, id_: bytes) -> HistoryRow | None:
         """Return the row with this price ID, or None."""
 
+    async def read_pairs(self, wanted: Mapping[Report, Collection[str]]) -> Sequence[HistoryRow]:
+        """Return the rows of the `wanted` pairs of each report, and possibly others."""
+
     async def read_epochs(self) -> Mapping[Document, Handover]:
         """Return the stored epoch documents that match their hashes, with their handovers."""
 
@@ -111,9 +119,9 @@ class Archive:
             wall_ms=proven.wall_ms,
         )
 
-    def list_pairs(self) -> Collection[str]:
+    def list_pairs(self, *, has_edges: bool = True) -> Collection[str]:
         """Return the sorted pairs of all epochs in the network file."""
-        return _list_pairs(self._get_chain().documents)
+        return _list_pairs(self._get_chain().documents, Wanted(None, has_edges))
 
     def get_documents(self) -> Sequence[Document]:
         """Return the epochs in the network file."""
@@ -127,11 +135,14 @@ class Archive:
         """
         return self.recent.changes, self._get_chain().documents, self.proven.wall_ms() // 1000
 
-    async def read_page(self, pair: str | None, before: Key, from_round: int, limit: int) -> Page:
+    async def read_page(
+        self, pair: str | None, before: Key, from_round: int, limit: int, *, has_edges: bool = False
+    ) -> Page:
         """Return the newest prices before the (round, ID) key `before`, back to `from_round`.
 
         The page size is limited by `limit`, PAGE_MAX, PAGE_SIGNATURES_MAX and LEAVES_MAX. A page of
-        a rarely priced pair may be empty and still have a cursor. Raises OlderUnavailableError.
+        a rarely priced pair may be empty and still have a cursor. A page of all pairs omits the
+        edges of bands, unless `has_edges`. Raises OlderUnavailableError.
         """
         from_round = max(from_round, self.get_begin())
         documents = self._get_chain().documents
@@ -139,10 +150,11 @@ class Archive:
         limit = min(limit, PAGE_MAX, max(1, PAGE_SIGNATURES_MAX // members))
         if pair is not None:
             limit = min(limit, LEAVES_MAX // max(len(document.pairs) for document in documents))
-        recent = await self.recent.read_page(pair, before, from_round, limit)
+        wanted = Wanted(pair, has_edges or pair is not None)
+        recent = await self.recent.read_page(wanted, before, from_round, limit)
         if recent.stopped_at is None:
-            return await self._complete(recent, pair, before, from_round, limit)
-        page = await self._complete(recent, pair, before, recent.stopped_at, limit)
+            return await self._complete(recent, wanted, before, from_round, limit)
+        page = await self._complete(recent, wanted, before, recent.stopped_at, limit)
         return page._replace(next=page.next or (recent.stopped_at, bytes(32)))
 
     async def find_before(self, pair: str, end_round: int) -> FoundPrice | None:
@@ -151,11 +163,11 @@ class Archive:
         Raises OlderUnavailableError, or InvalidRowError if a newer row is invalid.
         """
         before, begin = min((end_round, b""), self.recent.get_end()), self.get_begin()
-        recent = await self.recent.read_page(pair, before, begin, 1)
+        recent = await self.recent.read_page(Wanted(pair), before, begin, 1)
         # Unlike a page, this has no cursor, so the database takes over where the search stopped.
         complete_from = max(recent.complete_from, recent.stopped_at or 0)
         page = await self._complete(
-            RecentPage(recent.prices, complete_from), pair, before, begin, 1
+            RecentPage(recent.prices, complete_from), Wanted(pair), before, begin, 1
         )
         if page.unproven:
             raise InvalidRowError("unproven", f"the row for {pair} at that time is invalid")
@@ -186,20 +198,20 @@ class Archive:
             book = await self.epochs.make_book(rows)
             for row in rows:
                 if (price := try_read_verified_row(row, book)) is not None:
-                    return price
+                    return (await self._add_bands([price], book))[0]
                 await asyncio.sleep(0)
             if len(rows) < limit:
                 return None
-            before, limit = (rows[-1].claim.round or 0, rows[-1].id), _INVALID_PAGE
+            before, limit = rows[-1].key, _INVALID_PAGE
         raise InvalidRowError("unproven", f"all of the latest rows for {pair} are invalid")
 
     async def read_stored(self, from_round: int, limit: int) -> Page:
         """Return the newest prices in the database. Raises StoreUnavailableError."""
         rows = await self._history.read_page(None, self.recent.get_end(), from_round, limit)
-        return await self._merge((), rows, await self.epochs.make_book(rows), limit)
+        return await self._merge((), rows, limit, is_cut=len(rows) == limit)
 
     async def _complete(
-        self, recent: RecentPage, pair: str | None, before: Key, from_round: int, limit: int
+        self, recent: RecentPage, wanted: Wanted, before: Key, from_round: int, limit: int
     ) -> Page:
         """Make a page of the recent prices, with database rows for rounds that they may lack."""
         complete_from = recent.complete_from
@@ -207,16 +219,19 @@ class Archive:
         live = [price for price in recent.prices if price.key[0] >= live_from]
         if len(live) == limit or from_round >= live_from:
             return _make_page(live, limit)
-        begin = min(before, (live_from, b""))
+        begin, count = min(before, (live_from, b"")), limit - len(live)
+        if not wanted.has_edges and any(one.bands for one in self.get_documents()):
+            count = 3 * count + _SPARE_ROWS
         try:
-            rows = await self._history.read_page(pair, begin, from_round, limit - len(live))
-            book = await self.epochs.make_book(rows)
+            rows = await self._history.read_page(wanted.pair, begin, from_round, count)
+            return await self._merge(
+                recent.prices, rows, limit, is_cut=len(rows) == count, has_edges=wanted.has_edges
+            )
         except StoreUnavailableError as error:
             complete = [price for price in recent.prices if price.key[0] >= complete_from]
             if len(complete) < limit and from_round < complete_from:
                 return _end_early(complete, complete_from, error)
             return _make_page(complete, limit)
-        return await self._merge(recent.prices, rows, book, limit)
 
     async def find(self, id_: bytes) -> FoundPrice | None:
         """Return the settled price with this ID after verifying it, or None if none exists.
@@ -232,12 +247,11 @@ class Archive:
             if row is None:
                 return None
             book = await self.epochs.make_book([row])
+            return (await self._add_bands([read_verified_row(row, book)], book))[0]
         except StoreUnavailableError as error:
             raise OlderUnavailableError(
                 f"the price is not among the recent ones, and the database is unavailable: {error}"
             ) from error
-        try:
-            return read_verified_row(row, book)
         except UnprovenError as error:
             raise InvalidRowError(error.reason, error.detail) from error
 
@@ -247,25 +261,70 @@ class Archive:
         return first.start if first.epoch == self._first_epoch else 0
 
     async def _merge(
-        self, recent: Iterable[FoundPrice], rows: Sequence[HistoryRow], book: EpochBook, limit: int
+        self,
+        recent: Iterable[FoundPrice],
+        rows: Sequence[HistoryRow],
+        limit: int,
+        *,
+        is_cut: bool,
+        has_edges: bool = True,
     ) -> Page:
-        """Merge recent prices and database rows by ID, preferring this node's own copy."""
+        """Merge recent prices and database rows by ID, preferring this node's own copy.
+
+        If `is_cut`, the database may have older rows, so the page ends with the last of `rows`.
+        Raises StoreUnavailableError.
+        """
+        book = await self.epochs.make_book(rows)
         found: dict[bytes, tuple[Key, FoundPrice | None]] = {
             price.row.id: (price.key, price) for price in recent
         }
         for row in rows:
             if row.id not in found:
-                found[row.id] = ((row.claim.round or 0, row.id), try_read_verified_row(row, book))
+                price = try_read_verified_row(row, book)
+                if has_edges or price is None or price.row.pair not in _find_edges(price.document):
+                    found[row.id] = (row.key, price)
                 await asyncio.sleep(0)
-        ordered = sorted(found.values(), key=lambda one: one[0], reverse=True)[:limit]
-        prices = tuple(price for _, price in ordered if price is not None)
-        is_last = len(ordered) < limit
-        return Page(prices, None if is_last else ordered[-1][0], len(ordered) - len(prices))
+        end = rows[-1].key if is_cut else None
+        covered = (one for one in found.values() if end is None or one[0] >= end)
+        ordered = sorted(covered, key=lambda one: one[0], reverse=True)[:limit]
+        prices = await self._add_bands([price for _, price in ordered if price is not None], book)
+        cursor = ordered[-1][0] if len(ordered) == limit else end
+        return Page(tuple(prices), cursor, len(ordered) - len(prices))
+
+    async def _add_bands(self, prices: list[FoundPrice], book: EpochBook) -> list[FoundPrice]:
+        """Add the bands of verified database rows, if both edges' rows are valid too.
+
+        Raises StoreUnavailableError.
+        """
+        wanted: dict[Report, list[str]] = {}
+        for price in prices:
+            if price.lacks_band:
+                wanted.setdefault(price.row.report, []).extend(price.document.bands[price.row.pair])
+        if not wanted:
+            return prices
+        edges: dict[Report, dict[str, StoredRow]] = {report: {} for report in wanted}
+        for row in await self._history.read_pairs(wanted):
+            if (edge := try_read_verified_row(row, book)) and edge.row.report in edges:
+                edges[edge.row.report][edge.row.pair] = edge.row
+            await asyncio.sleep(0)
+        return [
+            structs.replace(
+                one, band=make_band(one.document, one.row.pair, edges[one.row.report].get)
+            )
+            if one.lacks_band
+            else one
+            for one in prices
+        ]
 
 
-@lru_cache(maxsize=1)
-def _list_pairs(documents: tuple[Document, ...]) -> Collection[str]:
-    return dict.fromkeys(sorted({pair for one in documents for pair in one.pairs})).keys()
+@lru_cache(maxsize=2)
+def _list_pairs(documents: tuple[Document, ...], wanted: Wanted) -> Collection[str]:
+    return dict.fromkeys(sorted({pair for one in documents for pair in wanted.select(one)})).keys()
+
+
+@lru_cache(maxsize=16)
+def _find_edges(document: Document) -> frozenset[str]:
+    return frozenset(document.pairs).difference(document.listed_pairs)
 
 
 def _make_page(prices: Sequence[FoundPrice], limit: int) -> Page:

@@ -20,7 +20,7 @@ from gossip_price.core.types import StoredRow, compute_price_id, make_price_tree
 from gossip_price.network.api_limits import STREAMS_DEFAULT
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
-from gossip_price.readmodel.archive.found import FoundPrice, Rank
+from gossip_price.readmodel.archive.found import FoundPrice, Rank, make_band
 from gossip_price.readmodel.archive.settled import SettledReport, index_pairs, read_packed_price
 from gossip_price.readmodel.horizon import compute_horizon
 
@@ -62,7 +62,16 @@ class ProvenReport:
         return 0 if place is None else read_packed_price(self.record.signed.prices, place)
 
     def make_price(self, pair: str) -> FoundPrice:
-        """Return the price of a pair that the report has, with its proof."""
+        """Return the price of a pair that the report has, with its proof and band."""
+        band = make_band(
+            self.document, pair, lambda edge: self._make_row(edge) if self.get_price(edge) else None
+        )
+        is_stored = self.is_settled and self.stored_ms is not None
+        stored_ms = self.stored_ms if is_stored else None
+        row = self._make_row(pair)
+        return FoundPrice(row, self.document, is_stored, stored_ms, self.is_settled, band)
+
+    def _make_row(self, pair: str) -> StoredRow:
         record, document, price = self.record, self.document, self.get_price(pair)
         if self._template is None:
             bare = structs.replace(record, signed=structs.replace(record.signed, observations=()))
@@ -72,7 +81,7 @@ class ProvenReport:
             (document.addresses[one.member], read_packed_price(one.prices, place))
             for one in record.signed.observations
         )
-        row = structs.replace(
+        return structs.replace(
             self._template,
             id=compute_price_id(record.id, leaf),
             pair=pair,
@@ -80,9 +89,6 @@ class ProvenReport:
             proof=self._tree.make_proof(leaf),
             observed=observed or None,
         )
-        is_stored = self.is_settled and self.stored_ms is not None
-        stored_ms = self.stored_ms if is_stored else None
-        return FoundPrice(row, document, is_stored, stored_ms, self.is_settled)
 
     async def find(self, id_: bytes) -> FoundPrice | None:
         """Return the price with this ID, or None."""
@@ -233,7 +239,7 @@ class ProvenPrices:
     ) -> tuple[dict[ProvenReport, list[str]], Position]:
         """Return the pairs with a newer price than at `position`, by report, and the next position.
 
-        `pairs` is None for all pairs of each report's epoch.
+        `pairs` is None for the listed pairs of each report's epoch.
         """
         self.follow_clock()
         number = self.number
@@ -242,7 +248,7 @@ class ProvenPrices:
         for report in [one for one in self._reports if one.number > position.number]:
             newer = [
                 pair
-                for pair in pairs or report.document.pairs
+                for pair in pairs or report.document.listed_pairs
                 if report.rank > ranks.get(pair, _LOWEST) and report.get_price(pair)
             ]
             if newer:

@@ -83,6 +83,19 @@ class ReportJournal(Protocol):
         """
 
 
+class Wanted(NamedTuple):
+    """The prices of a page: those of `pair`, or else of all pairs, with or without the edges."""
+
+    pair: str | None
+    has_edges: bool = True
+
+    def select(self, document: Document) -> tuple[str, ...]:
+        """Return the pairs to read from a report of this epoch."""
+        if self.pair is not None:
+            return (self.pair,)
+        return document.pairs if self.has_edges else document.listed_pairs
+
+
 class RecentPage(NamedTuple):
     """Prices, newest first. This node's records are complete from round `complete_from` on.
 
@@ -196,11 +209,12 @@ class RecentPrices:
             before = last
 
     async def read_page(
-        self, pair: str | None, before: Key, from_round: int, limit: int
+        self, wanted: Wanted, before: Key, from_round: int, limit: int
     ) -> RecentPage:
         """Return the `limit` newest prices before the key `before`, back to `from_round`."""
         prices: list[FoundPrice] = []
-        stopped_at = await self._collect(prices, pair, before, from_round, limit)
+        pair = wanted.pair
+        stopped_at = await self._collect(prices, wanted, before, from_round, limit)
         complete_from = self.complete_from
         if pair is not None and stopped_at is not None:
             latest = self._find_indexed(pair)
@@ -208,7 +222,8 @@ class RecentPrices:
                 # Only a report written by an older release can have a price, so use the database.
                 complete_from, stopped_at = max(complete_from, stopped_at), None
             elif (round_ := latest[0].signed.report.round) < stopped_at:
-                stopped_at = await self._collect(prices, pair, (round_ + 1, b""), from_round, limit)
+                before = round_ + 1, b""
+                stopped_at = await self._collect(prices, wanted, before, from_round, limit)
         prices.sort(key=lambda price: price.key, reverse=True)
         return RecentPage(prices[:limit], complete_from, stopped_at)
 
@@ -265,7 +280,7 @@ class RecentPrices:
         return next((price for price in prices if price.row.id == id_), None)
 
     async def _collect(
-        self, prices: list[FoundPrice], pair: str | None, before: Key, from_round: int, limit: int
+        self, prices: list[FoundPrice], wanted: Wanted, before: Key, from_round: int, limit: int
     ) -> int | None:
         """Extend `prices` to at least `limit`. Return the last round read if LOOK_MAX ended that.
 
@@ -280,8 +295,9 @@ class RecentPrices:
             if round_ < last and skipped >= LOOK_MAX:
                 return last
             last = round_
-            if report is not None and report.count_prices(pair):
-                listed = report.list_prices(None if pair is None else (pair,))
+            if report is not None and (
+                listed := report.list_prices(wanted.select(report.document))
+            ):
                 prices += [price for price in listed if price.key < before]
             else:
                 skipped += 1

@@ -18,7 +18,7 @@ from gossip_price.core.types import (
     unpack_prices,
 )
 from gossip_price.network.document import Document
-from gossip_price.readmodel.archive.found import FoundPrice
+from gossip_price.readmodel.archive.found import FoundPrice, make_band
 
 #: Maximum total size of the Merkle trees built for one request or at startup. A proof needs the
 #: tree of its whole report, so this allows 500 reports of 200 pairs.
@@ -54,27 +54,26 @@ class SettledReport(NamedTuple):
         place = index_pairs(self.document).get(pair)
         return 0 if place is None else read_packed_price(self.record.signed.prices, place)
 
-    def count_prices(self, pair: str | None) -> int:
-        """Return the number of prices of `pair`, or of all pairs, without building proofs."""
-        if pair is None:
-            return sum(price > 0 for price in self.prices)
-        return int(self.get_price(pair) > 0)
-
     def list_prices(self, pairs: Collection[str] | None = None) -> list[FoundPrice]:
-        """Return the prices of `pairs`, or all prices, with their proofs."""
+        """Return the prices of `pairs`, or all prices, with their proofs and bands."""
         record, document = self.record, self.document
         if pairs is not None and len(pairs) <= _FEW_PAIRS:
-            rows = [self._make_row(pair) for pair in pairs if self.get_price(pair)]
+            find_row: Callable[[str], StoredRow | None] = self._make_row
         else:
-            wanted = set(document.pairs if pairs is None else pairs)
-            rows = [row for row in make_rows(record, document, b"") if row.pair in wanted]
-        return [FoundPrice(row, document, self.is_stored, self.stored_ms) for row in rows]
+            find_row = {row.pair: row for row in make_rows(record, document, b"")}.get
+        state = self.is_stored, self.stored_ms
+        return [
+            FoundPrice(row, document, *state, band=make_band(document, pair, find_row))
+            for pair in (document.pairs if pairs is None else pairs)
+            if (row := find_row(pair)) is not None
+        ]
 
-    def _make_row(self, pair: str) -> StoredRow:
-        """Return the row that `make_rows` builds for a priced pair, without reading other pairs."""
+    def _make_row(self, pair: str) -> StoredRow | None:
+        """Return the row that `make_rows` builds for a pair, without reading other pairs."""
+        if not (price := self.get_price(pair)):
+            return None
         signed, document = self.record.signed, self.document
         addresses, place = document.addresses, index_pairs(document)[pair]
-        price = read_packed_price(signed.prices, place)
         leaf = compute_leaf(pair, price)
         signatures = {addresses[one.member]: one.signature for one in signed.signatures}
         observed = tuple(

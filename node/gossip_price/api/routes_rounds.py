@@ -13,6 +13,7 @@ from starlette.routing import BaseRoute, Route
 from gossip_price.api.cacheable import NO_STORE
 from gossip_price.api.parameters import Parameters
 from gossip_price.api.problems import ProblemError
+from gossip_price.network.bands import omit_edges
 from gossip_price.readmodel.live import LiveBoard
 from gossip_price.readmodel.live.board import ALL_PAIRS_MAX
 
@@ -43,6 +44,7 @@ def select_pair(parameters: Parameters, pairs: Collection[str]) -> str | None:
     pair = parameters.get_pair(pairs)
     if pair is not None:
         return pair
+    pairs = omit_edges(pairs)
     if len(pairs) > ALL_PAIRS_MAX:
         detail = (
             f"pair: required because the network has more than {ALL_PAIRS_MAX} pairs; "

@@ -22,6 +22,7 @@ from gossip_price.api.routes_candles import explain_partial
 from gossip_price.api.routes_prices import RETRY_S
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import PRICE_DECIMALS
+from gossip_price.network.bands import omit_edges
 from gossip_price.network.document import INTEGER_MAX
 from gossip_price.readmodel.candles import (
     CANDLES_MAX,
@@ -81,7 +82,7 @@ def make_udf_routes(
         return _describe_symbol(pair, await charts.find_last_price(pair))
 
     async def search(request: Request) -> object:
-        return _search(request, list_pairs())
+        return _search(request, omit_edges(list_pairs()))
 
     async def history(request: Request) -> object:
         return await _read_history(request, charts, _get_pair(request, list_pairs()))

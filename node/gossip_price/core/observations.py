@@ -8,6 +8,7 @@ observation.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from itertools import compress
 from typing import Final, NamedTuple
 
 from gossip_price.core.types import (
@@ -21,6 +22,18 @@ from gossip_price.core.types import (
 from gossip_price.network.document import Document
 
 _BASIS_POINTS: Final = 10_000
+
+
+def select_listed(document: Document, prices: Prices) -> Prices:
+    """Return the prices of `document.listed_pairs`, given those of `document.pairs`."""
+    if not document.bands:
+        return prices
+    return tuple(compress(prices, map(set(document.listed_pairs).__contains__, document.pairs)))
+
+
+def unpack_listed(document: Document, packed: bytes) -> Prices:
+    """Like `select_listed`, for packed prices."""
+    return select_listed(document, unpack_prices(packed))
 
 
 def is_within_deviation(price: int, median: int, max_deviation_bp: int) -> bool:

@@ -82,7 +82,7 @@ def select_wanted(lineage: Lineage, pairs: Sequence[str], now_s: float) -> Wante
     """Return the active and imminent epochs, and those of their pairs that the user selected."""
     live = [one for one, end in lineage.list_ends() if end > now_s] or [lineage.documents[-1]]
     documents = [live[0], *(one for one in live[1:TERMS_MAX] if one.start <= now_s + AHEAD_MAX_S)]
-    known = {pair for document in documents for pair in document.pairs}
+    known = {pair for document in documents for pair in document.listed_pairs}
     return Wanted(tuple(sorted(known.intersection(pairs or known))), tuple(documents))
 
 
@@ -164,12 +164,17 @@ def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:
 def _check_prices(situation: Situation, active: Document, status: Status) -> None:
     """Report the pairs of the active epoch that have no usable price."""
     state, wall_s = situation.state, situation.wall_s
-    known = set(active.pairs)
-    if unknown := [ascii(pair[:40]) for pair in situation.pairs if pair not in known]:
+    known = set(active.listed_pairs)
+    if unknown := [pair for pair in situation.pairs if pair not in known]:
+        edges = [pair for pair in unknown if pair in active.pair_set]
+        names = list_names([ascii(pair[:40]) for pair in edges or unknown])
+        cause = (
+            f"the edge of a band is not pushed: {names}"
+            if edges
+            else f"epoch {active.epoch} has no pair {names}"
+        )
         status.add(
-            "unknown_pair",
-            f"epoch {active.epoch} has no pair {list_names(unknown)}; give --pair one of"
-            f" {list_names(active.pairs)}",
+            "unknown_pair", f"{cause}; give --pairs one of {list_names(active.listed_pairs)}"
         )
     trusted = situation.lineage.documents[situation.lineage.position]
     if active.epoch < trusted.epoch and not state.ends.get(hash_terms(active)):
@@ -179,7 +184,7 @@ def _check_prices(situation: Situation, active: Document, status: Status) -> Non
     age_max = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
     start = active.start if situation.version > 1 else 0
     missing, future, ages = [], [], {}
-    for pair in (pair for pair in situation.pairs or active.pairs if pair in known):
+    for pair in (pair for pair in situation.pairs or active.listed_pairs if pair in known):
         price, old = situation.prices.get((active.hash, pair)), state.answers[pair]
         if price is not None:
             if wall_s - price.report.round > age_max:

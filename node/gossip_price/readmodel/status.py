@@ -18,7 +18,7 @@ from gossip_price.core.types import SourcePrice, compute_price_id
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.protocols import PROTOCOLS_KNOWN
+from gossip_price.network.protocols import LEVEL_BANDS
 from gossip_price.network.spec_transport import TransportName
 from gossip_price.network.status_response import (
     PEER_IDS_MAX,
@@ -175,13 +175,13 @@ class StatusBoard:
         peers = sorted(self._get_peers())
         proven = self._proven_epoch
         # A pair is still priced until the epoch that removes it starts.
-        pairs = sorted({*chain.get_current(self._wall_s()).pairs, *newest.pairs})
+        pairs = sorted({*chain.get_current(self._wall_s()).listed_pairs, *newest.listed_pairs})
         status = Status(
             role=self._find_role(newest),
             address=self._me.address,
             peer_id=self._me.peer_id,
             version=self._me.version,
-            protocol=max(PROTOCOLS_KNOWN),
+            protocol=LEVEL_BANDS,
             transport=self._me.transport.value,
             epoch=_name_epoch(newest),
             proven_epoch=None if proven is None else _name_epoch(proven),

@@ -13,8 +13,12 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from msgspec.structs import replace
+
 from gossip_price.core.events import Diagnostic, DiagnosticKind
+from gossip_price.core.observations import select_listed
 from gossip_price.core.proof import format_price
+from gossip_price.network.document import Document
 
 #: A rate-limited event is logged at most once per reason in this interval, with a repeat count.
 REPEAT_S: Final = 60.0
@@ -59,6 +63,7 @@ _LEVELS: Final[Mapping[DiagnosticKind, int]] = {
 #: Log field name for `count`, for the events where it is not a number of signers.
 _COUNT_NAMES: Final[Mapping[DiagnosticKind, str]] = {
     DiagnosticKind.UNPRICED: "observations",
+    DiagnosticKind.BAND_MISSING: "pairs",
     DiagnosticKind.ASKED: "ids",
     DiagnosticKind.ANSWERED: "reports",
     DiagnosticKind.CAUGHT_UP: "ids",
@@ -72,6 +77,7 @@ _RATE_LIMITED: Final = frozenset(
     {
         DiagnosticKind.NOT_OBSERVED,
         DiagnosticKind.UNPRICED,
+        DiagnosticKind.BAND_MISSING,
         DiagnosticKind.DEVIATION,
         DiagnosticKind.IGNORED,
         DiagnosticKind.REJECTED,
@@ -95,10 +101,17 @@ _STATES: Final[Mapping[DiagnosticKind, tuple[str, bool]]] = {
 class DiagnosticLogger:
     """Writes diagnostic events to the log. Register its `observe` method as an engine observer.
 
-    `me` is this node's 20-byte address, and `mono_s` is a monotonic clock in seconds.
+    `me` is this node's 20-byte address, and `mono_s` is a monotonic clock in seconds. `find_epoch`
+    looks up a document by its hash, so that the edges of bands are not logged as prices.
     """
 
-    def __init__(self, me: bytes = b"", mono_s: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        me: bytes = b"",
+        mono_s: Callable[[], float] = time.monotonic,
+        find_epoch: Callable[[bytes], Document | None] = lambda _epoch: None,
+    ) -> None:
+        self._find_epoch = find_epoch
         self._log = logging.getLogger("gossip_price")
         self._me = me
         self._mono_s = mono_s
@@ -124,6 +137,8 @@ class DiagnosticLogger:
         elif diagnostic.kind in _RATE_LIMITED:
             extra = self._rate_limit(diagnostic)
         if extra is not None and self._log.isEnabledFor(level):
+            if document := self._find_epoch(diagnostic.epoch):
+                diagnostic = replace(diagnostic, prices=select_listed(document, diagnostic.prices))
             self._log.log(level, diagnostic.kind.value, extra=_describe(diagnostic) | extra)
 
     def flush(self) -> None:

@@ -12,6 +12,7 @@ from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.due import UpdatePolicy, explain_due
 from gossip_price.evm.state import Answer
 from gossip_price.formats.price_json import make_epochs
+from gossip_price.network.bands import name_edges
 from support.evm.evm_chain import RevertedError
 from support.evm.push_world import PushWorld, name_pairs
 from support.protocol.crafted import hand_over
@@ -231,3 +232,42 @@ def test_one_nodes_unsigned_epoch_retires_nothing(world: PushWorld) -> None:
     world.tamper = lambda text: forged if "epochs" in text else text
     assert not world.run(world.start(nodes=["byzantine", "node"]), 2, 15)
     assert world.dollars() == 3000
+
+
+@pytest.mark.parametrize("edge", [0, 2990])
+def test_edges_are_not_requested_pushed_or_awaited(make_world: MakeWorld, edge: int) -> None:
+    world = make_world((PAIR, *sorted(name_edges(PAIR))))
+    world.prove(3000, edge, edge)
+    side = {"price": "2990", "proof": []}
+    world.prices[PAIR]["band"] = {"low": side, "high": side, "confidence": "10"} if edge else None
+    pusher = world.start()
+    assert not world.run(pusher, 3)
+    assert not pusher.status.warnings
+    assert world.dollars() == 3000
+    assert list(pusher.on_chain) == list(world.chain.contract.answers) == [PAIR]
+    assert not any(name in url for url in world.node_requests for name in name_edges(PAIR))
+
+
+def test_named_edge_is_refused(make_world: MakeWorld) -> None:
+    world = make_world((PAIR, *sorted(name_edges(PAIR))))
+    world.prove(3000)
+    pusher = world.start(pairs=[PAIR, "ETH-USDLOW"])
+    world.run(pusher, 3)
+    assert pusher.status.problems == {
+        "unknown_pair": "the edge of a band is not pushed: 'ETH-USDLOW';"
+        " give --pairs one of ETH-USD"
+    }
+    assert list(world.chain.contract.answers) == [PAIR]
+
+
+def test_wide_thresholds_send_one_price_and_then_only_handovers(world: PushWorld) -> None:
+    pusher = world.start(pairs=[PAIR], deviation_bp=10**8, heartbeat_s=3650 * 86_400)
+    world.run(pusher, 3)
+    following = world.hand_over(60, pairs=(PAIR, *sorted(name_edges(PAIR))))
+    for price in (30, 300_000, 9000):
+        world.now += 3600
+        world.prove(price)
+        assert not world.run(pusher, 3)
+    assert world.chain.contract.newest == hash_terms(following.document)
+    assert world.dollars() == 3000
+    assert len(world.chain.list_mined(succeeded=True)) == 2

@@ -48,6 +48,7 @@ COUNTED = [
     (DiagnosticKind.RECEIPT, "receipts_total", {"member": ADDRESSES[1]}),
     (DiagnosticKind.ROUND_REPEATED, "rounds_repeated_total", {}),
     (DiagnosticKind.ROUND_LOST, "rounds_lost_total", {"reason": "why"}),
+    (DiagnosticKind.BAND_MISSING, "reports_missing_band_total", {}),
     (DiagnosticKind.UNPRICED, "pairs_unpriced_total", {"reason": "why"}),
     (DiagnosticKind.DEVIATION, "own_prices_off_total", {}),
     (DiagnosticKind.WITHHELD, "signatures_withheld_total", {"reason": "why"}),

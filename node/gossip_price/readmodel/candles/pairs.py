@@ -59,7 +59,7 @@ class PairBoard:
     async def read(self) -> tuple[PairSummary, ...]:
         """Return the summaries. The same object is returned until one of its inputs changes."""
         now = self._wall_s()
-        pairs = self._get_chain().get_current(now).pairs
+        pairs = self._get_chain().get_current(now).listed_pairs
         # Once there is a cached result, only one request waits for a slow database.
         if self._refreshed_s is None or not self._lock.locked():
             async with self._lock:

@@ -121,10 +121,11 @@ class LiveBoard:
         """Return the prices in a member's newest recent observation."""
         for seen in islice(self._book, _OBSERVATION_ROUNDS):
             if member in seen.observations:
+                document, packed = seen.document, seen.observations[member]
                 return [
-                    {"pair": pair, "round": seen.start, "price": format_price(price)}
-                    for index, pair in enumerate(seen.document.pairs[:ALL_PAIRS_MAX])
-                    if (price := get_price(seen.observations[member], index))
+                    {"pair": pair, "round": seen.start, "price": price}
+                    for pair in document.listed_pairs[:ALL_PAIRS_MAX]
+                    if (price := _format_pair_price(pair, document, packed))
                 ]
         return []
 
@@ -141,7 +142,7 @@ class LiveBoard:
         newest = (
             _describe_round(seen, one, now_ms)
             for seen in self._book
-            for one in (seen.document.pairs if pair is None else (pair,))
+            for one in (seen.document.listed_pairs if pair is None else (pair,))
             if one in seen.document.pairs
         )
         return {
@@ -269,7 +270,7 @@ class LiveBoard:
     ) -> None:
         """Publish an event about a round. It is serialised only when a subscriber reads it."""
         about = (seen.document, seen.start, self._wall_ms(), member)
-        pairs = seen.document.pairs[:ALL_PAIRS_MAX]
+        pairs = seen.document.listed_pairs[:ALL_PAIRS_MAX]
         # A report's later events share the prices of its proposal.
         held = len(prices) if prices and name in ("observation", "proposal") else 0
         self._ring.append(

@@ -6,8 +6,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import NamedTuple
 
-from gossip_price.core.observations import list_deviating
-from gossip_price.core.types import unpack_prices
+from gossip_price.core.observations import list_deviating, unpack_listed
 from gossip_price.network.document import Document
 from gossip_price.readmodel.live.rounds import RoundSeen
 
@@ -58,12 +57,12 @@ class Deviations:
             return
         self._round = seen.start
         document, observations = seen.document, dict(seen.observations)
-        agreed = unpack_prices(prices)
+        agreed = unpack_listed(document, prices)
         self._rounds_off = {
             member: self._rounds_off.get(member, 0) + 1
             for member, packed in observations.items()
             if packed != prices
-            and list_deviating(unpack_prices(packed), agreed, document.max_deviation)
+            and list_deviating(unpack_listed(document, packed), agreed, document.max_deviation)
         }
         self._found = partial(_find_all, document, observations, prices, self._rounds_off)
 
@@ -74,10 +73,10 @@ def _find_all(
     prices: bytes,
     rounds_off: Mapping[bytes, int],
 ) -> dict[bytes, Deviation]:
-    agreed = unpack_prices(prices)
+    agreed = unpack_listed(document, prices)
     found = {}
     for member, packed in observations.items():
-        observed = unpack_prices(packed)
+        observed = unpack_listed(document, packed)
         # A price beyond the deviation comes first, even if a tiny price is relatively further off.
         places = list_deviating(observed, agreed, document.max_deviation) or range(len(agreed))
         distances = [
@@ -88,5 +87,7 @@ def _find_all(
         if distances:
             _, place = max(distances)
             ratio = observed[place] / agreed[place] - 1
-            found[member] = Deviation(document.pairs[place], ratio, rounds_off.get(member, 0))
+            found[member] = Deviation(
+                document.listed_pairs[place], ratio, rounds_off.get(member, 0)
+            )
     return found

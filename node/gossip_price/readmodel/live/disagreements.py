@@ -11,9 +11,14 @@ from collections.abc import Callable, Iterator
 from heapq import nlargest
 from typing import Final
 
-from gossip_price.core.observations import compute_median, compute_price, count_agreeing
+from gossip_price.core.observations import (
+    compute_median,
+    compute_price,
+    count_agreeing,
+    unpack_listed,
+)
 from gossip_price.core.proof import format_price
-from gossip_price.core.types import list_unpriced, unpack_prices
+from gossip_price.core.types import list_unpriced
 from gossip_price.network.disagreement import REMEDY, format_basis_points, format_spread
 from gossip_price.network.status_response import (
     DISAGREEING_PAIRS_MAX,
@@ -147,11 +152,12 @@ def _find_disagreement(seen: RoundSeen, prices: bytes) -> Disagreement | None:
 
 def _list_disagreeing(seen: RoundSeen, prices: bytes) -> Iterator[DisagreeingPair]:
     """Yield the unpriced pairs that a quorum observed, but not within `maxDeviation`."""
-    document = seen.document
-    unpriced = list_unpriced(unpack_prices(prices)) if prices else range(len(document.pairs))
+    document, pairs = seen.document, seen.document.listed_pairs
+    unpriced = list_unpriced(unpack_listed(document, prices)) if prices else range(len(pairs))
     if not unpriced or len(seen.observations) < document.minimum_signers:
         return
-    by_pair = list(zip(*map(unpack_prices, seen.observations.values()), strict=True))
+    observed = [unpack_listed(document, one) for one in seen.observations.values()]
+    by_pair = list(zip(*observed, strict=True))
     for index in unpriced:
         ordered = sorted(filter(None, by_pair[index]))
         if len(ordered) < document.minimum_signers:
@@ -159,7 +165,7 @@ def _list_disagreeing(seen: RoundSeen, prices: bytes) -> Iterator[DisagreeingPai
         if not compute_price(ordered, document.minimum_signers, document.max_deviation):
             median = compute_median(ordered)
             yield DisagreeingPair(
-                pair=document.pairs[index],
+                pair=pairs[index],
                 observations=len(ordered),
                 agreeing=count_agreeing(ordered, median, document.max_deviation),
                 low=format_price(ordered[0]),

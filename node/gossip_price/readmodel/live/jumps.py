@@ -14,6 +14,7 @@ from itertools import compress
 from typing import Final
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
+from gossip_price.core.observations import select_listed
 from gossip_price.core.proof import format_price
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.archive import FoundPrice
@@ -46,7 +47,7 @@ class Jumps:
 
     def get_counts(self) -> Mapping[str, int]:
         """Return the number of jumps per pair, with 0 for current pairs that have had none."""
-        return dict.fromkeys(self._get_chain().newest.pairs, 0) | self._counts
+        return dict.fromkeys(self._get_chain().newest.listed_pairs, 0) | self._counts
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Check a proven report for jumps, unless the same or a later round was already checked."""
@@ -55,7 +56,7 @@ class Jumps:
         document = self._get_chain().find(diagnostic.epoch)
         if document is None or not self._round.advance(diagnostic.round):
             return
-        pairs, prices = document.pairs, diagnostic.prices
+        pairs, prices = document.listed_pairs, select_listed(document, diagnostic.prices)
         numerator, denominator = JUMP_SHARE.as_integer_ratio()
         changes = zip(pairs, map(self._prices.get, pairs, prices), prices, strict=False)
         jumped = {

@@ -84,6 +84,10 @@ COUNTERS: Final[Mapping[DiagnosticKind, Family]] = {
         "Pairs that had no price in a proven report, by reason.",
         ("reason",),
     ),
+    DiagnosticKind.BAND_MISSING: _count(
+        "gossip_price_reports_missing_band_total",
+        "Proven reports in which a pair had its price but not its band.",
+    ),
     DiagnosticKind.DEVIATION: _count(
         "gossip_price_own_prices_off_total",
         "Proven prices that differed from this node's observation by more than maxDeviation.",

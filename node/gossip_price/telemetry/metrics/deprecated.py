@@ -7,11 +7,13 @@ counts once here for each pair that has a price in it.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import compress
 from typing import Final
 
 from prometheus_client.core import Metric
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
+from gossip_price.core.observations import select_listed
 from gossip_price.network.document import Document
 from gossip_price.telemetry.metrics.families import Family
 
@@ -53,7 +55,7 @@ class DeprecatedMetrics:
 
     def __init__(self, me: bytes) -> None:
         self._me = me
-        self._pairs_by_epoch: dict[bytes, tuple[str, ...]] = {}
+        self._documents: dict[bytes, Document] = {}
         self._stored: dict[tuple[str, ...], int] = {}
         self._healed: dict[tuple[str, ...], int] = {}
         self._observed_round: dict[tuple[str, ...], int] = {}
@@ -61,8 +63,8 @@ class DeprecatedMetrics:
 
     def add_epoch(self, document: Document) -> None:
         """Start the counters of an epoch's new pairs at zero."""
-        pairs = self._pairs_by_epoch[document.hash] = document.pairs[:DEPRECATED_PAIRS_MAX]
-        for pair in pairs:
+        self._documents[document.hash] = document
+        for pair in document.listed_pairs[:DEPRECATED_PAIRS_MAX]:
             self._stored.setdefault((pair,), 0)
             self._healed.setdefault((pair,), 0)
 
@@ -76,7 +78,8 @@ class DeprecatedMetrics:
                 for labels in self._list_priced(diagnostic):
                     self._healed[labels] += 1
             case DiagnosticKind.OBSERVED if diagnostic.member == self._me:
-                if pairs := self._pairs_by_epoch.get(diagnostic.epoch):
+                if document := self._documents.get(diagnostic.epoch):
+                    pairs = document.listed_pairs[:DEPRECATED_PAIRS_MAX]
                     for gone in self._observed_round.keys() - {(pair,) for pair in pairs}:
                         del self._observed_round[gone]  # a removed pair would look stale
                 for labels in self._list_priced(diagnostic):
@@ -93,5 +96,7 @@ class DeprecatedMetrics:
         yield _OBSERVED_ROUND.show_all(self._observed_round)
 
     def _list_priced(self, diagnostic: Diagnostic) -> list[tuple[str]]:
-        pairs = self._pairs_by_epoch.get(diagnostic.epoch, ())
-        return [(pair,) for pair, price in zip(pairs, diagnostic.prices, strict=False) if price]
+        if (document := self._documents.get(diagnostic.epoch)) is None:
+            return []
+        prices = select_listed(document, diagnostic.prices)[:DEPRECATED_PAIRS_MAX]
+        return [(pair,) for pair in compress(document.listed_pairs, prices)]

@@ -9,6 +9,7 @@ from typing import Final
 from prometheus_client.core import Metric
 
 from gossip_price.core.events import Diagnostic
+from gossip_price.core.observations import select_listed
 from gossip_price.core.types import PRICE_DECIMALS
 from gossip_price.network.document import Document
 from gossip_price.readmodel.horizon import NewestRound
@@ -39,25 +40,25 @@ class PairGauges:
     """Tracks each pair's latest observed and proven price, and consecutive rounds without one."""
 
     def __init__(self, wall_s: Callable[[], float]) -> None:
-        self._pairs_by_epoch: dict[bytes, tuple[str, ...]] = {}
+        self._documents: dict[bytes, Document] = {}
         self._observed = _Newest(wall_s)
         self._proven = _Newest(wall_s)
 
     def add_epoch(self, document: Document) -> None:
         """Register an epoch's pairs, and start the series of new pairs."""
-        pairs = self._pairs_by_epoch[document.hash] = document.pairs[:PAIRS_SHOWN_MAX]
+        self._documents[document.hash] = document
         for newest in (self._observed, self._proven):
-            for pair in pairs:
+            for pair in document.listed_pairs[:PAIRS_SHOWN_MAX]:
                 newest.prices.setdefault(pair, math.nan)
                 newest.rounds_without.setdefault(pair, 0)
 
     def record_observed(self, diagnostic: Diagnostic) -> None:
         """Record the prices that this node observed in a round."""
-        self._observed.take(diagnostic, self._pairs_by_epoch.get(diagnostic.epoch, ()))
+        self._observed.take(diagnostic, self._documents.get(diagnostic.epoch))
 
     def record_proven(self, diagnostic: Diagnostic) -> None:
         """Record the prices of a proven report."""
-        self._proven.take(diagnostic, self._pairs_by_epoch.get(diagnostic.epoch, ()))
+        self._proven.take(diagnostic, self._documents.get(diagnostic.epoch))
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current per-pair gauges."""
@@ -76,16 +77,17 @@ class _Newest:
         self.prices: dict[str, float] = {}
         self.rounds_without: dict[str, int] = {}
 
-    def take(self, diagnostic: Diagnostic, pairs: tuple[str, ...]) -> None:
+    def take(self, diagnostic: Diagnostic, document: Document | None) -> None:
         """Record a round's prices, unless it is ahead or no newer than the last recorded."""
-        if not self._round.advance(diagnostic.round):
+        if not self._round.advance(diagnostic.round) or document is None:
             return
-        if pairs and pairs != self._pairs:
+        pairs = document.listed_pairs[:PAIRS_SHOWN_MAX]
+        if pairs != self._pairs:
             # The series of a removed pair must end, or an alert on it would never clear.
             self._pairs = pairs
             self.prices = {pair: self.prices.get(pair, math.nan) for pair in pairs}
             self.rounds_without = {pair: self.rounds_without.get(pair, 0) for pair in pairs}
-        for pair, price in zip(pairs, diagnostic.prices, strict=False):
+        for pair, price in zip(pairs, select_listed(document, diagnostic.prices), strict=False):
             self.rounds_without[pair] = 0 if price else self.rounds_without.get(pair, 0) + 1
             if price:
                 self.prices[pair] = price / 10**PRICE_DECIMALS

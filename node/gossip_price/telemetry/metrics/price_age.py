@@ -57,5 +57,5 @@ class PriceAgeCollector(Collector):
     def collect(self) -> Iterable[Metric]:
         """Yield the current age."""
         now_s = self._wall_s()
-        found = map(self._prices.get, self._get_chain().get_current(int(now_s)).pairs)
+        found = map(self._prices.get, self._get_chain().get_current(int(now_s)).listed_pairs)
         yield _AGE.show(max(math.inf if one is None else now_s - one[1].round for one in found))

@@ -11,6 +11,7 @@ from prometheus_client.registry import Collector
 
 from gossip_price.adapters.sources.client import GOOD
 from gossip_price.core.types import SourcePrice
+from gossip_price.network.bands import omit_edges
 from gossip_price.telemetry.metrics.families import Family
 from gossip_price.telemetry.metrics.pairs import PAIRS_SHOWN_MAX
 
@@ -81,7 +82,7 @@ class SourceCollector(Collector):
         count_expected: Callable[[str], int | None] = lambda _pair: None,
         pairs: Sequence[str] = (),
     ) -> None:
-        self._pairs = pairs[:PAIRS_SHOWN_MAX]
+        self._pairs = omit_edges(pairs)[:PAIRS_SHOWN_MAX]
         self._count_expected = count_expected
         self._get_seen = get_seen
         self._get_counters = get_counters

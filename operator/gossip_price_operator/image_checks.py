@@ -1,7 +1,7 @@
 """Find out whether images support the spec's newer settings, before any pod is given them.
 
-An older image exits on a setting that it does not know. Images are checked only while such a
-setting is present.
+An older image exits on a setting that it does not know, and takes a band for two markets. Images
+are checked only while such a setting or a band is present.
 """
 
 from __future__ import annotations
@@ -10,14 +10,17 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from gossip_price.network.document import NetworkFile
+from gossip_price.network.epochs import EpochChain
 from gossip_price.network.spec import list_new_settings
+from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price.network.spec_pods import PodPart
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import get_key
 from gossip_price_operator.context import Context
 from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
-from gossip_price_operator.values import REPLICAS_FIELD, Inputs, JobState, Manifest, Wait
+from gossip_price_operator.values import REPLICAS_FIELD, JobState, Manifest, Wait
 from gossip_price_operator.workloads import (
     find_migration_problem,
     get_labels,
@@ -45,13 +48,20 @@ def is_image_check(live: Manifest) -> bool:
     return get_labels(live).get(names.COMPONENT) == names.IMAGE_CHECK
 
 
+def has_bands(spec: NetworkSpec, file: NetworkFile | None, now: int) -> bool:
+    """Return whether a node that starts now would meet a band. `file` is None in a new network."""
+    if file is None:
+        return bool(spec.banded_pairs)
+    return any(document.bands for document in EpochChain(file.epochs).list_ahead(now))
+
+
 def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
     """Return why settings cannot be applied, by pusher name, REPLICAS_FIELD or None (the nodes).
 
     A wait is stalled once the image is known to be too old.
     """
     waits = {}
-    for check in _list_checks(ctx.inputs):
+    for check in _list_checks(ctx):
         key = get_key(make_image_check(ctx.inputs, check.part, check.image))
         job = ctx.gathered.get(*key)
         if read_job(job) is JobState.DONE:
@@ -78,7 +88,7 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
 
 async def ensure_image_checks(ctx: Context) -> None:
     """Create the missing Jobs, and delete those that are obsolete or failed without a result."""
-    made = (make_image_check(ctx.inputs, one.part, one.image) for one in _list_checks(ctx.inputs))
+    made = (make_image_check(ctx.inputs, one.part, one.image) for one in _list_checks(ctx))
     wanted = {get_key(manifest): manifest for manifest in made}
     for job in filter(is_image_check, ctx.gathered.find(k.JOB)):
         if get_key(job) not in wanted and is_owned(job, ctx.inputs.uid):
@@ -91,16 +101,21 @@ async def ensure_image_checks(ctx: Context) -> None:
             await ctx.writer.delete(live, "the Job failed and will be recreated")
 
 
-def _list_checks(inputs: Inputs) -> Iterator[_Check]:
-    if settings := list_new_settings(inputs.spec):
+def _list_checks(ctx: Context) -> Iterator[_Check]:
+    inputs = ctx.inputs
+    if settings := list_new_settings(inputs.spec) + ["bands"] * ctx.has_bands:
         yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings)
     if (replicas := inputs.spec.read_replicas) is not None:
         image = replicas.image or inputs.node_image
         yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", [REPLICAS_FIELD])
     for part in inputs.spec.pushers:
-        if part.large_move_max_fee is not None:
+        settings = ["largeMoveMaxFee"] * (part.large_move_max_fee is not None)
+        # A pusher that names its pairs pushes no edges, whatever its version.
+        if not part.pairs and (ctx.has_bands or inputs.spec.banded_pairs):
+            settings.append("bands")
+        if settings:
             image = part.image or inputs.defaults.node_image
-            yield _Check(part.name, part, image, "this pusher's image", ["largeMoveMaxFee"])
+            yield _Check(part.name, part, image, "this pusher's image", settings)
 
 
 def _is_too_old(job: Manifest) -> bool:

@@ -120,6 +120,7 @@ def observe(ctx: Context) -> Observed:
         journal_volumes=read_journal_volumes(gathered),
         blockers=tuple(ctx.blockers),
         image_wait=ctx.image_waits.get(None),
+        pusher_waits=ctx.image_waits,
     )
 
 

@@ -11,7 +11,7 @@ needs no special handling. It enforces these sequences:
   others one at a time, each only when all nodes are ready.
 - Key rotation: replace the node like any other, wait until it is ready with the new key, and then
   replace its member in new epochs. The next rotation waits until the old member has left.
-- Protocol upgrade: update all pods, and then create the epoch that needs the new protocol.
+- Protocol upgrade or new band: update all pods, and then create the epoch that needs it.
 - Newer settings: confirm that the image supports them, update all nodes, and then add any pairs.
 """
 
@@ -23,6 +23,7 @@ from typing import Final
 
 import msgspec
 
+from gossip_price.network.bands import add_edges
 from gossip_price.network.document import (
     Document,
     DocumentError,
@@ -33,7 +34,7 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.overlap import get_quorum, is_adopted
-from gossip_price.network.pairs import format_pairs
+from gossip_price.network.pairs import format_pairs, label_pairs
 from gossip_price.network.planner import find_last_start, plan_next
 from gossip_price.network.protocols import compute_protocol
 from gossip_price.network.spec import list_new_settings, make_document, make_network_file
@@ -45,6 +46,7 @@ from gossip_price_operator.conditions import (
     shorten,
 )
 from gossip_price_operator.protocol_gate import (
+    find_band_wait,
     find_epoch_wait,
     find_settings_wait,
     find_supplied_wait,
@@ -208,6 +210,11 @@ def _plan_next(
     ):
         waits.append(held)
         document = msgspec.structs.replace(document, protocol=newest.protocol, pairs=newest.pairs)
+    added = sorted(document.bands.keys() - newest.bands.keys())
+    if added and (held := find_band_wait(desired.inputs, observed, added)):
+        waits.append(held)
+        pairs = add_edges(document.listed_pairs, document.bands.keys() - added)
+        document = msgspec.structs.replace(document, pairs=tuple(sorted(pairs)))
     plan = plan_next(
         newest,
         document,
@@ -233,14 +240,14 @@ def _plan_next(
 
 def _find_pairs_wait(desired: Desired, observed: Observed, newest: Document) -> Wait | None:
     """Return a wait if a node could price an added pair without a setting such as `scale`."""
-    added = sorted(set(desired.spec.pairs) - set(newest.pairs))
     behind = [
         number
         for number, workload in observed.nodes.items()
         if number not in desired.lost and workload.template_hash != desired.templates.get(number)
     ]
-    if not (added and behind and list_new_settings(desired.spec)):
+    if newest.pair_set >= {*desired.spec.pairs} or not (behind and list_new_settings(desired.spec)):
         return None
+    added = sorted({*label_pairs(desired.spec.pairs)} - {*label_pairs(newest.pairs)})
     message = (
         f"{format_pairs(added)}: will be added once all nodes have the current settings; waiting"
         f" for {format_nodes(behind)}"

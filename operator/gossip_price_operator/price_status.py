@@ -130,10 +130,10 @@ def _find_late(
     """Return the pairs of the active epoch that have no price in a round since `bound`."""
     # A node may stop reporting a pair as soon as it loads the epoch that will remove it.
     last = document if view.observed.file is None else view.observed.file.epochs[-1]
-    staying = sorted({*document.pairs} & {*last.pairs})
+    staying = sorted({*document.listed_pairs} & {*last.listed_pairs})
     if not staying:
         is_current = any((one.settled_round or 0) >= bound for one in responses.values())
-        return [] if is_current else list(document.pairs)
+        return [] if is_current else list(document.listed_pairs)
     newest = _find_newest(responses.values())
     return [pair for pair in staying if pair not in newest or newest[pair].round < bound]
 

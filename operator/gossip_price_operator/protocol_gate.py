@@ -1,17 +1,26 @@
-"""Hold back changes that need a protocol version which some of a network's pods do not support.
+"""Hold back a protocol version or a band that some of a network's pods do not support.
 
 A pod of an older release rejects the whole network file or its own settings. It stays in the old
 epoch and cannot restart, so a change made during a rolling upgrade could leave neither epoch with a
 quorum. Epochs cannot be withdrawn, so a generated one needs evidence of support from every pod.
+
+An older member accepts a band, but requests its edges as markets and may sign wrong prices.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.pairs import format_pairs
-from gossip_price.network.protocols import PROTOCOL_VERSION, compute_protocol, has_short_symbol
+from gossip_price.network.protocols import (
+    LEVEL_BANDS,
+    PROTOCOL_VERSION,
+    compute_level,
+    compute_protocol,
+    has_short_symbol,
+)
 from gossip_price_operator.conditions import format_nodes
 from gossip_price_operator.values import Inputs, Observed, Wait, Workload
 
@@ -20,23 +29,13 @@ _UNSUPPORTED = "ProtocolUnsupported"
 
 
 def find_epoch_wait(inputs: Inputs, observed: Observed, protocol: int) -> Wait | None:
-    """Return why `spec.pairs` cannot start an epoch of a higher `protocol` yet, or None if it can.
-
-    A pod that does not report its status counts as upgraded if its image is known to be.
-    """
-    short = format_pairs(sorted(filter(has_short_symbol, inputs.spec.pairs)))
+    """Return why `spec.pairs` cannot start an epoch of a higher `protocol` yet, or else None."""
+    short = format_pairs(sorted(filter(has_short_symbol, inputs.spec.listed_pairs)))
     held = f"spec.pairs is not applied yet, because {short} needs protocol {protocol}"
-    if _is_image_outdated(inputs, observed, protocol):
-        return Wait(_UNSUPPORTED, f"{held}; {_format_image_remedy(inputs)}", is_stalled=True)
-    outdated = _find_outdated(observed, protocol)
-    images = _list_images(observed, observed.health.keys() - outdated)
-    unconfirmed = outdated | {
-        number for number, workload in observed.nodes.items() if not _runs(workload, images)
-    }
-    if unconfirmed or inputs.node_image not in images:
-        nodes = format_nodes(unconfirmed or range(inputs.spec.nodes.count))
-        return Wait(_PENDING, f"{held}; waiting for {nodes} to report support for it")
+    if wait := _find_nodes_wait(inputs, observed, protocol, held):
+        return wait
     # Bootstraps are not polled, so their image is the only evidence.
+    images = _list_images(observed, observed.health)
     image = inputs.spec.bootstrap.image or inputs.defaults.node_image
     if image not in images:
         message = (
@@ -49,6 +48,35 @@ def find_epoch_wait(inputs: Inputs, observed: Observed, protocol: int) -> Wait |
     return None
 
 
+def find_band_wait(inputs: Inputs, observed: Observed, pairs: Sequence[str]) -> Wait | None:
+    """Return why `pairs` cannot get their bands yet, or None if they can."""
+    held = f"the band of {format_pairs(pairs)} is not added yet"
+    if wait := _find_nodes_wait(inputs, observed, LEVEL_BANDS, held):
+        return wait
+    for part in inputs.spec.pushers:
+        if not part.pairs and (wait := observed.pusher_waits.get(part.name)):
+            return replace(wait, message=f"{held}; pusher {part.name}: {wait.message}")
+    return None
+
+
+def _find_nodes_wait(inputs: Inputs, observed: Observed, level: int, held: str) -> Wait | None:
+    """Return a wait unless every node has this support level.
+
+    A pod that does not report its status counts as upgraded if its image is known to be.
+    """
+    if _is_image_outdated(inputs, observed, level):
+        return Wait(_UNSUPPORTED, f"{held}; {_format_image_remedy(inputs)}", is_stalled=True)
+    outdated = _find_outdated(observed, level)
+    images = _list_images(observed, observed.health.keys() - outdated)
+    unconfirmed = outdated | {
+        number for number, workload in observed.nodes.items() if not _runs(workload, images)
+    }
+    if unconfirmed or inputs.node_image not in images:
+        nodes = format_nodes(unconfirmed or range(inputs.spec.nodes.count))
+        return Wait(_PENDING, f"{held}; waiting for {nodes} to report support for it")
+    return None
+
+
 def find_supplied_wait(inputs: Inputs, observed: Observed, supplied: NetworkFile) -> Wait | None:
     """Return why the new epochs of a `documentRef` file are withheld, or None if they are not.
 
@@ -58,13 +86,16 @@ def find_supplied_wait(inputs: Inputs, observed: Observed, supplied: NetworkFile
     if observed.file is None:
         return None
     newest = observed.file.epochs[-1]
-    added = (document.protocol for document in supplied.epochs if document.epoch > newest.epoch)
-    protocol = max(added, default=newest.protocol)
-    outdated = _find_outdated(observed, protocol)
-    if protocol <= newest.protocol or not outdated:
+    added = [document for document in supplied.epochs if document.epoch > newest.epoch]
+    protocol = max((document.protocol for document in added), default=newest.protocol)
+    adds_band = any(document.bands.keys() - newest.bands.keys() for document in added)
+    level = compute_level(protocol, has_bands=adds_band)
+    outdated = _find_outdated(observed, level)
+    if not (outdated and (protocol > newest.protocol or adds_band)):
         return None
-    held = f"the new epochs in spec.documentRef are not published yet: they use protocol {protocol}"
-    if _is_image_outdated(inputs, observed, protocol):
+    feature = "add a band" if level == LEVEL_BANDS else f"use protocol {protocol}"
+    held = f"the new epochs in spec.documentRef are not published yet: they {feature}"
+    if _is_image_outdated(inputs, observed, level):
         return Wait(_UNSUPPORTED, f"{held}; {_format_image_remedy(inputs)}", is_stalled=True)
     return Wait(_PENDING, f"{held}; waiting for {format_nodes(outdated)} to be upgraded")
 

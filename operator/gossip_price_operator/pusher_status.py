@@ -28,7 +28,7 @@ class ObservedPusher:
     `deployment` is the name of its Deployment and `workload` that Deployment's state, if it exists.
     `blocker` says why the Deployment cannot be brought up to date. `health` is its pod's response,
     and `is_image_outdated` is set if the pod exits because its image cannot run this command.
-    `withheld` explains the settings that it runs without.
+    `withheld` explains the settings and bands that its image does not support.
     """
 
     name: str
@@ -48,7 +48,7 @@ def describe_pushers(pushers: Sequence[ObservedPusher]) -> list[dict[str, Any]]:
         truth, reason, message = _assess(pusher)
         if pusher.withheld is not None:
             reason = WARNED if truth is Truth.TRUE else reason
-            message += f"; a setting is withheld: {pusher.withheld}"
+            message += f"; {pusher.withheld}"
         health = pusher.health or PusherHealth()
         entry = {
             "name": pusher.name,

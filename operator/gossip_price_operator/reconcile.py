@@ -40,7 +40,12 @@ from gossip_price_operator.gather import (
 )
 from gossip_price_operator.health import HealthReader
 from gossip_price_operator.identities import ensure_identities
-from gossip_price_operator.image_checks import ensure_image_checks, find_image_waits, is_image_check
+from gossip_price_operator.image_checks import (
+    ensure_image_checks,
+    find_image_waits,
+    has_bands,
+    is_image_check,
+)
 from gossip_price_operator.inheritance import ensure_inherited
 from gossip_price_operator.kube import (
     ConflictError,
@@ -203,6 +208,7 @@ class Reconciler:
             supplied=await self._read_supplied(ctx),
             lost=ctx.lost,
         )
+        ctx.has_bands = has_bands(network.spec, desired.supplied or ctx.file, int(self._wall_s()))
         ctx.image_waits = find_image_waits(ctx)
         observed = find_drift(ctx, observe(ctx), deployments)
         plan = make_plan(desired, observed, int(self._wall_s()))

@@ -288,7 +288,7 @@ class NodeHealth:
     `settled_round` the newest settled round. `store_up` is whether the database is reachable, and
     `store_problem` explains a failure. `priced` counts the pairs that the last source poll priced,
     and `source_problem` explains the rest. `degraded` lists the (address, problem) of each member
-    that the node considers degraded. `protocol` is the highest protocol version that it supports.
+    that the node considers degraded. `protocol` is its support level (see `protocols`).
     `disagreement` lists the pairs whose observations were too far apart in its latest round.
     """
 
@@ -344,7 +344,7 @@ class Observed:
     the ConfigMap that nodes mount matches that record. `postgres` is the managed database's
     StatefulSet. `migration_problem` explains why the migration Job is not finishing. `blockers`
     block all changes, for example because the epoch record is lost. `image_wait` is set unless the
-    nodes' image is known to support all their settings.
+    nodes' image is known to support all their settings. `pusher_waits` has the same by pusher name.
     """
 
     nodes: Mapping[int, Workload] = field(default_factory=lambda: MappingProxyType({}))
@@ -360,6 +360,7 @@ class Observed:
     journal_volumes: Mapping[int, Volume] = field(default_factory=lambda: MappingProxyType({}))
     blockers: tuple[Blocker, ...] = ()
     image_wait: Wait | None = None
+    pusher_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
 
     def find_late(self, epoch: int) -> list[int]:
         """Return the responding nodes that do not report having loaded this epoch."""

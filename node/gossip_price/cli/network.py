@@ -109,6 +109,8 @@ def run(options: argparse.Namespace) -> int:
             f"protocol   {document.protocol}, for one-character symbols; nodes and verifiers of"
             " release a0bdc29 do not support it"
         )
+    if document.bands:
+        print("bands      members and pushers of version 0.1.0 do not support them")
     for address in bootstraps:
         print(f"bootstrap  {address}")
     print(f"file       {options.data / NETWORK_FILE}")

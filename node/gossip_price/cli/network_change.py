@@ -45,7 +45,12 @@ def add_change_options(parser: argparse.ArgumentParser) -> None:
     add("--add-pair", action="append", default=[], metavar="PAIR,…",
         help="pairs to add, such as BTC-USD (repeatable)")  # fmt: skip
     add("--remove-pair", action="append", default=[], metavar="PAIR,…",
-        help="pairs to remove (repeatable)")  # fmt: skip
+        help="pairs to remove, with their bands (repeatable)")  # fmt: skip
+    add("--add-band", action="append", default=[], metavar="PAIR,…",
+        help="pairs that get a band, which says how uncertain the price is; needs --url or"
+        " --all-upgraded (repeatable)")  # fmt: skip
+    add("--remove-band", action="append", default=[], metavar="PAIR,…",
+        help="pairs whose band to remove (repeatable)")  # fmt: skip
     add("--max-deviation", metavar="PERCENT",
         help="how far from the median an observation may be and still count, such as 2%%"
         " (default: unchanged)")  # fmt: skip
@@ -84,6 +89,8 @@ def read_change(options: argparse.Namespace) -> Change:
         pairs=None if options.pairs is None else _read_pairs("--pairs", options.pairs),
         add_pairs=_read_pairs("--add-pair", options.add_pair),
         remove_pairs=_read_pairs("--remove-pair", options.remove_pair),
+        add_bands=_read_pairs("--add-band", options.add_band),
+        remove_bands=_read_pairs("--remove-band", options.remove_band),
         values=values,
     )
 

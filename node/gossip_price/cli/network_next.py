@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -22,7 +23,11 @@ from gossip_price.network.durations import format_duration
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.planner import LEAD_S, Plan, plan_next
-from gossip_price.network.protocols import has_short_symbol, parse_advertised_protocol
+from gossip_price.network.protocols import (
+    compute_level,
+    has_short_symbol,
+    parse_advertised_protocol,
+)
 from gossip_price.network.review import (
     compute_fingerprint,
     format_start,
@@ -30,6 +35,8 @@ from gossip_price.network.review import (
     list_peer_differences,
     list_risks,
 )
+
+_BAND_RISK: Final = "a member of version 0.1.0 takes a band for markets, and may sign a wrong one"
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -40,7 +47,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_change_options(parser)
     add("--url",
         help="HTTP address of a member, whose heartbeats must show that all members support a new"
-        " protocol version before it is activated (default: no check)")  # fmt: skip
+        " protocol version or band before it is activated (default: no check)")  # fmt: skip
+    add("--all-upgraded", action="store_true",
+        help="confirm that all members support bands, to add one without --url")  # fmt: skip
     add("--lead", default=f"{LEAD_S}s", metavar="DURATION",
         help="minimum delay before the new epoch starts, so that all members can receive the file"
         f" (default: {format_duration(LEAD_S)})")  # fmt: skip
@@ -92,6 +101,12 @@ def _change(options: argparse.Namespace) -> int:
     newest = network.epochs[-1]
     target = find_target(network.epochs, change)
     _require_protocol_consent(target, options.url)
+    adds_band = _adds_band(target.origin, target.document)
+    if adds_band and options.url is None and not options.all_upgraded:
+        raise DocumentError(
+            f"--add-band: {_BAND_RISK}; upgrade all members, then pass --url with a member's HTTP"
+            " address to check them, or --all-upgraded to skip the check"
+        )
     plan = plan_next(
         newest,
         target.document,
@@ -100,8 +115,8 @@ def _change(options: argparse.Namespace) -> int:
         lead_s=lead_s,
         is_resumable=True,
     )
-    if plan.document is not None and plan.document.protocol > newest.protocol:
-        plan = _check_support(plan, plan.document, options.url)
+    if plan.document is not None:
+        plan = _check_support(plan, newest, plan.document, options.url)
     peers = change_peers(network.peers, options)
 
     updated = network
@@ -123,7 +138,11 @@ def _change(options: argparse.Namespace) -> int:
         print(f"change     {line}")
     _print_outcome(plan, None if updated == network else updated, options)
     warn(target.warnings)
-    removed = [pair for pair in target.origin.pairs if pair not in target.document.pairs]
+    if adds_band:
+        warn(["pushers of version 0.1.0 push a band's edges as pairs; upgrade them first"])
+    if target.document.bands and set(target.document.members) - set(target.origin.members):
+        warn([f"{_BAND_RISK}; check a new member's version, which --url cannot do"])
+    removed = [pair for pair in target.origin.listed_pairs if pair not in target.document.pair_set]
     if options.pairs is not None and removed:
         warn([f"--pairs removes {format_pairs(removed)}; --add-pair keeps the current pairs"])
     known = set(list_risks(network, target.origin))
@@ -132,10 +151,14 @@ def _change(options: argparse.Namespace) -> int:
     return 0 if options.dry_run or plan.document is not None or not plan.steps else 1
 
 
+def _adds_band(before: Document, after: Document) -> bool:
+    return not after.bands.keys() <= before.bands.keys()
+
+
 def _require_protocol_consent(target: Target, url: str | None) -> None:
     """Raise DocumentError if the pairs raise the protocol and nothing checks the members."""
     if "protocol" in target.reasons and url is None:
-        needed, pairs = target.document.protocol, target.document.pairs
+        needed, pairs = target.document.protocol, target.document.listed_pairs
         raise DocumentError(
             f"pairs: {format_pairs(list(filter(has_short_symbol, pairs)))} needs protocol"
             f" {needed}, and older nodes reject a network file with a one-character symbol; upgrade"
@@ -156,17 +179,19 @@ def _write(path: Path, network: NetworkFile) -> None:
         ) from error
 
 
-def _check_support(plan: Plan, document: Document, url: str | None) -> Plan:
-    """Return `plan`, without its document if a member is not known to support its protocol.
+def _check_support(plan: Plan, newest: Document, document: Document, url: str | None) -> Plan:
+    """Return `plan`, without its document if a member may not support its new protocol or bands.
 
     Without `url`, this only prints a warning. Raises DocumentError.
     """
-    if url is None:
+    raises_protocol, adds_band = document.protocol > newest.protocol, _adds_band(newest, document)
+    if url is None and raises_protocol:
         risk = (
             f"nodes that do not support protocol {document.protocol} stop signing and may reject"
             " this file; upgrade all of them before you distribute it"
         )
         warn([risk])
+    if url is None or not (raises_protocol or adds_band):
         return plan
     # Imported here so that offline use of the command does not need the HTTP client.
     from gossip_price.cli.overview import UnreachableError, fetch_overview  # noqa: PLC0415
@@ -183,18 +208,20 @@ def _check_support(plan: Plan, document: Document, url: str | None) -> Plan:
         for member in network.members
         if member.version is not None and member.state in ("alive", "late")
     }
+    level = compute_level(document.protocol, has_bands=adds_band)
     problems = [
         f"upgrade {member.address}"
         if member.address in protocols
         else f"no recent heartbeat from {member.address}"
         for member in document.members
-        if protocols.get(member.address, 0) < document.protocol
+        if protocols.get(member.address, 0) < level
     ]
     if not problems:
         return plan
+    feature = "a band" if adds_band else f"protocol {document.protocol}"
     reason = (
-        f"protocol {document.protocol} needs every member to be upgraded, online and in the active"
-        f" epoch: {'; '.join(problems)}"
+        f"{feature} needs every member to be upgraded, online and in the active epoch:"
+        f" {'; '.join(problems)}"
     )
     return Plan(None, reason, plan.steps)
 

@@ -18,15 +18,16 @@ from gossip_price.network.durations import parse_duration
 _URL: Final = re.compile(r"(://|(?:^|(?<==))[\w-]+[.:][\w.:-]+/(?!/)).+", re.DOTALL)
 #: Options that remove, overwrite or omit something, or skip a check. No abbreviation selects them.
 _UNABBREVIATED: Final = frozenset({
-    "--allow-missing", "--compact-after", "--database-only", "--force", "--no-database",
-    "--no-proofs", "--original-stopped", "--protocol", "--proven", "--remove", "--remove-bootstrap",
-    "--remove-pair", "--retention", "--skip-invalid", "--trust-clock",
+    "--all-upgraded", "--allow-missing", "--compact-after", "--database-only", "--force",
+    "--no-database", "--no-proofs", "--original-stopped", "--protocol", "--proven", "--remove",
+    "--remove-band", "--remove-bootstrap", "--remove-pair", "--retention", "--skip-invalid",
+    "--trust-clock",
 })  # fmt: skip
 #: Options that keep the abbreviations of an earlier release, which a newer option also matches.
 _PREFERRED: Final = {
     "deploy": ("--chain", "--help", "--network"),
     "feed": ("--port",),
-    "network next": ("--add", "--minimum-signers"),
+    "network next": ("--add", "--add-bootstrap", "--minimum-signers"),
     "push": ("--chain", "--log-format", "--standby"),
     "sources": ("--config",),
     "verify": ("--json",),
@@ -94,7 +95,8 @@ class Parser(argparse.ArgumentParser):
                 f"{given}: no such option; if you mean {' or '.join(names)}, write it in full,"
                 " because it can discard data or skip a check"
             )
-        return [one for one in matches if one[1] in _PREFERRED.get(self.command, ())] or matches
+        preferred = [one for one in matches if one[1] in _PREFERRED.get(self.command, ())]
+        return preferred[:1] or matches
 
 
 def parse_duration_option(text: str) -> int:

@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final, Self
 
+import msgspec
 from pydantic import ValidationError
 
 from gossip_price.localnet.modes import add_mode
@@ -26,6 +27,7 @@ from gossip_price.network.pairs import format_pairs, make_sample_pairs
 from gossip_price.network.problems import Problem, collect_problems
 from gossip_price.network.spec import (
     SpecError,
+    check_bands,
     find_provider_warnings,
     find_unpriced,
     load_yaml,
@@ -226,7 +228,11 @@ class Overrides:
         wanted = replace(
             self, given={"spec.nodes.count": len(existing.members), **self.given}
         ).read()
+        if problems := check_bands(wanted):
+            raise SpecError(map(self._name, problems))
         self._warn(wanted)
+        # No option names bands, so the existing ones stay.
+        existing = msgspec.structs.replace(existing, pairs=existing.listed_pairs)
         return [text for path, text in _compare(wanted, existing) if path in self.given]
 
     def _warn(self, spec: NetworkSpec) -> None:

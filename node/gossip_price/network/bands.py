@@ -33,6 +33,11 @@ def find_bands(pairs: Iterable[str]) -> dict[str, Edges]:
     return bands
 
 
+def add_edges(pairs: Iterable[str], banded: Iterable[str]) -> tuple[str, ...]:
+    """Return `pairs`, followed by the edges of those that are `banded`."""
+    return (*pairs, *(edge for pair in banded for edge in name_edges(pair)))
+
+
 def omit_edges(pairs: Iterable[str]) -> tuple[str, ...]:
     """Return `pairs` in their order, without the edges of the bands among them."""
     pairs = tuple(pairs)

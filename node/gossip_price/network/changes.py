@@ -15,6 +15,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from gossip_price.network.band_rules import find_band_problems
+from gossip_price.network.bands import add_edges
 from gossip_price.network.document import (
     Document,
     DocumentError,
@@ -43,7 +45,8 @@ class Change:
     """The values that a user named.
 
     A member in `add` replaces the one with its address. `remove` holds EIP-55 addresses. `pairs`
-    replaces the whole list. `values` maps the names of integer fields of `Document` to new values.
+    replaces the whole list, and a pair that stays keeps its band. `values` maps the names of
+    integer fields of `Document` to new values.
     """
 
     add: Sequence[Member] = ()
@@ -51,6 +54,8 @@ class Change:
     pairs: Sequence[str] | None = None
     add_pairs: Sequence[str] = ()
     remove_pairs: Sequence[str] = ()
+    add_bands: Sequence[str] = ()
+    remove_bands: Sequence[str] = ()
     values: Mapping[str, int] = field(default_factory=dict)
 
 
@@ -147,14 +152,33 @@ def _find_pair_conflicts(document: Document, change: Change) -> Iterator[str]:
         ("--pairs", change.pairs or ()),
         ("--add-pair", change.add_pairs),
         ("--remove-pair", change.remove_pairs),
+        ("--add-band", change.add_bands),
+        ("--remove-band", change.remove_bands),
     ):
         yield from _find_repeated(option, given)
-    pairs = set(document.pairs)
+    pairs = set(document.listed_pairs)
     for pair in change.remove_pairs:
         if pair in change.add_pairs:
             yield f"--add-pair: {pair} is also given to --remove-pair; omit one of them"
         elif pair not in pairs:
             yield f"--remove-pair: {name} has no pair {pair}, only {format_pairs(document.pairs)}"
+    listed, banded = _select_pairs(document, change)
+    for pair in change.remove_bands:
+        if pair in change.add_bands:
+            yield f"--add-band: {pair} is also given to --remove-band; omit one of them"
+        elif pair not in document.bands:
+            yield f"--remove-band: {pair} has no band in {name}; check the pair's name"
+    for pair in sorted({*change.add_bands} - listed):
+        yield f"--add-band: the next epoch has no pair {pair}; add it too, with --add-pair"
+    for problem in find_band_problems(listed, sorted(banded), "pass --add-band"):
+        yield f"pairs: {problem}"
+
+
+def _select_pairs(document: Document, change: Change) -> tuple[set[str], set[str]]:
+    """Return the listed pairs after the change, and those of them that have a band."""
+    listed = {*(document.listed_pairs if change.pairs is None else change.pairs), *change.add_pairs}
+    listed -= {*change.remove_pairs}
+    return listed, ({*document.bands, *change.add_bands} - {*change.remove_bands}) & listed
 
 
 def _find_present(document: Document, change: Change) -> Iterator[str]:
@@ -162,8 +186,10 @@ def _find_present(document: Document, change: Change) -> Iterator[str]:
     for member in change.add:
         if member in document.members:
             yield f"--add: {member.address} is already a member of epoch {document.epoch}"
-    for pair in sorted({*change.add_pairs} & {*document.pairs}):
+    for pair in sorted({*change.add_pairs} & {*document.listed_pairs}):
         yield f"--add-pair: epoch {document.epoch} already has {pair}"
+    for pair in sorted(document.bands.keys() & change.add_bands):
+        yield f"--add-band: {pair} already has a band in epoch {document.epoch}"
 
 
 def find_repeated_members(members: Collection[Member]) -> Iterator[str]:
@@ -185,8 +211,7 @@ def _apply(epochs: Sequence[Document], change: Change) -> Target:
     members = sorted((*staying, *change.add), key=lambda member: parse_address(member.address))
     if not members:
         raise DocumentError("--remove: no member would remain; keep or add at least one")
-    pairs = {*(origin.pairs if change.pairs is None else change.pairs), *change.add_pairs}
-    pairs -= {*change.remove_pairs}
+    pairs = add_edges(*_select_pairs(origin, change))
     adjusted = {
         **_adjust_quorum(origin, len(members), change.values),
         **dict(_adjust_timing(epochs, change.values)),

@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
+from gossip_price.network.bands import find_bands, omit_edges
+
 #: Currencies listed on real exchanges, best known first.
 _CURRENCIES: Final = (
     "BTC", "ETH", "SOL", "XRP", "DOGE", "ADA", "AVAX", "LINK", "DOT", "LTC", "BCH", "UNI", "AAVE",
@@ -28,8 +30,15 @@ def are_all_real(pairs: Iterable[str]) -> bool:
     return not any(map(_SYNTHETIC.fullmatch, pairs))
 
 
+def label_pairs(pairs: Sequence[str]) -> list[str]:
+    """Return the names of pairs for display, with `ETH-USD (band)` for a pair and its edges."""
+    bands = find_bands(pairs)
+    return [f"{pair} (band)" if pair in bands else pair for pair in omit_edges(pairs)]
+
+
 def format_pairs(pairs: Sequence[str]) -> str:
     """Format pairs on one line. A long list is shown as its length, first pair and last pair."""
+    pairs = label_pairs(pairs)
     if len(pairs) <= _SHOWN_MAX:
         return ", ".join(pairs)
     return f"{len(pairs)} pairs ({pairs[0]} … {pairs[-1]})"

@@ -2,6 +2,9 @@
 
 Protocol 2 is protocol 1 with one-character symbols, as in S-USD. Release a0bdc29 rejects a whole
 network file that contains such a pair, so an epoch uses protocol 2 only if its pairs need it.
+
+A node advertises a support level, which includes all lower ones. Levels 1 and 2 are those
+protocols. Level 3 adds bands. It is no protocol, because released verifiers reject unknown ones.
 """
 
 from __future__ import annotations
@@ -18,6 +21,8 @@ PROTOCOL_SHORT_SYMBOLS: Final = 2
 #: an epoch can activate a future protocol.
 PROTOCOLS_KNOWN: Final = frozenset({PROTOCOL_VERSION, PROTOCOL_SHORT_SYMBOLS})
 PROTOCOL_MAX: Final = 65_535
+#: The support level of this release: protocol 2 and bands. The next protocol will be 4.
+LEVEL_BANDS: Final = 3
 
 _ADVERTISED: Final = re.compile(r"\+p([1-9][0-9]{0,4})\Z")
 
@@ -32,15 +37,22 @@ def compute_protocol(pairs: Iterable[str]) -> int:
     return PROTOCOL_SHORT_SYMBOLS if any(map(has_short_symbol, pairs)) else PROTOCOL_VERSION
 
 
-def advertise_protocol(version: str) -> str:
-    """Return the heartbeat `version` of this release, such as `0.2.0+p2`.
+def compute_level(protocol: int, *, has_bands: bool) -> int:
+    """Return the support level that the members of an epoch need."""
+    if protocol == LEVEL_BANDS:
+        return PROTOCOL_MAX  # no release implements this protocol, whatever it advertises
+    return max(protocol, LEVEL_BANDS) if has_bands else protocol
 
-    The highest supported protocol is a suffix because released nodes reject extra heartbeat fields.
+
+def advertise_protocol(version: str) -> str:
+    """Return the heartbeat `version` of this release, such as `0.2.0+p3`.
+
+    The support level is a suffix because released nodes reject extra heartbeat fields.
     """
-    return f"{version}+p{max(PROTOCOLS_KNOWN)}"
+    return f"{version}+p{LEVEL_BANDS}"
 
 
 def parse_advertised_protocol(version: str) -> int:
-    """Return the highest protocol that the sender of a heartbeat with this `version` supports."""
+    """Return the support level of the sender of a heartbeat with this `version`."""
     match = _ADVERTISED.search(version)
     return PROTOCOL_VERSION if match is None else int(match.group(1))

@@ -13,6 +13,7 @@ from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.document import Document, Member, NetworkFile, Peers
 from gossip_price.network.durations import format_duration
 from gossip_price.network.keys import normalize_peer_id
+from gossip_price.network.pairs import label_pairs
 
 #: 160 bits, so that the author of two different files cannot make their fingerprints collide.
 FINGERPRINT_DIGITS: Final = 40
@@ -53,7 +54,7 @@ def list_settings(document: Document) -> Iterator[tuple[str, str]]:
     """Yield the name and the value of each setting, of the pairs and of each member."""
     for attribute, name, show in _SETTINGS:
         yield name, show(getattr(document, attribute))
-    yield "pairs", ", ".join(document.pairs)
+    yield "pairs", ", ".join(label_pairs(document.pairs))
     for member in document.members:
         yield "member", _format_member(member)
 
@@ -105,7 +106,8 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
 
 
 def _list_entries(document: Document) -> list[tuple[str, str]]:
-    pairs = [("pair", pair) for pair in document.pairs]
+    pairs = [("pair", pair) for pair in document.listed_pairs]
+    pairs += (("band", pair) for pair in document.bands)
     return [*pairs, *(("member", _format_member(member)) for member in document.members)]
 
 

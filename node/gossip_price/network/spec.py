@@ -10,10 +10,12 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Any, Final, TypeVar
 
 from pydantic import ValidationError
 
+from gossip_price.network.band_rules import find_band_problems, find_named_edges
 from gossip_price.network.coverage import (
     find_coverage_problem,
     list_excluded,
@@ -116,6 +118,18 @@ def _check_bounds(spec: NetworkSpec) -> list[Problem]:
     return [Problem("spec.pairs", None, one, is_sentence=True) for one in messages]
 
 
+def check_bands(spec: NetworkSpec) -> list[Problem]:
+    """Return the errors in the names of the bands, and each use of an edge as a pair."""
+    banded, derived = dict.fromkeys(spec.banded_pairs), spec.price.derived
+    found = {
+        "spec.pairs": find_band_problems(spec.listed_pairs, banded, "set band: true in a manifest"),
+        "spec.price.derived": find_named_edges(chain(derived, *derived.values()), banded),
+    }
+    for index, pusher in enumerate(spec.pushers):
+        found[f"spec.pushers[{index}].pairs"] = find_named_edges(pusher.pairs, banded)
+    return [Problem(path, None, one, is_sentence=True) for path in found for one in found[path]]
+
+
 def _check_sources(pairs: Sequence[str], price: PricePart) -> list[Problem]:
     try:
         derived = resolve_derived(price.derived, price.sources)
@@ -145,6 +159,7 @@ def parse_network(raw: object) -> PriceNetwork:
         if replicas and replicas.database_secret_name and spec.postgres.managed is None:
             problems.append(Problem("spec", None, SECRET_NEEDS_MANAGED, is_sentence=True))
         problems += _check_bounds(spec)
+        problems += check_bands(spec)
     given = raw.get("spec") if isinstance(raw, Mapping) else None
     if isinstance(given, Mapping):
         problems += _find_contradictions(given)
@@ -225,7 +240,8 @@ def _find_contradictions(spec: Mapping[str, Any]) -> list[Problem]:
         given = [pair.get("name") if isinstance(pair, Mapping) else pair for pair in pairs]
         problems += _find_repeated("spec.pairs", [name for name in given if isinstance(name, str)])
         if nodes:
-            problems += _find_size_problems(nodes.count, len(pairs))
+            bands = sum(isinstance(pair, Mapping) and pair.get("band") is True for pair in pairs)
+            problems += _find_size_problems(nodes.count, len(pairs), bands)
     if keys:
         numbers = [secret.node for secret in keys.existing]
         problems += _find_repeated("spec.keys.existing", numbers)
@@ -281,12 +297,12 @@ def _find_quorum_problems(count: int, consensus: ConsensusPart) -> Iterable[Prob
         )
 
 
-def _find_size_problems(count: int, pairs: int) -> Iterable[Problem]:
+def _find_size_problems(count: int, pairs: int, bands: int) -> Iterable[Problem]:
     # The field's own length limit rejects longer lists.
-    if pairs <= MEMBER_PAIRS_MAX < count * pairs:
+    if pairs <= MEMBER_PAIRS_MAX < count * (pairs + 2 * bands):
         yield Problem(
             "spec.pairs",
-            f"{pairs} pairs",
+            f"{pairs} pairs" + f" and 2 more for each of {bands} bands" * (bands > 0),
             f"at most {MEMBER_PAIRS_MAX // count} for {count} nodes, because one message holds at"
             f" most {MEMBER_PAIRS_MAX} prices",
         )

@@ -24,7 +24,7 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 from pydantic_core import core_schema
 
-from gossip_price.network.bands import name_edges
+from gossip_price.network.bands import add_edges
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     MEMBERS_MAX,
@@ -91,6 +91,13 @@ class PairSpec(BoundsSpec):
     decimals: Annotated[StrictInt, Field(ge=0, le=18)] | None = Field(
         default=None, description="Deprecated and ignored: all prices have 18 decimals."
     )
+
+    @model_validator(mode="after")
+    def _check_band_floor(self) -> Self:
+        if self.band_floor is not None and not self.band:
+            message = "bandFloor has no effect without a band; set band: true, or remove bandFloor"
+            raise make_hidden_error(message, is_sentence=True)
+        return self
 
 
 def _parse_pair(value: object) -> str | PairSpec:
@@ -324,7 +331,7 @@ class NetworkSpec(Part):
         default=("ETH-USD",),
         alias="pairs",
         description="Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping"
-        " with `name` and its limits.",
+        " with `name`, `band` and its limits.",
     )
     network_id: NetworkId | None = Field(
         default=None,
@@ -448,8 +455,7 @@ class NetworkSpec(Part):
     @property
     def pairs(self) -> tuple[str, ...]:
         """The pairs of an epoch: the listed pairs and the edges of their bands."""
-        edges = (edge for pair in self.banded_pairs for edge in name_edges(pair))
-        return (*self.listed_pairs, *edges)
+        return add_edges(self.listed_pairs, self.banded_pairs)
 
     @property
     def has_route(self) -> bool:

@@ -172,7 +172,8 @@ class Status(ResponseBody):
     database: StatusDatabase
     degraded: list[StatusDegraded]
     protocol: Annotated[
-        int, Meta(ge=1, description="The highest protocol version that the node supports.")
+        int,
+        Meta(ge=1, description="The highest supported protocol; 3 means protocol 2 and bands."),
     ] = PROTOCOL_VERSION
     transport: Annotated[
         str,

@@ -32,7 +32,7 @@ def test_protocol_1_document_rejects_short_symbols() -> None:
 
 @pytest.mark.parametrize(
     ("version", "protocol"),
-    [(advertise_protocol("0.1.0"), 2), ("0.1.0", 1), ("9+p13", 13), ("+p", 1), ("1+p2\n", 1)],
+    [(advertise_protocol("0.1.0"), 3), ("0.1.0", 1), ("9+p13", 13), ("+p", 1), ("1+p2\n", 1)],
 )
 def test_heartbeat_version_gives_the_highest_protocol(version: str, protocol: int) -> None:
     assert parse_advertised_protocol(version) == protocol

@@ -33,7 +33,7 @@ export class LatestPrices {
       const { prices, failures } = await this.#collect(pair);
       this.#chain.checkConflict();
       for (const [node, price] of [...prices].sort(
-        ([, one], [, other]) => other.round - one.round,
+        ([, one], [, other]) => other.round - one.round || !one.band - !other.band,
       )) {
         try {
           this.#checker.recheck(price);
@@ -49,7 +49,7 @@ export class LatestPrices {
     }
   }
 
-  /** Wait until no node is likely to add a newer price. */
+  /** Wait until no node is likely to add a newer price or a missing band. */
   async #collect(pair) {
     const [prices, failures, pending] = [new Map(), new Map(), new Map()];
     for (const node of this.#nodes) {
@@ -63,9 +63,10 @@ export class LatestPrices {
         .finally(() => pending.delete(node));
       pending.set(node, { scope, done });
     }
-    const isOfThisRound = ({ round }) =>
-      round + this.#chain.listLive()[0].interval > Date.now() / 1000;
-    while (pending.size > 0 && ![...prices.values()].some(isOfThisRound)) {
+    const isBestPossible = (price) =>
+      price.round + this.#chain.listLive()[0].interval > Date.now() / 1000 &&
+      !this.#checker.lacksBand(price);
+    while (pending.size > 0 && ![...prices.values()].some(isBestPossible)) {
       const next = Promise.race([...pending.values()].map(({ done }) => done));
       const isOptional =
         prices.size > 0 && [...pending.keys()].every((node) => node.timedOut.size > 0);
@@ -83,6 +84,8 @@ export class LatestPrices {
   async #request(node, pair, scope) {
     const item = listPrices(await node.getPrices(scope, [pair])).get(pair);
     if (!item) throw new NodeError(`the response has no price of ${pair}`);
+    const refusal = this.#checker.refuseBandless(item);
+    if (refusal) throw refusal;
     const given = readPrice(item);
     return prove(given, await this.#checker.admit(given.report));
   }

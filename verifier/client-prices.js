@@ -3,12 +3,27 @@
 import { isSignatures } from "./client-chain.js";
 import { ClientError, NodeError } from "./client-errors.js";
 import { isList, matches, parseList } from "./client-node.js";
+import { findBands } from "./verify-bands.js";
 import { HASH, PRICE, checkProtocol } from "./verify-encoding.js";
 import { openBook } from "./verify-epochs.js";
 import { Unproven } from "./verify-errors.js";
 
 const PRICES_MAX = 100;
 const PROOF_HASHES_MAX = 16;
+
+const bands = new WeakMap();
+
+/** Return the result of findBands for an epoch document, which must not change. */
+export function getBands(document) {
+  if (!bands.has(document)) bands.set(document, findBands(document.pairs));
+  return bands.get(document);
+}
+
+/** Whether a price or an edge has a well-formed amount and proof. */
+const isLeaf = (one) =>
+  matches(PRICE, one?.price) &&
+  isList(one.proof, PROOF_HASHES_MAX) &&
+  one.proof.every((hash) => matches(HASH, hash));
 
 /** Return the unread prices of a response or event by pair. Throws NodeError. */
 export function listPrices(text) {
@@ -27,42 +42,64 @@ export const peekRound = ({ report }) =>
  * Parse the signed fields of a price, without verifying them. `reportKey` identifies its report, and
  * `quorumKey` its report and signatures. Throws NodeError.
  */
-export function readPrice({ id, pair, price, report, proof, signatures }) {
+export function readPrice({ id, pair, price, report, proof, signatures, band = null }) {
   const { epoch, round, prices } = report ?? {};
   const isWellFormed =
-    matches(PRICE, price) &&
+    isLeaf({ price, proof }) &&
+    (band === null || (isLeaf(band.low) && isLeaf(band.high))) &&
     Number.isSafeInteger(round) &&
     round >= 0 &&
-    isList(proof, PROOF_HASHES_MAX) &&
-    [id, epoch, prices, ...proof].every((one) => matches(HASH, one)) &&
+    [id, epoch, prices].every((one) => matches(HASH, one)) &&
     isSignatures(signatures);
   if (!isWellFormed) throw new NodeError("invalid price: a field is missing or malformed");
   const reportKey = `${epoch} ${round} ${prices}`;
   const quorumKey = reportKey + JSON.stringify(signatures.map((one) => [one.signer, one.signature]));
   report = { epoch, round, prices };
-  return { id, pair, price, proof, report, reportKey, signatures, quorumKey };
+  return { id, pair, price, proof, band, report, reportKey, signatures, quorumKey };
 }
 
 /** Verifies current prices (VERIFY-3). An undefined `maxAge` selects the rule's default. */
 export class PriceChecker {
   /** The book of each view of the chain, which replaces a view instead of changing it. */
   #books = new WeakMap();
+  #requireBand;
 
-  constructor(epochs, maxAge) {
+  constructor(epochs, maxAge, requireBand) {
     this.epochs = epochs;
     this.maxAge = maxAge;
+    this.#requireBand = requireBand;
   }
 
-  /** Check that the active or an announced epoch has each pair. Throws ClientError. */
+  /**
+   * Check that the active or an announced epoch has each pair, and its band if required. Throws
+   * ClientError.
+   */
   async requirePairs(pairs) {
-    const listUnknown = () => {
-      const live = this.epochs.chain.listLive();
-      return pairs.filter((pair) => !live.some((one) => one.pairs.includes(pair)));
-    };
     await this.epochs.ensureFresh();
-    if (listUnknown().length > 0) await this.epochs.refresh();
-    const unknown = listUnknown().slice(0, 10).join(", ");
-    if (unknown) throw new ClientError("unknown_pair", `the network has no pair ${unknown}`);
+    if (this.#findUnknown(pairs)) await this.epochs.refresh();
+    const error = this.#findUnknown(pairs);
+    if (error) throw error;
+  }
+
+  #findUnknown(pairs) {
+    const live = this.epochs.chain.listLive();
+    const list = (has) =>
+      pairs.filter((pair) => !live.some((one) => has(one, pair))).slice(0, 10).join(", ");
+    const unknown = list((one, pair) => one.pairs.includes(pair));
+    if (unknown) return new ClientError("unknown_pair", `the network has no pair ${unknown}`);
+    const bandless = this.#requireBand && list((one, pair) => getBands(one).has(pair));
+    return bandless && new ClientError("unknown_band", `the network has no band for ${bandless}`);
+  }
+
+  /** Return the error for an unread price that lacks a required band, or null. */
+  refuseBandless({ band = null }) {
+    if (!this.#requireBand || band !== null) return null;
+    return new Unproven("band_missing", "the leader or this node omitted the price's band");
+  }
+
+  /** Whether another node may have a band for this price. */
+  lacksBand({ pair, band }) {
+    return !band && getBands(this.epochs.chain.listLive()[0]).has(pair);
   }
 
   /** Return a current report's epoch document, after a refresh if necessary. Throws Unproven. */

@@ -4,6 +4,7 @@
 // input, so an earlier price never changes the result for a later one.
 
 import { prepareUpdate } from "./client-calldata.js";
+import { getBands } from "./client-prices.js";
 import {
   ADDRESS,
   SIGNATURE,
@@ -17,6 +18,7 @@ import {
   hashPair,
   makeRootError,
   parsePrice,
+  proveBand,
   toHex,
   verifyQuorum,
   verifySignature,
@@ -52,7 +54,7 @@ export function prove(given, document) {
   const amount = parsePrice(price);
   checkRange(amount, price);
   const leaf = computeLeaf(pair, amount);
-  const root = proof.reduce(findParent, toHex(leaf));
+  const root = findRoot(leaf, proof);
   if (root !== report.prices) throw makeRootError(root, report);
   // Both keys contain the epoch's hash, which determines `document`.
   const digest = cachedDigest(reportKey, () => computeId(report, document.networkId));
@@ -73,6 +75,7 @@ export function prove(given, document) {
     epoch: report.epoch,
     signers: [...quorum.signers],
     calldata: quorum.encode(pair, amount, proof),
+    band: given.band && proveBand(given, getBands(document).get(pair), findRoot),
   };
 }
 
@@ -86,6 +89,8 @@ export function recoverSigner(digest, { signer, signature }) {
     verifySignature(digest, address, signature),
   );
 }
+
+const findRoot = (leaf, proof) => proof.reduce(findParent, toHex(leaf));
 
 function findParent(node, sibling) {
   const known = parents.get(node);

@@ -1,6 +1,7 @@
 // Merges the price streams of all nodes into one verified stream.
 
 import { NodeError, asFailure, summarize } from "./client-errors.js";
+import { GRACE_S } from "./client-node.js";
 import { listPrices, peekRound, readPrice } from "./client-prices.js";
 import { prove } from "./client-proof.js";
 import { monotonicS, within } from "./client-waiting.js";
@@ -174,6 +175,12 @@ export class Subscription {
     let admitted, document;
     for (const [pair, item] of listed) {
       if (!this.#isNewer(pair, peekRound(item)) || this.#scope.isClosed) continue;
+      // An honest node can lack many bands at once, so this refusal must not pause it.
+      const refusal = this.#checker.refuseBandless(item);
+      if (refusal) {
+        this.#failures.set(node, refusal);
+        continue;
+      }
       try {
         const given = readPrice(item);
         if (refused.has(given.reportKey)) continue;
@@ -187,16 +194,22 @@ export class Subscription {
         }
         const price = prove(given, document);
         this.#failures.delete(node);
-        if (!this.#isNewer(price.pair, price.round)) continue;
-        this.#rounds.set(price.pair, price.round);
-        this.#unread.set(price.pair, { node, price });
-        this.#arrivedAt = monotonicS();
-        this.#wake();
+        if (!this.#checker.lacksBand(price)) this.#offer(node, price);
+        // A copy with the band may overtake this one.
+        else this.#scope.sleep(GRACE_S).then(() => this.#offer(node, price));
       } catch (error) {
         this.#failures.set(node, asFailure(error));
         admitted = undefined; // the epochs can change during the pause
         await this.#scope.sleep(PAUSE_S);
       }
     }
+  }
+
+  #offer(node, price) {
+    if (!this.#isNewer(price.pair, price.round)) return;
+    this.#rounds.set(price.pair, price.round);
+    this.#unread.set(price.pair, { node, price });
+    this.#arrivedAt = monotonicS();
+    this.#wake();
   }
 }

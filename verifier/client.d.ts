@@ -1,6 +1,8 @@
 // Type declarations for client.js. docs/clients.md describes the behaviour and the limits.
 
-import { Unproven } from "./verify.js";
+import { type Band, Unproven } from "./verify.js";
+
+export type { Band };
 
 export interface ClientOptions {
   /** The URLs of nodes. One honest, reachable node among them is enough. */
@@ -13,6 +15,8 @@ export interface ClientOptions {
   maxAge?: number;
   /** The time limit of each request, in seconds. Default: 3. */
   timeout?: number;
+  /** Whether to refuse every price that comes without its band. Default: false. */
+  requireBand?: boolean;
 }
 
 /** A price that a quorum of the active epoch has signed. Every field is verified. */
@@ -29,6 +33,8 @@ export interface CurrentPrice {
   signers: string[];
   /** An `update` call that stores this price in the contract. */
   calldata: `0x${string}`;
+  /** Null does not mean that the price is certain: a leader or a node can omit the band. */
+  band: Band | null;
 }
 
 /** Holds one text, which only this client and others with the same `trust` may write. */

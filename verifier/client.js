@@ -29,10 +29,12 @@ export class Client {
   #checker;
   #latest;
 
-  constructor({ nodes, trust, storage, maxAge, timeout = 3, ...others } = {}) {
+  constructor({ nodes, trust, storage, maxAge, timeout = 3, requireBand = false, ...others } = {}) {
     const [unknown] = Object.keys(others);
     if (unknown)
-      throw new TypeError("expected the options nodes, trust, storage, maxAge and timeout");
+      throw new TypeError(
+        "expected the options nodes, trust, storage, maxAge, timeout and requireBand",
+      );
     const urls = [nodes ?? []].flat();
     if (urls.length < 1 || urls.length > NODES_MAX)
       throw new TypeError(`nodes: expected 1 to ${NODES_MAX} URLs, got ${urls.length}`);
@@ -49,6 +51,7 @@ export class Client {
     this.#checker = new PriceChecker(
       new EpochTracker(this.#nodes, this.#chain, state, this.#scope),
       maxAge,
+      requireBand,
     );
     this.#latest = new LatestPrices(this.#nodes, this.#checker, this.#scope);
   }

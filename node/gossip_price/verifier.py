@@ -12,6 +12,7 @@ from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+from gossip_price.core.band_proof import Band
 from gossip_price.core.epoch_book import check_max_age
 from gossip_price.core.proof import UndecidedError, UnprovenError, format_price
 from gossip_price.formats.format1_json import read_any_price
@@ -22,6 +23,7 @@ from gossip_price.legacy.trust import Epochs, MixedEpochBook
 from gossip_price.network.keys import format_address
 
 __all__ = [
+    "Band",
     "PriceFormatError",
     "ProvenPrice",
     "UndecidedError",
@@ -31,13 +33,21 @@ __all__ = [
 ]
 
 
-class ProvenPrice(NamedTuple):
-    """A price signed by a quorum. `time` is the start of its round; `signers` are addresses."""
-
+class _ProvenFields(NamedTuple):
     pair: str
     price: Decimal
     time: datetime
     signers: tuple[str, ...]
+
+
+class ProvenPrice(_ProvenFields):
+    """A price signed by a quorum. `time` is the start of its round; `signers` are addresses.
+
+    `band` is None if the price came without one. It is an attribute but not an item of the tuple,
+    because callers unpack four items.
+    """
+
+    band: Band | None = None
 
 
 def verify(
@@ -106,6 +116,7 @@ def _open_book(
 
 
 def _prove(given: GivenPrice | Format1Price, book: MixedEpochBook) -> ProvenPrice:
+    band = None
     if isinstance(given, Format1Price):
         pair, amount, round_ = given.report.pair, given.report.amount, given.report.round
         signers = verify_format1(given, book.find_format1(given.report.epoch, round_))
@@ -115,9 +126,11 @@ def _prove(given: GivenPrice | Format1Price, book: MixedEpochBook) -> ProvenPric
         document = book.find(given.price.report.epoch, round_)
         if document.network_id != given.network_id:
             raise UnprovenError("wrong_network", "networkId does not match the epoch document")
-        signers = verify_given(given, document)
+        signers, band = verify_given(given, document)
     try:
         time = datetime.fromtimestamp(round_, UTC)
     except (ValueError, OverflowError, OSError):
         raise UnprovenError("wrong_time", f"round {round_} is not a valid date") from None
-    return ProvenPrice(pair, amount, time, tuple(map(format_address, signers)))
+    proven = ProvenPrice(pair, amount, time, tuple(map(format_address, signers)))
+    proven.band = band
+    return proven

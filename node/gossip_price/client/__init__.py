@@ -19,5 +19,6 @@ from gossip_price.client.asynchronous import AsyncClient
 from gossip_price.client.blocking import Client
 from gossip_price.client.errors import ClientError
 from gossip_price.client.prices import CurrentPrice
+from gossip_price.verifier import Band
 
-__all__ = ["AsyncClient", "Client", "ClientError", "CurrentPrice"]
+__all__ = ["AsyncClient", "Band", "Client", "ClientError", "CurrentPrice"]

@@ -36,6 +36,7 @@ class AsyncClient:
         max_age: The greatest age of a price, in seconds from the start of its round. Default: twice
             the network's interval plus 60 s.
         timeout: The time limit of each request, in seconds.
+        require_band: Whether to refuse every price that comes without its band.
 
     Raises ValueError for an invalid argument, and ClientError if `state` is unusable.
     """
@@ -48,6 +49,7 @@ class AsyncClient:
         state: FilePath | None = None,
         max_age: timedelta | float | None = None,
         timeout: timedelta | float = TIMEOUT_S,
+        require_band: bool = False,
     ) -> None:
         urls = [nodes] if isinstance(nodes, str) else list(nodes)
         if not 1 <= len(urls) <= NODES_MAX:
@@ -64,7 +66,7 @@ class AsyncClient:
         if file is not None:
             self._chain.restore(file.load())
         self._epochs = EpochTracker(self._nodes, self._chain, file)
-        self._checker = PriceChecker(self._epochs, max_age_s)
+        self._checker = PriceChecker(self._epochs, max_age_s, require_band=require_band)
         self._latest = LatestPrices(self._nodes, self._checker)
         self._subscriptions: set[Subscription] = set()
         self._is_closed = False

@@ -30,8 +30,11 @@ class Client:
         state: FilePath | None = None,
         max_age: timedelta | float | None = None,
         timeout: timedelta | float = TIMEOUT_S,
+        require_band: bool = False,
     ) -> None:
-        self._client = AsyncClient(nodes, trust, state=state, max_age=max_age, timeout=timeout)
+        self._client = AsyncClient(
+            nodes, trust, state=state, max_age=max_age, timeout=timeout, require_band=require_band
+        )
         self._worker = _Worker(self._client)
         weakref.finalize(self, self._worker.stop).atexit = False
 

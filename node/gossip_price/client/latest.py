@@ -42,7 +42,9 @@ class LatestPrices:
         while True:
             prices, failures = await self._collect(pair)
             self._chain.check_conflict()
-            for node, price in sorted(prices.items(), key=lambda one: -one[1].round):
+            for node, price in sorted(
+                prices.items(), key=lambda one: (-one[1].round, not one[1].band)
+            ):
                 try:
                     self._checker.recheck(price)
                 except UnprovenError as error:
@@ -57,7 +59,7 @@ class LatestPrices:
     async def _collect(
         self, pair: str
     ) -> tuple[dict[Node, CurrentPrice], dict[Node, UnprovenError]]:
-        """Wait until no node is likely to add a newer price."""
+        """Wait until no node is likely to add a newer price or a missing band."""
         prices: dict[Node, CurrentPrice] = {}
         failures: dict[Node, UnprovenError] = {}
         pending = {asyncio.create_task(self._request(node, pair)): node for node in self._nodes}
@@ -65,7 +67,7 @@ class LatestPrices:
             self._running.add(task)
             task.add_done_callback(self._running.discard)
         try:
-            while pending and not any(map(self._is_of_this_round, prices.values())):
+            while pending and not any(map(self._is_best_possible, prices.values())):
                 is_optional = prices and all(node.timed_out for node in pending.values())
                 done, _ = await asyncio.wait(
                     pending,
@@ -90,15 +92,18 @@ class LatestPrices:
                     self._probes[node] = task
         return prices, failures
 
-    def _is_of_this_round(self, price: CurrentPrice) -> bool:
+    def _is_best_possible(self, price: CurrentPrice) -> bool:
         now = time.time()
-        return price.round + self._chain.list_live(now)[0].interval > now
+        is_of_this_round = price.round + self._chain.list_live(now)[0].interval > now
+        return is_of_this_round and not self._checker.lacks_band(price)
 
     async def _request(self, node: Node, pair: str) -> CurrentPrice | UnprovenError:
         try:
             if item := list_prices(await node.get_prices([pair])).get(pair):
-                price = read_price(item)
-                return prove(price, await self._checker.admit(price.report))
+                if refusal := self._checker.refuse_bandless(item):
+                    return refusal
+                price, band = read_price(item)
+                return prove(price, band, await self._checker.admit(price.report))
         except UnprovenError as error:
             return error
         return NodeError(f"the response has no price of {pair}")

@@ -17,6 +17,7 @@ from gossip_price.client.chain import Signatures, format_hash
 from gossip_price.client.epochs import EpochTracker
 from gossip_price.client.errors import ClientError, NodeError
 from gossip_price.client.lists import parse_list
+from gossip_price.core.band_proof import Band, GivenBand, verify_band
 from gossip_price.core.epoch_book import EpochBook
 from gossip_price.core.proof import Price, format_price, parse_hash, parse_price, verify_price
 from gossip_price.core.types import Report
@@ -27,6 +28,7 @@ from gossip_price.network.keys import format_address, parse_address
 from gossip_price.verifier import UnprovenError
 
 _PRICES_MAX: Final = 100
+_Proof = Annotated[tuple[str, ...], msgspec.Meta(max_length=PROOF_HASHES_MAX)]
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,7 @@ class CurrentPrice:
 
     `time` is the start of the round, and `round` the same in Unix seconds. `epoch` is the hash of
     the signing epoch. `calldata` is an `update` call that stores this price in the contract.
+    A `band` of None does not mean that the price is certain: a leader or a node can omit the band.
     """
 
     pair: str
@@ -44,6 +47,7 @@ class CurrentPrice:
     epoch: str
     signers: tuple[str, ...]
     calldata: bytes = field(repr=False)
+    band: Band | None = None
 
 
 class _ReportJson(msgspec.Struct, frozen=True):
@@ -52,13 +56,24 @@ class _ReportJson(msgspec.Struct, frozen=True):
     prices: str
 
 
+class _EdgeJson(msgspec.Struct, frozen=True):
+    price: str
+    proof: _Proof
+
+
+class _BandJson(msgspec.Struct, frozen=True):
+    low: _EdgeJson
+    high: _EdgeJson
+
+
 class _PriceJson(msgspec.Struct, frozen=True):
     id: str
     pair: str
     price: str
     report: _ReportJson
-    proof: Annotated[tuple[str, ...], msgspec.Meta(max_length=PROOF_HASHES_MAX)]
+    proof: _Proof
     signatures: Signatures
+    band: _BandJson | None = None
 
 
 class _RoundJson(msgspec.Struct, frozen=True):
@@ -108,11 +123,13 @@ def peek_round(item: dict[str, Any]) -> float:
     return round_ if isinstance(round_, float) else math.inf
 
 
-def read_price(item: dict[str, Any]) -> Price:
-    """Parse the signed fields of a price, without verifying them. Raises NodeError."""
+def read_price(item: dict[str, Any]) -> tuple[Price, GivenBand]:
+    """Parse the signed fields of a price and its band, without verifying. Raises NodeError."""
     try:
         one = msgspec.convert(item, _PriceJson)
         report = one.report
+        edges = (one.band.low, one.band.high) if one.band else ()
+        band = [(parse_price(edge.price), tuple(map(parse_hash, edge.proof))) for edge in edges]
         return Price(
             parse_hash(one.id),
             Report(parse_hash(report.epoch), int(report.round), parse_hash(report.prices)),
@@ -120,18 +137,19 @@ def read_price(item: dict[str, Any]) -> Price:
             parse_price(one.price),
             tuple(map(parse_hash, one.proof)),
             tuple([(signed.signer, signed.signature) for signed in one.signatures]),
-        )
+        ), tuple(band)
     except (msgspec.MsgspecError, ValueError) as error:
         raise NodeError(f"invalid price: {error}") from None
 
 
-def prove(price: Price, document: Document) -> CurrentPrice:
+def prove(price: Price, edges: GivenBand, document: Document) -> CurrentPrice:
     """Verify a price whose report `PriceChecker.admit` has accepted. Raises UnprovenError."""
     verify_price(price, document)
+    band = verify_band(price, edges, document) if edges else None
     round_ = price.report.round
     began, epoch, signers, encode = _describe_quorum(document, round_, price.signatures)
     amount = Decimal(format_price(price.price))
-    return CurrentPrice(price.pair, amount, began, round_, epoch, signers, encode([price]))
+    return CurrentPrice(price.pair, amount, began, round_, epoch, signers, encode([price]), band)
 
 
 @lru_cache(maxsize=16)  # The signatures are verified, which bounds their size.
@@ -150,17 +168,33 @@ def _describe_quorum(
 class PriceChecker:
     """Verifies current prices (VERIFY-3). A `max_age_s` of None selects the rule's default."""
 
-    def __init__(self, epochs: EpochTracker, max_age_s: float | None) -> None:
+    def __init__(
+        self, epochs: EpochTracker, max_age_s: float | None, *, require_band: bool
+    ) -> None:
         self.epochs = epochs
         self.max_age_s = max_age_s
+        self._require_band = require_band
 
     async def require_pairs(self, pairs: frozenset[str]) -> None:
-        """Check that the active or an announced epoch has each pair. Raises ClientError."""
+        """Check that the active or an announced epoch has each pair, and its band if required.
+
+        Raises ClientError.
+        """
         await self.epochs.ensure_fresh()
-        if self._list_unknown(pairs):
+        if self._find_unknown(pairs):
             await self.epochs.refresh()
-        if unknown := self._list_unknown(pairs):
-            raise ClientError("unknown_pair", f"the network has no pair {', '.join(unknown[:10])}")
+        if error := self._find_unknown(pairs):
+            raise error
+
+    def refuse_bandless(self, item: dict[str, Any]) -> UnprovenError | None:
+        """Return the error for an unread price that lacks a required band."""
+        if self._require_band and item.get("band") is None:
+            return UnprovenError("band_missing", "the leader or this node omitted the price's band")
+        return None
+
+    def lacks_band(self, price: CurrentPrice) -> bool:
+        """Return whether another node may have a band for this price."""
+        return not price.band and price.pair in self.epochs.chain.list_live(time.time())[0].bands
 
     async def admit(self, report: Report) -> Document:
         """Return a current report's epoch, after a refresh if necessary. Raises UnprovenError."""
@@ -183,6 +217,11 @@ class PriceChecker:
         book = book or self.epochs.chain.book
         book.find_current(parse_hash(price.epoch), price.round, time.time(), self.max_age_s)
 
-    def _list_unknown(self, pairs: frozenset[str]) -> list[str]:
+    def _find_unknown(self, pairs: frozenset[str]) -> ClientError | None:
         live = self.epochs.chain.list_live(time.time())
-        return sorted(pairs.difference(*(one.pairs for one in live)))
+        if unknown := ", ".join(sorted(pairs.difference(*(one.pairs for one in live)))[:10]):
+            return ClientError("unknown_pair", f"the network has no pair {unknown}")
+        unknown = ", ".join(sorted(pairs.difference(*(one.bands for one in live)))[:10])
+        if unknown and self._require_band:
+            return ClientError("unknown_band", f"the network has no band for {unknown}")
+        return None

@@ -11,7 +11,7 @@ from contextlib import aclosing, suppress
 from typing import Final
 
 from gossip_price.client.errors import ClientError, NodeError
-from gossip_price.client.node import Node, summarize
+from gossip_price.client.node import GRACE_S, Node, summarize
 from gossip_price.client.prices import (
     CurrentPrice,
     PriceChecker,
@@ -190,8 +190,12 @@ class Subscription:
         for pair, item in listed.items():
             if not self._is_newer(pair, peek_round(item)):
                 continue
+            # An honest node can lack many bands at once, so this refusal must not pause it.
+            if refusal := self._checker.refuse_bandless(item):
+                self._failures[node] = refusal
+                continue
             try:
-                given = read_price(item)
+                given, band = read_price(item)
                 if given.report in refused:
                     continue
                 if admitted != (given.report, given.signatures):
@@ -201,15 +205,21 @@ class Subscription:
                     document = await self._checker.admit(given.report)
                     refused.remove(given.report)
                     admitted = (given.report, given.signatures)
-                price = prove(given, document)
+                price = prove(given, band, document)
             except UnprovenError as error:
                 self._failures[node] = error
                 admitted = None  # the epochs can change during the pause
                 await asyncio.sleep(PAUSE_S)
                 continue
             self._failures.pop(node, None)
-            if self._is_newer(price.pair, price.round):
-                self._rounds[price.pair] = price.round
-                self._unread[price.pair] = (node, price)
-                self._arrived_at = time.monotonic()
-                self._arrived.set()
+            if self._checker.lacks_band(price):  # a copy with the band may overtake this one
+                asyncio.get_running_loop().call_later(GRACE_S, self._offer, node, price)
+            else:
+                self._offer(node, price)
+
+    def _offer(self, node: Node, price: CurrentPrice) -> None:
+        if self._is_newer(price.pair, price.round):
+            self._rounds[price.pair] = price.round
+            self._unread[price.pair] = (node, price)
+            self._arrived_at = time.monotonic()
+            self._arrived.set()

@@ -21,6 +21,7 @@ from typing import Annotated, Any, Final, TypeVar
 import msgspec
 from msgspec import UNSET, Meta
 
+from gossip_price.core.band_proof import Band, GivenBand, verify_band
 from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.handovers import Handover
 from gossip_price.core.merkle import compute_leaf, compute_root
@@ -67,7 +68,7 @@ class GivenPrice(msgspec.Struct, frozen=True):
     """An unverified price read from JSON, together with the fields that accompanied it.
 
     `time`, its deprecated alias `observed_at`, and `observed` are unsigned JSON values, UNSET if
-    omitted. `written_price` is the JSON value that the price was read from.
+    omitted. `written_price` and `written_band` are the JSON that price and band were read from.
     """
 
     price: Price
@@ -77,6 +78,8 @@ class GivenPrice(msgspec.Struct, frozen=True):
     observed_at: Any = UNSET
     observed: Any = UNSET
     written_price: Any = UNSET
+    band: GivenBand = ()
+    written_band: _BandJson | None = None
 
 
 class _ReportJson(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -91,6 +94,18 @@ class _SignatureJson(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 _Signatures = Annotated[tuple[_SignatureJson, ...], Meta(max_length=256)]
+_Proof = Annotated[tuple[str, ...], Meta(max_length=PROOF_HASHES_MAX)]
+
+
+class _EdgeJson(msgspec.Struct, frozen=True):
+    price: Any
+    proof: _Proof
+
+
+class _BandJson(msgspec.Struct, frozen=True):
+    low: _EdgeJson
+    high: _EdgeJson
+    confidence: Any = None
 
 
 class _PriceJson(msgspec.Struct, frozen=True, rename="camel"):
@@ -102,7 +117,8 @@ class _PriceJson(msgspec.Struct, frozen=True, rename="camel"):
     network_id: str
     report: _ReportJson
     signatures: _Signatures
-    proof: Annotated[tuple[str, ...], Meta(max_length=PROOF_HASHES_MAX)] | None = None
+    proof: _Proof | None = None
+    band: _BandJson | None = None
     document: Any = None
     time: Any = UNSET
     observed_at: Any = UNSET
@@ -231,9 +247,9 @@ def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
                 f"networkId: {read.network_id} does not match the epoch document's"
                 f" {document.network_id}"
             )
-    return GivenPrice(
-        price, read.network_id, document, read.time, read.observed_at, read.observed, read.price
-    )
+    band = _parse("band", _read_band, read.band) if read.band else ()
+    unsigned = read.time, read.observed_at, read.observed
+    return GivenPrice(price, read.network_id, document, *unsigned, read.price, band, read.band)
 
 
 def read_epochs(raw: bytes | str | Mapping[str, Any]) -> dict[Document, Handover | None]:
@@ -261,8 +277,8 @@ def read_epochs(raw: bytes | str | Mapping[str, Any]) -> dict[Document, Handover
     return epochs
 
 
-def verify_given(given: GivenPrice, document: Document) -> tuple[bytes, ...]:
-    """Verify a price and its unsigned time fields, and return the signers' addresses.
+def verify_given(given: GivenPrice, document: Document) -> tuple[tuple[bytes, ...], Band | None]:
+    """Verify a price, its band and its unsigned fields. Return the signers' addresses and the band.
 
     Raises UnprovenError if verification fails. If re-serialisation explains the failure and nothing
     else is known to be wrong, raises UndecidedError with one of LOSS_REASONS instead.
@@ -275,8 +291,9 @@ def verify_given(given: GivenPrice, document: Document) -> tuple[bytes, ...]:
         if error.reason in ("wrong_root", "price_range") and given.written_price is not UNSET:
             _check_rounding(given, document)
         raise
+    band = _check_band(given, given.written_band, document) if given.written_band else None
     check_time(given)
-    return signers
+    return signers, band
 
 
 def check_time(given: GivenPrice) -> None:
@@ -303,6 +320,22 @@ def _compare_times(given: GivenPrice) -> list[tuple[str, Any, bool | None]]:
         for name, value in (("time", given.time), ("observedAt", given.observed_at))
         if value is not UNSET
     ]
+
+
+def _check_band(given: GivenPrice, written: _BandJson, document: Document) -> Band:
+    """Return the band of a verified price. Its unsigned confidence, if present, must be correct."""
+    try:
+        band = verify_band(given.price, given.band, document)
+        if written.confidence is None or read_decimal(written.confidence) == band.confidence:
+            return band
+        detail = f"the band's edges give a confidence of {band.confidence:f}"
+    except UnprovenError as error:
+        detail = error.detail
+    values = written.low.price, written.high.price, written.confidence
+    if all(isinstance(one, str | None) for one in values):
+        raise UnprovenError("wrong_band", detail)
+    fix = "fetch the price again and keep the band's values strings"
+    raise UndecidedError("rounded_price", f"{detail}, but digits may have been lost; {fix}")
 
 
 def _check_rounding(given: GivenPrice, document: Document) -> None:
@@ -342,6 +375,13 @@ def _read_amount(value: Any) -> int:
         return parse_price(f"{whole}.{fraction.rstrip('0')}".removesuffix("."))
     except ValueError as error:
         raise ValueError(f"{error}; {_KEEP_STRINGS}") from None
+
+
+def _read_band(band: _BandJson) -> GivenBand:
+    if band.confidence is not None:
+        _read_amount(band.confidence)
+    edges = band.low, band.high
+    return tuple((_read_amount(one.price), tuple(map(parse_hash, one.proof))) for one in edges)
 
 
 def _read_signer(signed: _SignatureJson) -> str:

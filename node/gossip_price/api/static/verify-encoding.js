@@ -193,9 +193,9 @@ export function proveBand({ pair, price, band, report }, edges, findRoot) {
   if (!edges) throw new Unproven("wrong_band", `${pair} has no band in this price's epoch`);
   const [low, high] = ["low", "high"].map((side) => {
     const amount = parsePrice(readDecimal(band[side].price));
-    if (isInRange(amount) && findRoot(computeLeaf(edges[side], amount), band[side].proof) === report.prices)
-      return amount;
-    throw new Unproven("wrong_band", `the band's ${side} edge is not in the price's report`);
+    const root = findRoot(computeLeaf(edges[side], amount), band[side].proof);
+    if (isInRange(amount) && root === report.prices) return amount;
+    throw new Unproven("wrong_band", `the band's edge ${edges[side]} is not in the report`);
   });
   const middle = parsePrice(readDecimal(price));
   const distances = [middle - low, low - middle, middle - high, high - middle];

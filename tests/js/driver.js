@@ -19,6 +19,10 @@ const commands = {
     const now = performance.now.bind(performance);
     performance.now = () => now() + 1000 * seconds;
   },
+  prolong(seconds) {
+    const start = setTimeout;
+    globalThis.setTimeout = (action, ms) => start(action, ms === 1000 * seconds ? 600_000 : ms);
+  },
   setClock(offsetS) {
     Date.now = () => realNow() + 1000 * offsetS;
   },

@@ -5,13 +5,15 @@ import subprocess
 from datetime import datetime
 from decimal import Decimal
 
-from gossip_price.client import ClientError, CurrentPrice
+from gossip_price.client import Band, ClientError, CurrentPrice
 
 
 class JsClient:
     """`directory` has the installed npm package and driver.js."""
 
-    def __init__(self, directory, nodes, trust, *, state=None, max_age=None, timeout=None):
+    def __init__(
+        self, directory, nodes, trust, *, state=None, max_age=None, timeout=None, require_band=None
+    ):
         self._process = subprocess.Popen(
             ["node", "driver.js"],
             cwd=directory,
@@ -20,6 +22,7 @@ class JsClient:
             text=True,
         )
         options = {"state": state and str(state), "maxAge": max_age, "timeout": timeout}
+        options["requireBand"] = require_band
         given = {name: value for name, value in options.items() if value is not None}
         try:
             self.call("open", {"nodes": nodes, "trust": trust, **given})
@@ -58,6 +61,7 @@ class JsClient:
 
 
 def _read_price(given):
+    band = given["band"] and Band(**{name: Decimal(one) for name, one in given["band"].items()})
     return CurrentPrice(
         **given
         | {
@@ -65,5 +69,6 @@ def _read_price(given):
             "time": datetime.fromisoformat(given["time"]),
             "signers": tuple(given["signers"]),
             "calldata": bytes.fromhex(given["calldata"][2:]),
+            "band": band,
         }
     )

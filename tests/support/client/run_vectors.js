@@ -34,8 +34,9 @@ async function run(vector, isUsed) {
   }
   const result = { latest: "accepted" };
   try {
-    const { price, signers, calldata } = await client.latest("ETH-USD");
+    const { price, signers, calldata, band } = await client.latest("ETH-USD");
     result.value = [price, ...signers, calldata];
+    result.band = band && [band.low, band.high, band.confidence];
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     result.latest = vector.epochs ? "refused" : error.reason;

@@ -54,7 +54,8 @@ async def _run(file, vector, is_used):
         try:
             price = await client.latest("ETH-USD")
             value = [f"{price.price:f}", *price.signers, "0x" + price.calldata.hex()]
-            result = {"latest": "accepted", "value": value}
+            band = price.band and [f"{one:f}" for one in price.band]
+            result = {"latest": "accepted", "value": value, "band": band}
         except ClientError as error:
             result = {"latest": "refused" if "epochs" in vector else error.reason}
         if "epochs" not in vector:

@@ -17,6 +17,7 @@ from msgspec.structs import replace
 
 from gossip_price.crypto import keccak256
 from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.network.bands import name_edges
 from gossip_price.network.planner import plan_next
 from support.protocol.crafted import hand_over
 from support.protocol.networks import SampleNetwork, make_network
@@ -70,6 +71,20 @@ def sign_rows(network, round_, amount=HONEST):
 
 def sign_prices(network, round_, amount=HONEST):
     return [make_price(row, network.document) for row in sign_rows(network, round_, amount)]
+
+
+def list_banded(*pairs):
+    """Return the pairs and their edges in the order of an epoch document."""
+    return tuple(sorted(one for pair in pairs for one in (pair, *name_edges(pair))))
+
+
+def attach_bands(prices, document):
+    """Return the JSON prices of one report by pair, each with its band if the epoch has one."""
+    listed = {one["pair"]: one for one in prices}
+    for pair, edges in document.bands.items():
+        low, high = ({key: listed[edge][key] for key in ("price", "proof")} for edge in edges)
+        listed[pair] |= {"band": {"low": low, "high": high}}
+    return listed
 
 
 class ScriptedNode(ThreadingHTTPServer):

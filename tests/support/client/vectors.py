@@ -17,27 +17,33 @@ from gossip_price.core.handovers import HANDOVER_TYPE, compute_handover_digest
 from gossip_price.core.merkle import compute_leaf
 from gossip_price.core.types import Report, compute_price_id
 from gossip_price.formats.price_json import make_brief_price
-from support.client.scripted_nodes import follow, get_hash, list_epochs
+from support.client.scripted_nodes import attach_bands, follow, get_hash, list_banded, list_epochs
 from support.protocol.networks import SampleNetwork, make_network
 
 PATH = Path(__file__).parents[2] / "golden/client-vectors.json"
 ABOUT = (
     "Each character of a body stands for one byte. A vector replaces the range [from, to) of the"
     " `prices` or `epochs` body with a text. `latest` is the result for ETH-USD: accepted, refused"
-    " or the reason. `stream` lists the accepted pairs of BTC-USD and ETH-USD."
+    " or the reason, and `band` its low, high and confidence. `stream` lists the accepted pairs of"
+    " BTC-USD and ETH-USD."
 )
 OK, UNAVAILABLE, REFUSED = "accepted", "unavailable", "refused"
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 OTHER_HASH = "0x" + "11" * 32
 
-OLD = make_network(4, pairs=("BTC-USD", "ETH-USD", "SOL-USD"), start=1_700_000_100)
+OLD = make_network(4, pairs=list_banded("BTC-USD", "ETH-USD", "SOL-USD"), start=1_700_000_100)
+#: The price, the high edge and the low edge of each pair, in the order of the document.
+AMOUNTS = tuple(one * 10**15 for one in (2_500_250, 2_501_000, 2_498_500)) * 3
+BAND = ["2498.5", "2501", "1.75"]
 NEW = follow(OLD, OLD.round(4))
 STRANGER = make_network(4, seed="stranger")
 
 
-def sign(network, index=0, members=(0, 1, 2)):
-    signed = network.signed(index, 2_500_250 * 10**15, members, observers=())
-    return [make_brief_price(row, network.document) for row in network.rows(signed)]
+def sign(network, index=0, amounts=AMOUNTS):
+    signed = network.signed(index, members=(0, 1, 2), prices=amounts, observers=())
+    prices = [make_brief_price(row, network.document) for row in network.rows(signed)]
+    listed = attach_bands(prices, network.document)
+    return [listed[pair] for pair in network.document.listed_pairs]
 
 
 def sign_digest(digest, network=NEW, members=(0, 1, 2)):
@@ -59,6 +65,7 @@ def sign_alone(amount, text, round_=NEW.document.start, epoch=NEW.document.hash)
         "price": text,
         "report": {"epoch": "0x" + epoch.hex(), "round": round_, "prices": "0x" + leaf.hex()},
         "proof": [],
+        "band": None,
         "signatures": sign_digest(digest),
     }
 
@@ -105,7 +112,7 @@ def list_spellings(signed):
 def list_prices():
     """Yield the name, the replacement of ETH-USD and its result. BTC-USD follows and is valid."""
     signatures, report, proof = ETH["signatures"], ETH["report"], ETH["proof"]
-    digest = NEW.compute_id(NEW.report(0, 2_500_250 * 10**15))
+    digest = NEW.compute_id(NEW.report(0, prices=AMOUNTS))
     later, blank = sign(NEW, 1)[1], {"signer": "", "signature": ""}
     for name, signed, result in list_spellings(signatures[0]):
         yield name, ETH | {"signatures": [signed, *signatures[1:]]}, result
@@ -156,11 +163,47 @@ def list_prices():
     yield "retired epoch", sign(OLD)[1], "epoch_retired"
 
 
+def list_bands():
+    """Yield the name, the replacement of ETH-USD, its result and the band that a client returns."""
+    band = ETH["band"]
+    low, high = band["low"], band["high"]
+    wider = sign(NEW, 1, (*AMOUNTS[:4], 2_600 * 10**18, *AMOUNTS[5:]))[1]
+    yield "no band", {key: ETH[key] for key in ETH if key != "band"}, OK, None
+    yield "null band", ETH | {"band": None}, OK, None
+    yield "wider band", wider, OK, ["2498.5", "2600", "99.75"]
+    beside = sign(NEW, 0, (*AMOUNTS[:3], 2_400 * 10**18, *AMOUNTS[4:]))[1]
+    yield "band beside the price", beside, OK, ["2498.5", "2501", "101"]
+    yield "band of zero width", sign(NEW, 0, (10**18,) * 9)[1], OK, ["1", "1", "0"]
+    for name, value, result in [
+        ("false confidence", band | {"confidence": "0"}, OK),
+        ("malformed confidence", band | {"confidence": []}, OK),
+        ("padded edge", band | {"low": low | {"price": "02498.50"}}, OK),
+        ("altered low edge", band | {"low": low | {"price": "2500"}}, "wrong_band"),
+        ("altered high edge", band | {"high": high | {"price": "2500.5"}}, "wrong_band"),
+        ("edge of zero", band | {"low": low | {"price": "0"}}, "wrong_band"),
+        ("edge above the range", band | {"high": high | {"price": "9" * 11}}, "wrong_band"),
+        ("exchanged edges", {"low": high, "high": low}, "wrong_band"),
+        ("price as an edge", band | {"low": {key: ETH[key] for key in low}}, "wrong_band"),
+        ("band of another pair", BTC["band"], "wrong_band"),
+        ("band of another round", wider["band"], "wrong_band"),
+        ("edge with 16 hashes", band | {"low": low | {"proof": [OTHER_HASH] * 16}}, "wrong_band"),
+        ("edge with 17 hashes", band | {"low": low | {"proof": [OTHER_HASH] * 17}}, UNAVAILABLE),
+        ("upper-case edge", band | {"low": low | {"proof": [upper(BTC["id"])]}}, UNAVAILABLE),
+        ("edge as a number", band | {"low": low | {"price": 2498.5}}, UNAVAILABLE),
+        ("edge without a proof", band | {"high": {"price": "2501"}}, UNAVAILABLE),
+        ("null edge", band | {"high": None}, UNAVAILABLE),
+        ("one edge", {"low": low}, UNAVAILABLE),
+        *((f"band as {one!r}", one, UNAVAILABLE) for one in ({}, [], "", False, 0)),
+    ]:
+        yield name, ETH | {"band": value}, result, BAND if result == OK else None
+
+
 def list_price_bodies():
-    """Yield the name, the body, the result of `latest` and the pairs of `stream`."""
+    """Yield the name, the body, the result of `latest`, the pairs of `stream` and the band."""
     base, both, round_ = BASE["prices"], ["BTC-USD", "ETH-USD"], str(NEW.round(0))
-    for name, price, result in list_prices():
-        yield name, dump("prices", [price, BTC]), result, both if result == OK else both[:1]
+    prices = [(*one, BAND if one[2] == OK and one[1]["band"] else None) for one in list_prices()]
+    for name, price, result, band in [*prices, *list_bands()]:
+        yield name, dump("prices", [price, BTC]), result, both if result == OK else both[:1], band
     for name, body, is_accepted in [
         ("unchanged", base, True),
         ("round with an exponent", base.replace(round_, f"{round_[:-1]}e1", 1), True),
@@ -180,10 +223,10 @@ def list_price_bodies():
         ("list as an item", dump("prices", [ETH, BTC, []]), False),
         ("101 prices", dump("prices", [ETH, BTC, *({"pair": str(n)} for n in range(99))]), False),
     ]:
-        yield name, body, OK if is_accepted else UNAVAILABLE, both if is_accepted else []
-    yield "invalid price last", dump("prices", [ETH, BTC | {"id": ETH["id"]}]), OK, both[1:]
-    yield "malformed price last", dump("prices", [ETH, {"pair": "BTC-USD"}]), OK, both[1:]
-    yield "unrequested pair last", dump("prices", [ETH, BTC, {"pair": "X-Y"}]), OK, []
+        yield name, body, *((OK, both, BAND) if is_accepted else (UNAVAILABLE, [], None))
+    yield "invalid price last", dump("prices", [ETH, BTC | {"id": ETH["id"]}]), OK, both[1:], BAND
+    yield "malformed price last", dump("prices", [ETH, {"pair": "BTC-USD"}]), OK, both[1:], BAND
+    yield "unrequested pair last", dump("prices", [ETH, BTC, {"pair": "X-Y"}]), OK, [], BAND
 
 
 def sign_successor(changes):
@@ -284,10 +327,13 @@ def make_edits(bodies):
 def make_file():
     """Return the content of the file."""
     vectors = [
-        {"name": name, "latest": latest, "stream": stream, **make_edits({"prices": body})}
-        for name, body, latest, stream in list_price_bodies()
+        {"name": name, "latest": latest, "stream": stream, "band": band}
+        | make_edits({"prices": body})
+        for name, body, latest, stream, band in list_price_bodies()
     ] + [
-        {"name": name, "latest": OK if is_accepted else REFUSED, **make_edits(bodies)}
+        {"name": name, "latest": OK if is_accepted else REFUSED}
+        | {"band": BAND if is_accepted and "prices" not in bodies else None}
+        | make_edits(bodies)
         for name, bodies, is_accepted in list_epoch_bodies()
     ]
     before = {"epochs": dump("epochs", list_epochs(OLD)), "prices": dump("prices", sign(OLD)[1:2])}
@@ -296,7 +342,8 @@ def make_file():
         "trust": get_hash(OLD),
         "base": BASE,
         "beforeHandover": before,
-        "endOfStream": dump("prices", [SOL]),
+        # Without its band it is delayed like the others that lack one, so it stays the last.
+        "endOfStream": dump("prices", [SOL | {"band": None}]),
         "vectors": vectors,
     }
 

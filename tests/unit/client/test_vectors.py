@@ -21,5 +21,6 @@ async def test_clients_agree_with_the_vectors_and_each_other(tmp_path):
         for vector, result, first in zip(FILE["vectors"], results, runs[0], strict=True)
         if (result["latest"], result.get("stream"), result.get("value"))
         != (vector["latest"], vector.get("stream"), first.get("value"))
+        or result.get("band") != vector.get("band")
     ]
     assert not wrong, "\n".join(wrong)

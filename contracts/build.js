@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
 const solc = require("solc");
-const NAMES = ["PriceNetwork", "PriceNetworkWithHistory", "PriceFeed", "Version1Reader"];
+const NAMES = ["PriceNetwork", "PriceNetworkWithHistory", "PriceFeed", "PullFeed", "Version1Reader"];
 const TARGET = new URL("../node/gossip_price/evm/contracts.json", import.meta.url);
 
 const read = (name) => readFileSync(new URL(name, import.meta.url), "utf8");
@@ -20,8 +20,11 @@ const input = {
 };
 const find = (path) => ({ contents: path.startsWith("@") ? readFileSync(require.resolve(path), "utf8") : read(path) });
 const output = JSON.parse(solc.compile(JSON.stringify(input), { import: find }));
-for (const error of output.errors ?? []) console.error(error.formattedMessage);
-if (output.errors?.length) process.exit(1);
+// PullFeed's EMA getter reverts, which makes its caller in Pyth's SDK unreachable (warning 5740).
+const isExpected = (error) => error.errorCode === "5740" && error.sourceLocation.file.startsWith("@pythnetwork/");
+const errors = (output.errors ?? []).filter((error) => !isExpected(error));
+for (const error of errors) console.error(error.formattedMessage);
+if (errors.length) process.exit(1);
 
 const compiled = Object.fromEntries(
   NAMES.map((name) => {

@@ -4,16 +4,19 @@ import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
 const read = (path) => readFileSync(require.resolve(path), "utf8");
+const PYTH = ["IPyth", "PythAggregatorV3", "PythUtils"].map((name) => `@pythnetwork/pyth-sdk-solidity/${name}.sol`);
 const sources = {
   "Fixtures.sol": { content: read("./Fixtures.sol") },
   "Consumers.sol": { content: read("./Consumers.sol") },
   "Shop.sol": { content: read("../../docs/contracts.md").match(/```solidity\n(.*?)```/s)[1] },
+  "Till.sol": { content: read("../../docs/pyth.md").match(/```solidity\n(.*?)```/s)[1] },
+  ...Object.fromEntries(PYTH.map((name) => [name, { content: read(name) }])),
 };
 const selection = Object.keys(sources).map((name) => [name, { "*": ["abi", "evm.bytecode.object"] }]);
 const input = { language: "Solidity", sources, settings: { outputSelection: Object.fromEntries(selection) } };
 const find = (path) => ({ contents: read(path.startsWith("@") ? path : `../../contracts/${path}`) });
 const output = JSON.parse(require("solc").compile(JSON.stringify(input), { import: find }));
-for (const error of output.errors ?? []) console.error(error.formattedMessage);
+for (const error of output.errors ?? []) if (error.severity === "error") console.error(error.formattedMessage);
 
 const compiled = {};
 for (const [name, { abi, evm }] of Object.values(output.contracts).flatMap(Object.entries))

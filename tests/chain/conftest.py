@@ -22,8 +22,9 @@ class Anvil:
         self.web3.eth.default_account = self.web3.eth.accounts[0]
         self._compiled = compiled
 
-    def send(self, call):
-        receipt = self.web3.eth.wait_for_transaction_receipt(call.transact({"gas": 25_000_000}))
+    def send(self, call, value: int = 0):
+        sent = call.transact({"gas": 25_000_000, "value": value})
+        receipt = self.web3.eth.wait_for_transaction_receipt(sent, poll_latency=0.01)
         assert receipt.status == 1
         return receipt
 

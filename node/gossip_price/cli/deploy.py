@@ -3,36 +3,40 @@
 from __future__ import annotations
 
 import argparse
+import json
 import sys
 import time
 from collections.abc import Sequence
-from contextlib import closing
 from pathlib import Path
 from typing import Final
 
+from web3 import Web3
+
 from gossip_price.adapters.network_file import read_network
-from gossip_price.adapters.sources.fetch import make_client
+from gossip_price.cli.deploy_checks import check_options, find_trusted, list_warnings
+from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.push import (
     FAILED,
     REMOTE_ERRORS,
     SUCCESS,
     add_wallet,
-    check_nodes,
     choose_exit_code,
     close_wallet,
     format_error,
     open_wallet,
 )
 from gossip_price.cli.shared_options import add_scheme
-from gossip_price.evm.contracts import make_feed_code, make_network_code
-from gossip_price.evm.decimals import DECIMALS_MAX, describe_range, find_loss
+from gossip_price.evm.contracts import make_feed_code, make_network_code, make_pull_feed_code
+from gossip_price.evm.decimals import DECIMALS_MAX
 from gossip_price.evm.fees import ETHER
-from gossip_price.evm.node_reader import NodeReader, Wanted
+from gossip_price.evm.push_status import ProblemError
+from gossip_price.evm.rpc import Rpc
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
-from gossip_price.network.document import Document, DocumentError
+from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
+from gossip_price.network.pyth_feeds import PythFeed, make_pyth_feed
 from gossip_price.ports import SignerError
 
 #: Default decimals of a feed. As at Chainlink, a price in ether has 18 and any other has 8.
@@ -64,6 +68,21 @@ def configure(parser: argparse.ArgumentParser) -> None:
         " decimals for a price in ETH or WETH, otherwise 8)",
     )
     parser.add_argument(
+        "--pull-feed",
+        action="append",
+        default=[],
+        metavar="PAIR[:DECIMALS][=ID]",
+        help="also deploy a Pyth-compatible PullFeed that lists this pair, which needs a band"
+        " (repeatable; default: 8 decimals, and the pair's name as the ID)",
+    )
+    parser.add_argument(
+        "--grid",
+        type=parse_duration_option,
+        metavar="DURATION",
+        help="PullFeed accepts only rounds at multiples of this as unique prices (default: the"
+        " network's interval)",
+    )
+    parser.add_argument(
         "--url",
         "--node",
         action="append",
@@ -71,10 +90,16 @@ def configure(parser: argparse.ArgumentParser) -> None:
         dest="nodes",
         default=[],
         metavar="URL",
-        help="HTTP URL of a node, whose prices show whether each feed has enough decimals"
+        help="HTTP URL of a node, whose prices show whether each feed's decimals suit it"
         " (repeatable; default: print the lowest price that the decimals suit)",
     )
-    parser.add_argument(
+    network = parser.add_mutually_exclusive_group()
+    network.add_argument(
+        "--contract",
+        metavar="ADDRESS",
+        help="add the feeds to this existing PriceNetwork (default: deploy a new one)",
+    )
+    network.add_argument(
         "--history",
         action="store_true",
         help="keep every price in the contract, at a higher gas cost per update (default: keep each"
@@ -87,56 +112,55 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Deploy the PriceNetwork contract, then each requested feed, and return the exit code."""
+    """Deploy a PriceNetwork unless one is given, then the feeds, and return the exit code."""
     try:
         chain = EpochChain(read_network(options.network).epochs)
         # Trust the active epoch rather than the newest: a future epoch has no prices yet, and the
         # contract can adopt it later through a handover.
         document = chain.get_active(int(time.time())) or chain.documents[0]
-        unknown = [pair for pair, _ in options.feed if pair not in document.pairs]
-        if unknown:
-            raise ValueError(
-                f"--feed: unknown pair {unknown[0]!r}; use one of {', '.join(document.pairs)}"
-            )
-        check_nodes(options.nodes)
+        pulled = check_options(options, document)
         web3, wallet = open_wallet(options)
     except (OSError, DocumentError, KeyFormatError, ValueError, SignerError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return choose_exit_code(error)
     try:
-        _check_decimals(options.feed, document, options.nodes)
-        code = make_network_code(document, keeps_history=options.history)
-        network = _deploy(wallet, code, "PriceNetwork")
+        grid_s, trusted = options.grid or document.interval, document
+        for warning in list_warnings(options, pulled, document):
+            print(f"warning: {warning}", file=sys.stderr)
+        if options.contract is not None:
+            wallet.check_chain()
+            network = Web3.to_checksum_address(options.contract)
+            trusted = find_trusted(Rpc(web3), network, chain, needs_revocation=bool(pulled))
+        else:
+            code = make_network_code(document, keeps_history=options.history)
+            network = _deploy(wallet, code, "PriceNetwork")
+        address = bytes.fromhex(network[2:])
         for pair, decimals in options.feed:
-            _deploy(wallet, make_feed_code(bytes.fromhex(network[2:]), pair, decimals), pair)
+            _deploy(wallet, make_feed_code(address, pair, decimals), pair)
             print(f"  {decimals} decimals", file=sys.stderr)
-    except REMOTE_ERRORS as error:
+        if pulled:
+            _deploy(wallet, make_pull_feed_code(address, document, grid_s, pulled), "PullFeed")
+            _describe(pulled)
+    except (ProblemError, *REMOTE_ERRORS) as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
         return FAILED
     finally:
         close_wallet(web3, wallet)
-    print(f"the contract trusts epoch {document.epoch} (0x{document.hash.hex()})", file=sys.stderr)
+    print(f"the contract trusts epoch {trusted.epoch} (0x{trusted.hash.hex()})", file=sys.stderr)
+    if trusted.epoch < document.epoch:
+        advice = "run `gossip-price push` to submit the handover"
+        print(f"warning: the active epoch is {document.epoch}; {advice}", file=sys.stderr)
     return SUCCESS
 
 
-def _check_decimals(
-    feeds: Sequence[tuple[str, int]], document: Document, nodes: Sequence[str]
-) -> None:
-    """Warn about each feed whose decimals are too few for its price, or cannot be checked."""
-    rounded = [(pair, decimals) for pair, decimals in feeds if decimals < DECIMALS_MAX]
-    if not rounded:
-        return
-    with closing(NodeReader(nodes, make_client(), time.time, time.monotonic)) as reader:
-        reader.refresh_prices(Wanted(tuple(dict(rounded)), (document,)))
-    no_price = f"no proven price in epoch {document.epoch}"
-    causes = [f"{one.name}: {one.prices_error or one.unproven or no_price}" for one in reader.nodes]
-    prices, cause = reader.prices, "; ".join(causes) or "no --url is given"
-    for pair, decimals in rounded:
-        if (price := prices.get((document.hash, pair))) is None:
-            advice = describe_range(pair, decimals)
-            print(f"warning: {pair}: cannot check the price ({cause}); {advice}", file=sys.stderr)
-        elif loss := find_loss(pair, decimals, price.price):
-            print(f"warning: {pair}: {loss}", file=sys.stderr)
+def _describe(feeds: Sequence[PythFeed]) -> None:
+    """Print each feed's ID, and the setting that makes the nodes serve the same feeds."""
+    for pair, id_, decimals in feeds:
+        print(f"  {pair}: ID 0x{id_.hex()}, {decimals} decimals", file=sys.stderr)
+    changed = [one for one in feeds if one != make_pyth_feed(one.pair)]
+    if entries := [f"{pair}:{decimals}=0x{id_.hex()}" for pair, id_, decimals in changed]:
+        print(f"  the nodes need GP_PYTH_FEEDS={','.join(entries)}", file=sys.stderr)
+        print(f"  or spec.api.pythFeeds: {json.dumps(entries)}", file=sys.stderr)
 
 
 def _deploy(wallet: Wallet, code: bytes, name: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
@@ -10,7 +11,9 @@ import msgspec
 
 from gossip_price.core.merkle import pad_pair
 from gossip_price.evm.calldata import encode_terms, join
+from gossip_price.network.bands import name_edges
 from gossip_price.network.document import Document
+from gossip_price.network.pyth_feeds import PythFeed
 
 _FILE: Final = Path(__file__).with_name("contracts.json")
 
@@ -45,6 +48,17 @@ def make_feed_code(network: bytes, pair: str, decimals: int) -> bytes:
     """
     named = int.from_bytes(pad_pair(pair))
     return get_code("PriceFeed") + join(int.from_bytes(network), named, decimals)
+
+
+def make_pull_feed_code(
+    network: bytes, document: Document, grid_s: int, feeds: Sequence[PythFeed]
+) -> bytes:
+    """Return the transaction data that deploys a PullFeed beside the PriceNetwork at `network`."""
+    listed = len(feeds).to_bytes(32)
+    for pair, id_, decimals in feeds:
+        listed += b"".join([id_, *map(pad_pair, (pair, *name_edges(pair))), decimals.to_bytes(32)])
+    arguments = join(int.from_bytes(network), int(document.network_id, 16), grid_s, listed)
+    return get_code("PullFeed") + arguments
 
 
 def get_code(name: str) -> bytes:

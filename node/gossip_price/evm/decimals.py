@@ -1,4 +1,4 @@
-"""The precision that a PriceFeed loses by rounding a price down to its decimals."""
+"""Whether a feed's decimals suit a price: too few lose precision, and too many overflow."""
 
 from __future__ import annotations
 
@@ -10,11 +10,13 @@ from gossip_price.core.proof import format_price
 DECIMALS_MAX: Final = 18
 #: Rounding takes less than 0.01% from an answer that is at least this large.
 _ANSWER_MIN: Final = 10_000
-#: Suggested decimals still suffice after the price has fallen by this factor.
+#: Suggested decimals still suffice after the price has fallen or risen by this factor.
 _HEADROOM: Final = 100
+#: Pyth's prices are of type int64.
+_PULL_ANSWER_MAX: Final = 2**63 - 1
 
 
-def find_loss(pair: str, decimals: int, price: int) -> str | None:
+def find_loss(pair: str, decimals: int, price: int, option: str = "--feed") -> str | None:
     """Describe the loss and suggest decimals if `decimals` are too few for `price`."""
     unit = _get_unit(decimals)
     if unit == 1 or price >= _ANSWER_MIN * unit:
@@ -30,8 +32,8 @@ def find_loss(pair: str, decimals: int, price: int) -> str | None:
     while suggested < DECIMALS_MAX and price < _HEADROOM * _ANSWER_MIN * _get_unit(suggested):
         suggested += 1
     return (
-        f"at {decimals} decimals, the price {format_price(price)} reads as {effect}; use --feed"
-        f" {pair}:{suggested}"
+        f"at {decimals} decimals, the price {format_price(price)} reads as {effect}; use"
+        f" {option} {pair}:{suggested}"
     )
 
 
@@ -42,6 +44,25 @@ def describe_range(pair: str, decimals: int) -> str:
         f"{decimals} decimals suit a price of at least {lowest}, and a lower one needs more, as in"
         f" --feed {pair}:{DECIMALS_MAX}"
     )
+
+
+def find_pull_fault(pair: str, decimals: int, price: int) -> str | None:
+    """Like `find_loss` for a PullFeed, which also refuses a price that is too high."""
+    suggested = decimals
+    while suggested and _HEADROOM * price > _PULL_ANSWER_MAX * _get_unit(suggested):
+        suggested -= 1
+    if suggested == decimals:
+        return find_loss(pair, decimals, price, "--pull-feed")
+    return (
+        f"the price is {format_price(price)}, and {describe_pull_range(decimals)}, above which"
+        f" updates revert; use --pull-feed {pair}:{suggested}"
+    )
+
+
+def describe_pull_range(decimals: int) -> str:
+    """Describe the prices that a PullFeed's `decimals` suit."""
+    lowest, highest = (one * _get_unit(decimals) for one in (_ANSWER_MIN, _PULL_ANSWER_MAX))
+    return f"{decimals} decimals suit prices from {format_price(lowest)} to {format_price(highest)}"
 
 
 def _get_unit(decimals: int) -> int:

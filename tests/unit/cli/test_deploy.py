@@ -8,7 +8,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from gossip_price.cli import deploy, run
+from gossip_price.cli import deploy, deploy_checks, run
 from gossip_price.crypto import get_address
 from gossip_price.evm.decimals import find_loss
 from gossip_price.formats.price_json import make_price
@@ -117,7 +117,7 @@ def test_decimals_are_checked_before_paying(run_deploy, capsys, monkeypatch, fee
     transport = httpx.MockTransport(
         lambda _: httpx.Response(200 if served else 404, stream=httpx.ByteStream(body))
     )
-    monkeypatch.setattr(deploy, "make_client", lambda: httpx.AsyncClient(transport=transport))
+    monkeypatch.setattr(deploy_checks, "make_client", lambda: httpx.AsyncClient(transport=transport))
     nodes = () if served is None else ("--node", "http://node")
     assert run_deploy(RefusingChain(), "--feed", feed, *nodes) == 1
     *warnings, _failure = capsys.readouterr().err.splitlines()

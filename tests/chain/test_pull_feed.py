@@ -1,0 +1,453 @@
+"""PullFeed, called through the interface and the consumers of Pyth's Solidity SDK."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+from eth_abi import decode, encode
+from web3.exceptions import ContractLogicError
+
+from gossip_price import crypto
+from gossip_price.core.merkle import pad_pair
+from gossip_price.core.types import Report
+from gossip_price.evm.calldata import encode_follow, encode_update
+from gossip_price.evm.contracts import make_network_code, make_pull_feed_code, read_contracts
+from gossip_price.network.bands import name_edges
+from gossip_price.network.pyth_feeds import PythFeed, make_pyth_feed
+from support.evm.evm_chain import make_released_network_code
+from support.protocol.crafted import hand_over
+from support.protocol.networks import make_network
+
+ONE, UNIT, INTERVAL_S, GRID_S = 10**18, 10**10, 10, 30
+ETH, BTC = make_pyth_feed("ETH-USD"), PythFeed("BTC-USD", 32 * b"\xe6", 2)
+#: The network signs this pair too, but the contract does not list it.
+SOL = make_pyth_feed("SOL-USD")
+BAND = (2_500 * ONE, 2_499 * ONE, 2_502 * ONE)
+TYPES = (
+    *("(bytes32,uint64,uint256,address[])", "uint64"),
+    *("(bytes32,uint256,bytes32[])[]", "(uint256,bytes32[2][])"),
+)
+LATEST = 2**64 - 1
+
+
+def list_names(*feeds) -> tuple[str, ...]:
+    return tuple(name for one in feeds for name in (one.pair, *name_edges(one.pair)))
+
+
+def make_update(network, index: int, band=BAND, names=()) -> bytes:
+    """Return the prices `names` of a report in which every pair has `band`."""
+    pairs, names = network.document.pairs, names or list_names(ETH)
+    values = {
+        name: value
+        for pair, edges in network.document.bands.items()
+        for name, value in zip((pair, *edges), band, strict=True)
+    }
+    signed = network.signed(index, prices=tuple(map(values.get, pairs)), observers=())
+    rows = {row.pair: row for row in network.rows(signed)}
+    signatures = dict(rows[names[0]].signatures)
+    return encode_update(network.document, [rows[name] for name in names], signatures)
+
+
+def split(update: bytes) -> dict:
+    parts = decode(TYPES, update[4:])
+    return dict(zip(("epoch", "round", "prices", "signed"), parts, strict=True))
+
+
+def alter(update: bytes, **parts) -> bytes:
+    return update[:4] + encode(TYPES, list((split(update) | parts).values()))
+
+
+def sign_anything(network, round_: int, band=BAND) -> bytes:
+    """Return an update that a quorum signed, even if honest members would not."""
+    leaves = [(pad_pair(name), value) for name, value in zip(list_names(ETH), band, strict=True)]
+    a, b, c = (crypto.keccak256(crypto.keccak256(name + one.to_bytes(32))) for name, one in leaves)
+    ab = crypto.keccak256(b"".join(sorted((a, b))))
+    report = Report(network.document.hash, round_, crypto.keccak256(b"".join(sorted((ab, c)))))
+    signatures = {
+        network.document.addresses[i]: network.sign(report, i).signature for i in range(3)
+    }
+    rows = network.rows(network.signed())
+    signed = split(encode_update(network.document, rows, signatures))["signed"]
+    proofs = ([b, c], [a, c], [ab])
+    prices = [(*leaf, proof) for leaf, proof in zip(leaves, proofs, strict=True)]
+    return alter(make_update(network, 0), round=round_, prices=prices, signed=signed)
+
+
+@contextmanager
+def reverts(error: str) -> Iterator[None]:
+    with pytest.raises(ContractLogicError) as caught:
+        yield
+    assert caught.value.data == f"0x{crypto.keccak256(f'{error}()'.encode())[:4].hex()}"
+
+
+class Deployment:
+    """A PriceNetwork and a PullFeed. Round 0 is on the grid, and round 9 is in the past."""
+
+    def __init__(self, anvil, members=4, signed=(ETH, BTC, SOL), listed=(ETH, BTC)) -> None:
+        self.anvil, self.eth = anvil, anvil.web3.eth
+        start = (anvil.get_time_s() // GRID_S - 4) * GRID_S
+        self.network = make_network(
+            members, interval=INTERVAL_S, pairs=list_names(*signed), start=start
+        )
+        self.address = self.transact(make_network_code(self.network.document)).contractAddress
+        address = self.transact(self.make_code(GRID_S, listed)).contractAddress
+        self.contract = self.eth.contract(address, abi=read_contracts()["PullFeed"].abi)
+        self.own, self.pyth = self.contract.functions, anvil.attach("IPyth", address).functions
+
+    def make_code(self, grid_s: int, feeds, address: str = "") -> bytes:
+        network = bytes.fromhex((address or self.address)[2:])
+        return make_pull_feed_code(network, self.network.document, grid_s, feeds)
+
+    def transact(self, data: bytes, **fields):
+        sent = self.eth.send_transaction({"data": data, **fields})
+        receipt = self.eth.wait_for_transaction_receipt(sent, poll_latency=0.01)
+        assert receipt.status == 1
+        return receipt
+
+    def update(self, *updates: bytes):
+        return self.anvil.send(self.pyth.updatePriceFeeds(updates))
+
+    def refuse(self, update: bytes, error: str = "InvalidUpdateData") -> None:
+        with reverts(error):
+            self.pyth.updatePriceFeeds([update]).call()
+        with reverts(error):
+            self.pyth.parsePriceFeedUpdates([update], [ETH.id], 0, LATEST).call()
+
+    def read(self, feed=ETH) -> tuple:
+        return self.pyth.getPriceUnsafe(feed.id).call()
+
+    def describe(self, index: int) -> tuple:
+        """Return what the contract makes of ETH-USD's BAND in a round."""
+        return 2_500 * 10**8, 2 * 10**8, -8, self.network.round(index)
+
+    def rotate(self, start_index: int):
+        second = self.network.follow(start_index=start_index, seed="new keys")
+        handover = dict(hand_over(self.network, second, range(3)))
+        call = encode_follow(self.network.document, second.document, handover)
+        self.transact(call, to=self.address)
+        return second
+
+
+@pytest.fixture(scope="module")
+def shared(anvil) -> Deployment:
+    return Deployment(anvil)
+
+
+@pytest.fixture
+def pull(anvil, shared) -> Iterator[Deployment]:
+    snapshot = anvil.web3.provider.make_request("evm_snapshot", [])["result"]
+    yield shared
+    anvil.web3.provider.make_request("evm_revert", [snapshot])  # also restores the time
+
+
+# --- storing and reading ------------------------------------------------------------------------
+
+
+def test_update_stores_each_listed_feed_once_and_never_goes_back(pull) -> None:
+    assert not pull.own.priceFeedExists(ETH.id).call()
+    for call in (pull.pyth.getPriceUnsafe, pull.own.queryPriceFeed, pull.own.getPrice):
+        with reverts("PriceFeedNotFound"):
+            call(ETH.id).call()
+    update, round_ = (
+        make_update(pull.network, 2, names=list_names(SOL, ETH, BTC)),
+        pull.network.round(2),
+    )
+    events = pull.contract.events.PriceFeedUpdate().process_receipt(pull.update(update))
+    assert [dict(one.args) for one in events] == [
+        {"id": ETH.id, "publishTime": round_, "price": 2_500 * 10**8, "conf": 2 * 10**8},
+        {"id": BTC.id, "publishTime": round_, "price": 250_000, "conf": 200},
+    ]
+    other = (ONE, ONE // 2, 2 * ONE)
+    for ignored in ([update], [make_update(pull.network, i, other) for i in (1, 2)], []):
+        assert pull.update(*ignored).logs == []
+    assert pull.own.queryPriceFeed(ETH.id).call() == (ETH.id, pull.describe(2), (0, 0, 0, 0))
+    assert pull.read(BTC) == (250_000, 200, -2, round_)
+    exists = [pull.own.priceFeedExists(one).call() for one in (ETH.id, SOL.id, bytes(32))]
+    assert exists == [True, False, False]
+    unlisted = make_update(pull.network, 5, names=list_names(SOL))
+    pull.update(make_update(pull.network, 4), make_update(pull.network, 3), unlisted)
+    assert pull.read() == pull.describe(4)
+    with reverts("PriceFeedNotFound"):
+        pull.pyth.updatePriceFeeds([unlisted]).call()
+
+
+def test_old_price_is_stale_and_needs_an_update(pull) -> None:
+    index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S + 1
+    round_, update = pull.network.round(index), make_update(pull.network, index)
+    pull.anvil.send(pull.pyth.updatePriceFeedsIfNecessary([update], [ETH.id], [round_]))
+    with reverts("NoFreshUpdate"):
+        pull.pyth.updatePriceFeedsIfNecessary([update], [ETH.id], [round_]).call()
+    with reverts("InvalidArgument"):
+        pull.pyth.updatePriceFeedsIfNecessary([update], [ETH.id], []).call()
+    pull.anvil.advance(round_ + 60 - pull.anvil.get_time_s())
+    assert pull.own.getPrice(ETH.id).call() == pull.describe(index)
+    pull.anvil.advance(1)
+    assert pull.pyth.getPriceNoOlderThan(ETH.id, 61).call() == pull.describe(index)
+    for call in (pull.own.getPrice(ETH.id), pull.pyth.getPriceNoOlderThan(ETH.id, 60)):
+        with reverts("StalePrice"):
+            call.call()
+
+
+@pytest.mark.parametrize(
+    ("band", "expected"),
+    [
+        ((2 * UNIT - 1, 2 * UNIT - 1, 2 * UNIT), (1, 1)),
+        ((9 * UNIT, 6 * UNIT - 1, 10 * UNIT), (9, 4)),
+        ((9 * UNIT, 11 * UNIT, 12 * UNIT), (9, 3)),
+        ((9 * UNIT, 14 * UNIT, 8 * UNIT), (9, 5)),
+        ((2**63 * UNIT - 1, 2**63 * UNIT, 2**63 * UNIT), (2**63 - 1, 1)),
+        ((UNIT, UNIT, 2**64 * UNIT), (1, 2**64 - 1)),
+        ((UNIT - 1, 1, UNIT), None),
+        ((UNIT, UNIT, UNIT), None),
+        ((UNIT, 0, UNIT), None),
+        ((UNIT, UNIT, 0), None),
+        ((2**63 * UNIT, 2**63 * UNIT - 1, 2**63 * UNIT), None),
+        ((UNIT, UNIT, 2**64 * UNIT + 1), None),
+        ((UNIT, UNIT, 2**256 - 1), None),
+    ],
+)
+def test_price_rounds_down_and_confidence_up_unless_zero_or_too_large(pull, band, expected) -> None:
+    update = sign_anything(pull.network, pull.network.round(0), band)
+    if expected is None:
+        pull.refuse(update)
+    else:
+        pull.update(update)
+        assert pull.read()[:2] == expected
+
+
+def test_averages_revert(pull) -> None:
+    pull.update(update := make_update(pull.network, 0))
+    for call in (
+        pull.pyth.getEmaPriceUnsafe(ETH.id),
+        pull.pyth.getEmaPriceNoOlderThan(ETH.id, LATEST),
+        pull.own.getEmaPrice(ETH.id),
+        pull.pyth.getTwapUpdateFee([update, update]),
+        pull.pyth.parseTwapPriceFeedUpdates([update, update], [ETH.id]),
+    ):
+        with reverts("NoAverages"):
+            call.call()
+
+
+def test_there_is_no_fee_and_ether_returns_once(pull) -> None:
+    data, round_ = [make_update(pull.network, 0)], pull.network.round(0)
+    fees = pull.pyth.getUpdateFee(data), pull.own.getUpdateFee(1), pull.own.singleUpdateFeeInWei()
+    assert [one.call() for one in fees] == [0, 0, 0]
+    pull.anvil.web3.provider.make_request("anvil_setBalance", [pull.contract.address, hex(100)])
+    for call in (
+        pull.pyth.updatePriceFeedsIfNecessary(data, [ETH.id], [round_]),
+        pull.pyth.updatePriceFeeds(data),
+        pull.pyth.parsePriceFeedUpdates(data, [ETH.id], 0, round_),
+        pull.pyth.parsePriceFeedUpdatesUnique(data, [ETH.id], round_, round_),
+        pull.pyth.parsePriceFeedUpdatesWithConfig(data, [ETH.id], 0, round_, False, True, True),
+    ):
+        pull.anvil.send(call, value=1)
+        assert pull.eth.get_balance(pull.contract.address) == 100
+
+
+# --- refused updates ----------------------------------------------------------------------------
+
+
+def test_only_the_pairs_own_band_from_the_same_report_counts(pull) -> None:
+    update = make_update(pull.network, 1)
+    mid, low, high = split(update)["prices"]
+    _, *of_btc = split(make_update(pull.network, 1, names=list_names(BTC)))["prices"]
+    _, *narrower = split(make_update(pull.network, 0, (BAND[0], BAND[0] - 1, BAND[0] + 1)))[
+        "prices"
+    ]
+    cases = [[], [mid], [mid, low], [mid, low, high, mid], [mid, high, low], [mid, low, low]]
+    cases += [[mid, mid, high], [mid, *of_btc], [mid, low, of_btc[1]], [mid, of_btc[0], high]]
+    cases += [[mid, *narrower], [mid, low, narrower[1]], [mid, narrower[0], high]]
+    for at in range(6):
+        prices = [mid, low, high] * 2
+        pair, price, proof = prices[at]
+        prices[at] = (pair, price + 1, proof)
+        cases.append(prices)
+    for prices in cases:
+        pull.refuse(alter(update, prices=prices))
+    with reverts("PriceFeedNotFound"):
+        pull.pyth.updatePriceFeeds([alter(update, prices=[low, mid, high])]).call()
+    pull.update(alter(update, prices=[mid, low, high] * 2))
+
+
+def test_signatures_must_be_a_quorum_of_distinct_members_over_this_report(pull) -> None:
+    update = make_update(pull.network, 1)
+    _, (a, b, c) = split(update)["signed"]
+    for signed in [
+        *((0, []), (0b11, [a, b]), (0b11, [a, b, c]), (0b111, [a, b]), (0b111, [a, a, a])),
+        *((0b111, [b, a, c]), (0b1011, [a, b, c]), (0b10011, [a, b, c])),
+        (0b111, [a, b, (bytes(32), bytes(32))]),
+    ]:
+        pull.refuse(alter(update, signed=signed))
+    pull.refuse(alter(update, round=pull.network.round(2)))
+    for other in (b"", b"PNAU" + update[4:]):
+        pull.refuse(other)
+    with pytest.raises(ContractLogicError):
+        pull.pyth.updatePriceFeeds([update[:-1]]).call()
+
+
+def test_invalid_signature_is_not_that_of_a_member_with_the_zero_address(pull) -> None:
+    update = make_update(pull.network, 1)
+    epoch = (*split(update)["epoch"][:2], 1, ["0x" + 40 * "0"])
+    network = read_contracts()["PriceNetwork"]
+    factory = pull.eth.contract(abi=network.abi, bytecode=network.bytecode)
+    address = pull.anvil.send(factory.constructor(bytes(32), epoch)).contractAddress
+    address = pull.transact(pull.make_code(1, [ETH], address)).contractAddress
+    update = alter(update, epoch=epoch, signed=(1, [(bytes(32), bytes(32))]))
+    with reverts("InvalidUpdateData"):
+        pull.anvil.attach("IPyth", address).functions.updatePriceFeeds([update]).call()
+
+
+def test_another_network_or_epoch_is_refused(pull) -> None:
+    document, update = pull.network.document, make_update(pull.network, 1)
+    other = make_network(
+        4, interval=INTERVAL_S, pairs=document.pairs, start=document.start, seed="b"
+    )
+    pull.refuse(make_update(other, 1), "InvalidUpdateDataSource")
+    pull.refuse(make_update(pull.network.follow(start_index=1), 0), "InvalidUpdateDataSource")
+    id_, start, _, signers = split(update)["epoch"]
+    pull.refuse(alter(update, epoch=(id_, start, 1, signers)), "InvalidUpdateDataSource")
+    # The same keys sign the same report under another network's domain.
+    code = make_pull_feed_code(bytes.fromhex(pull.address[2:]), other.document, GRID_S, [ETH])
+    foreign = pull.anvil.attach("IPyth", pull.transact(code).contractAddress)
+    with reverts("InvalidUpdateData"):
+        foreign.functions.updatePriceFeeds([update]).call()
+
+
+def test_round_must_be_in_the_epoch_and_at_most_an_hour_ahead(pull) -> None:
+    pull.refuse(sign_anything(pull.network, pull.network.round(0) - 1), "InvalidUpdateDataSource")
+    limit = pull.anvil.get_time_s() + 3_600
+    pull.refuse(sign_anything(pull.network, limit + 1))
+    pull.pyth.updatePriceFeeds([sign_anything(pull.network, limit)]).call()
+
+
+def test_rotation_retires_the_keys_and_replaces_their_price(pull) -> None:
+    pull.update(make_update(pull.network, 300))
+    second = pull.rotate(start_index=100)
+    pull.refuse(make_update(pull.network, 100), "InvalidUpdateDataSource")
+    pull.update(make_update(second, 0))
+    pull.anvil.advance(pull.network.round(100) - 1 - pull.anvil.get_time_s())
+    last = make_update(pull.network, 99)
+    pull.pyth.updatePriceFeeds([last]).call()
+    pull.anvil.advance(1)
+    pull.refuse(last, "InvalidUpdateDataSource")
+    assert pull.read() == pull.describe(100)
+
+
+def test_outgoing_epoch_cannot_replace_its_successors_price(pull) -> None:
+    pull.update(make_update(pull.rotate(start_index=100), 0))
+    assert pull.update(make_update(pull.network, 99)).logs == []
+
+
+def test_constructor_refuses_what_could_never_be_corrected(pull) -> None:
+    for grid_s, feeds in [
+        (0, [ETH]),
+        (1, [ETH._replace(id=bytes(32))]),
+        (1, [ETH._replace(decimals=19)]),
+        (1, [ETH, BTC._replace(id=ETH.id)]),
+        (1, [ETH, ETH._replace(id=BTC.id)]),
+    ]:
+        with reverts("InvalidArgument"):
+            pull.eth.call({"data": pull.make_code(grid_s, feeds)})
+    pull.eth.call({"data": pull.make_code(1, [ETH._replace(decimals=18)])})
+    old = pull.transact(make_released_network_code(pull.network.document)).contractAddress
+    with pytest.raises(ContractLogicError):
+        pull.eth.call({"data": pull.make_code(1, [ETH], old)})
+
+
+# --- parsing ------------------------------------------------------------------------------------
+
+
+def test_parsing_returns_the_first_price_in_the_range_and_stores_on_request(pull) -> None:
+    at, parse = pull.network.round, pull.pyth.parsePriceFeedUpdates
+    data = [make_update(pull.network, i, names=list_names(ETH, SOL, BTC)) for i in (1, 4, 2, 3)]
+    found = parse(data, [BTC.id, ETH.id], at(2), at(3)).call()
+    assert found == [
+        (BTC.id, (250_000, 200, -2, at(2)), (0, 0, 0, 0)),
+        (ETH.id, pull.describe(2), (0, 0, 0, 0)),
+    ]
+    assert parse(data, [ETH.id], at(3), at(3)).call()[0][1] == pull.describe(3)
+    assert parse(data, [], 0, LATEST).call() == parse([], [], 0, 0).call() == []
+    for arguments in [
+        *((data, ids, 0, LATEST) for ids in ([SOL.id], [bytes(32)], [ETH.id, ETH.id])),
+        *((data, [ETH.id], at(2) + 1, at(3) - 1), (data, [ETH.id], at(3), at(2))),
+        ([], [ETH.id], 0, LATEST),
+    ]:
+        with reverts("PriceFeedNotFoundWithinRange"):
+            parse(*arguments).call()
+    configured = pull.pyth.parsePriceFeedUpdatesWithConfig
+    with reverts("InvalidArgument"):
+        configured(data[:1], [ETH.id, BTC.id], 0, LATEST, False, True, False).call()
+    assert pull.anvil.send(parse(data, [ETH.id], 0, LATEST)).logs == []
+    assert (
+        pull.anvil.send(pull.pyth.parsePriceFeedUpdatesUnique(data, [ETH.id], at(3), LATEST)).logs
+        == []
+    )
+    storing = configured(data, [ETH.id], at(1), LATEST, True, False, True)
+    assert storing.call()[1] == [at(3)]
+    pull.anvil.send(storing)
+    assert pull.read() == pull.describe(3)
+    assert not pull.own.priceFeedExists(BTC.id).call()
+
+
+def test_unique_price_is_that_of_the_first_multiple_of_the_grid(pull) -> None:
+    at, parse = pull.network.round, pull.pyth.parsePriceFeedUpdatesUnique
+    data = {index: make_update(pull.network, index) for index in (6, 4, 2, 1, 3, 0)}
+    for first, last, index in [(at(0), at(9), 0), (at(0) + 1, LATEST, 3), (at(3), at(3), 3)]:
+        ((_, price, _),) = parse(list(data.values()), [ETH.id], first, last).call()
+        assert price == pull.describe(index)
+    for lost, first, last in [
+        (3, at(1), LATEST),
+        (0, at(1), at(3) - 1),
+        (0, LATEST, LATEST),
+        (0, 0, LATEST),
+    ]:
+        others = [update for index, update in data.items() if index != lost]
+        with reverts("PriceFeedNotFoundWithinRange"):
+            parse(others, [ETH.id], first, last).call()
+
+
+# --- consumers and gas --------------------------------------------------------------------------
+
+
+def test_consumers_of_the_sdk_work_unchanged(pull) -> None:
+    feed = pull.anvil.deploy("PythAggregatorV3", pull.contract.address, ETH.id).functions
+    utils = pull.anvil.deploy("PythUtils").functions
+    retired = feed.updateFeeds([make_update(pull.network, 1)])
+    pull.anvil.send(retired)
+    assert feed.latestTimestamp().call() == pull.network.round(1)
+    second = pull.rotate(start_index=2)
+    with reverts("InvalidUpdateDataSource"):
+        retired.call()
+    pull.anvil.send(feed.updateFeeds([make_update(second, 0, names=list_names(ETH, BTC))]))
+    round_ = pull.network.round(2)
+    assert feed.latestRoundData().call() == [round_, 2_500 * 10**8, round_, round_, round_]
+    assert feed.decimals().call() == 8
+    (eth, _, eth_expo, _), (btc, _, btc_expo, _) = pull.read(), pull.read(BTC)
+    assert utils.convertToUint(btc, btc_expo, 18).call() == BAND[0]
+    assert utils.deriveCrossRate(eth, eth_expo, btc, btc_expo, -6).call() == 10**6
+
+
+def test_documented_consumer_stops_when_the_band_is_wide(pull) -> None:
+    till = pull.anvil.deploy("Till", pull.contract.address).functions
+    index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S
+    calm = till.getPrice([make_update(pull.network, index)])
+    assert calm.call() == 2_500 * 10**8
+    with reverts("RefundFailed"):
+        calm.call({"value": 1})
+    with pytest.raises(ContractLogicError, match="uncertain price"):
+        till.getPrice([make_update(pull.network, index, (BAND[0], 2_000 * ONE, BAND[2]))]).call()
+
+
+@pytest.mark.parametrize(
+    ("members", "updated", "banded", "limit"),
+    [(4, 1, 1, 90_000), (4, 1, 32, 100_000), (10, 1, 1, 120_000), (4, 10, 32, 480_000)],
+)
+def test_gas(anvil, members, updated, banded, limit) -> None:
+    feeds = [make_pyth_feed(f"C{number}-USD") for number in range(banded)]
+    pull = Deployment(anvil, members, feeds, feeds[:updated])
+    names = list_names(*feeds[:updated])
+    used = [pull.update(make_update(pull.network, i, names=names)).gasUsed for i in range(2)]
+    print(f"{members} members, {updated} of {banded} feeds: first {used[0]:,}, then {used[1]:,}")
+    assert max(used) <= limit

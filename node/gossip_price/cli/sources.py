@@ -32,6 +32,7 @@ from gossip_price.core.proof import format_price
 from gossip_price.core.types import SourcePrice
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.localnet.overrides import Overrides, read_resource
+from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
 from gossip_price.network.coverage import list_requested_pairs, resolve_derived
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.network.presets import PRESETS
@@ -108,10 +109,11 @@ def run(options: argparse.Namespace) -> int:
     """
     try:
         given, pairs = read_raw_settings(os.environ, options.config), options.pairs
+        known: Sequence[str] = ()
         if options.file is not None:
             spec = Overrides(file=options.file).apply_to(read_resource(options.file)).spec
             given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
-            pairs = pairs or spec.pairs
+            known = spec.pairs
         settings = load_source_settings(given)
         configured = settings
         if options.cross_check:
@@ -119,14 +121,28 @@ def run(options: argparse.Namespace) -> int:
             settings = settings.model_copy(update={"sources": sources, "min_sources": 1})
         elif "sources" not in settings.model_fields_set:
             settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
-        network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not pairs)
-        pairs = pairs or (network.epochs[-1].pairs if network else (PAIR_DEFAULT,))
+        network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not (pairs or known))
+        known = known or (network.epochs[-1].pairs if network else (PAIR_DEFAULT,))
+        pairs = _complete_bands(pairs or known, known)
         default_bounds = find_price_bounds(network) if options.file is None else {}
         prices, responses, described = asyncio.run(_query_sources(settings, pairs, default_bounds))
     except (ProblemsError, DocumentError, OSError) as error:
         print(f"gossip-price sources: {error}", file=sys.stderr)
         return EXIT_CONFIGURATION
-    lines = _format(prices, responses, int(time.time() * 1000))
+    units = {one.pair: one.price for one in prices}
+    bands = {
+        pair: (units[low], units[high], compute_confidence(units[pair], units[low], units[high]))
+        for pair, (low, high) in find_bands(pairs).items()
+        if units[pair]
+    }
+    if bands:
+        described["bands"] = {
+            pair: dict(zip(("low", "high", "confidence"), map(format_price, band), strict=True))
+            for pair, band in bands.items()
+        }
+    listed = set(omit_edges(pairs))
+    prices = tuple(one for one in prices if one.pair in listed)
+    lines = _format(prices, bands, responses, int(time.time() * 1000))
     is_ok = not any(map(_has_problem, responses)) and all(one.price for one in prices)
     if options.cross_check:
         comparisons = _cross_check(configured, settings, prices, responses)
@@ -143,6 +159,14 @@ def run(options: argparse.Namespace) -> int:
     return EXIT_SOURCE_PROBLEM
 
 
+def _complete_bands(pairs: Sequence[str], known: Sequence[str]) -> tuple[str, ...]:
+    """Add the rest of each `known` band that `pairs` name by its pair or by an edge."""
+    bands = ((pair, *edges) for pair, edges in find_bands(known).items())
+    named = set(pairs)
+    rest = (one for band in bands if named.intersection(band) for one in band if one not in named)
+    return (*pairs, *rest)
+
+
 async def _query_sources(
     settings: SourceSettings, pairs: Sequence[str], default_bounds: Mapping[str, PriceBounds]
 ) -> tuple[tuple[SourcePrice, ...], tuple[SourceAnswer, ...], Any]:
@@ -150,7 +174,7 @@ async def _query_sources(
     source = make_price_source(settings, pairs, default_bounds)
     try:
         prices = await source.probe(pairs, settings.source_timeout_s + TIMEOUT_MARGIN_S)
-        return prices, source.describe(), describe_sources(source)
+        return prices, source.describe(), dict(describe_sources(source))
     finally:
         await source.aclose()
 
@@ -185,9 +209,12 @@ def _has_problem(response: SourceAnswer) -> bool:
 
 
 def _format(
-    prices: Sequence[SourcePrice], responses: Sequence[SourceAnswer], now_ms: int
+    prices: Sequence[SourcePrice],
+    bands: Mapping[str, tuple[int, int, int]],
+    responses: Sequence[SourceAnswer],
+    now_ms: int,
 ) -> list[str]:
-    """Return the output lines: for each pair, its aggregated price and a table of sources."""
+    """Return the output lines: for each pair, its price, its band and a table of sources."""
     lines = []
     shown = {one.pair: one for one in prices}
     for pair in dict.fromkeys([*shown, *(one.pair for one in responses)]):
@@ -199,6 +226,10 @@ def _format(
             lines.append(
                 f"{pair}  {_shorten(aggregate.price)}  from {count} source{'s' * (count > 1)}"
             )
+            if pair in bands:
+                low, high, confidence = bands[pair]
+                share = confidence / aggregate.price
+                lines[-1] += f"  band {_shorten(low)} to {_shorten(high)}, confidence {share:.2%}"
         elif any(one.pair == pair for one in responses):
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
         else:  # a derived pair has no rows that explain it

@@ -63,7 +63,8 @@ class BoundsSpec(Part):
     )
     band_floor: Deviation | None = Field(
         default=None,
-        description="Smallest distance from the price to each edge of its band. Defaults to 0.1%.",
+        description="Smallest distance from a member's price to each edge of the pair's `band`."
+        " Defaults to 0.05%.",
     )
 
     @property

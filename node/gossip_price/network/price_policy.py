@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 #: the standard deviation enough to pass.
 OUTLIER_LIMIT_BP: Final = 500
 SPREAD_MAX_BP: Final = 500
-#: About the typical distance between exchanges in a calm market, which one source cannot show.
-BAND_FLOOR_BP: Final = 10
+#: The narrowest band then spans the typical distance between two exchanges in a calm market.
+BAND_FLOOR_BP: Final = 5
 
 
 class Weights(Enum):

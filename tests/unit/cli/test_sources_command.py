@@ -157,3 +157,21 @@ def test_invalid_configuration_exits_2(
     monkeypatch.setenv(name, value)
     assert run(["sources"]) == 2
     assert words in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("named", [[], ["--pairs", "ETH-USD"], ["--pairs", "ETH-USDLOW"]])
+def test_band_is_shown_with_its_pair(servers, tmp_path, capsys, monkeypatch, named):
+    servers.name(a=PRICED, b=PRICED, c=make_response('{"ETH-USD": 3015.5}'))
+    price = {"sources": json.loads(os.environ["GP_SOURCES"])}
+    monkeypatch.delenv("GP_SOURCES")
+    pairs = [{"name": "ETH-USD", "band": True, "bandFloor": "0.1%"}]
+    file = tmp_path / "network.yaml"
+    file.write_text(json.dumps(make_resource({"pairs": pairs, "price": price})))
+    assert run(["sources", "-f", str(file), *named]) == 0
+    first, _, *rows = capsys.readouterr().out.splitlines()
+    assert first == "ETH-USD  3000.5  from 3 sources  band 2997.4995 to 3015.5, confidence 0.50%"
+    assert [row.split()[1] for row in rows] == 3 * ["ETH-USD"]
+    assert run(["sources", "-f", str(file), "--json", *named]) == 0
+    shown = json.loads(capsys.readouterr().out)
+    assert shown["bands"] == {"ETH-USD": {"low": "2997.4995", "high": "3015.5", "confidence": "15"}}
+    assert shown["counted"] == {"ETH-USD": 3}

@@ -72,7 +72,7 @@ def parse(body: bytes, reading: Reading, source: Source) -> Quote:
     """Return the quote without its book, after checking that a declared book was found."""
     quote = ParsedResponse(body).read_quote(reading, source.time_unit)
     assert (quote.book is not None) == bool(reading.bid_path)
-    return replace(quote, book=None)
+    return replace(quote, book=None, last=None)
 
 
 @pytest.mark.parametrize("name", PRESETS)

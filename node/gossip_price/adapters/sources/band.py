@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from decimal import Decimal
 
 from gossip_price.adapters.sources.plan import Plan
-from gossip_price.adapters.sources.pricing import Aggregate
-from gossip_price.adapters.sources.response import Quote, QuoteResult, get_quote
+from gossip_price.adapters.sources.pricing import Aggregate, is_thin
+from gossip_price.adapters.sources.response import Quote, get_live_quote
 from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
 from gossip_price.network.conversions import ARITHMETIC, multiply
 from gossip_price.network.price_policy import BAND_FLOOR_BP, UNBOUNDED, PriceBounds
@@ -50,25 +50,14 @@ def _find_quartiles(outcome: Aggregate, bounds: PriceBounds) -> tuple[Decimal, D
     A quarter of the values, rounded down, is dropped from each end. Interpolation would let a
     dropped value move the result.
     """
-    quotes = filter(None, (_get_live(one, bounds) for one in outcome.results.values()))
-    values = sorted(value for quote in quotes for value in _list_values(quote))
+    # Outliers and wide spreads are common in a crash, and omitting them would hide the uncertainty.
+    quotes = filter(None, map(get_live_quote, outcome.results.values()))
+    values = sorted(
+        value for one in quotes if not is_thin(one, bounds) for value in _list_values(one)
+    )
     dropped = len(values) // 4
     ends = sorted(filter(None, (values[dropped], outcome.price, values[-1 - dropped])))
     return ends[0], ends[-1]
-
-
-def _get_live(result: QuoteResult, bounds: PriceBounds) -> Quote | None:
-    """Return the quote of a live market, even if it was rejected for its price or its spread.
-
-    Those rejections are common in a crash, and omitting them would hide the uncertainty.
-    """
-    if isinstance(result, Quote):
-        return result
-    quote = get_quote(result)
-    if quote is None or result.reason not in ("outlier", "out_of_range", "illiquid"):
-        return None
-    is_thin = quote.volume and quote.volume < (bounds.min_volume or 0)
-    return None if is_thin or not all(quote.book or ()) else quote
 
 
 def _list_values(quote: Quote) -> list[Decimal]:

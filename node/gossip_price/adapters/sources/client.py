@@ -25,6 +25,7 @@ from gossip_price.adapters.sources.response import (
     QuoteResult,
     SourceError,
     check_range,
+    get_live_quote,
     show,
 )
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
@@ -347,7 +348,7 @@ class SourceClient:
                 results[pair] = quote = parsed.read_quote(reading, time_unit, bounds)
                 self._check(pair, quote, cached_ms, now)
             except SourceError as error:
-                results[pair] = context.hide_secrets(error)
+                results[pair] = self._recheck(pair, context.hide_secrets(error), cached_ms, now)
         return results
 
     def _find_frozen(
@@ -363,8 +364,8 @@ class SourceClient:
         detail = f"no price in the response has changed for {format_duration(age_ms // 1_000)}"
         return {
             pair: SourceError("stale", detail, quote=quote)
-            for pair, quote in results.items()
-            if isinstance(quote, Quote)
+            for pair, result in results.items()
+            if (quote := get_live_quote(result))
         }
 
     def _find_table(self, request: Request) -> Table | None:
@@ -376,10 +377,13 @@ class SourceClient:
         return known[1]
 
     def _recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
-        """Return a result that was received earlier, or the reason why it is not valid now."""
-        if isinstance(result, Quote):
+        """Return a result that was received earlier, or the reason why it is not valid now.
+
+        A quote with a wide spread is checked too, because it counts towards a band.
+        """
+        if quote := get_live_quote(result):
             try:
-                self._check(pair, result, cached_ms, now)
+                self._check(pair, quote, cached_ms, now)
             except SourceError as error:
                 return error.with_traceback(None)
         return result

@@ -76,9 +76,11 @@ class Combination:
         return is_rate_missing and not all(map(self.has_price, self._plan.pairs))
 
     def is_agreed(self, pair: str) -> bool:
-        """Return whether a further quote for a requested pair could hardly move its price."""
+        """Return whether another quote could hardly move a requested pair's price or band."""
+        # The quartiles of three sources are set by the lowest and the highest.
+        needed = 3 if pair in self._plan.band_parts else 2
         uses = [one.seen for one in self._list_uses(pair)]
-        return all(len(one.sources) > 1 and one.spread_bp <= AGREEMENT_BP for one in uses)
+        return all(len(one.sources) >= needed and one.spread_bp <= AGREEMENT_BP for one in uses)
 
     def list_rate_sources(self, pair: str) -> list[str]:
         """Return the sources that offer a rate without conversion, once did, or have not responded.

@@ -34,6 +34,8 @@ class Plan:
         self.pairs = pairs = omit_edges(pairs)
         #: The pairs that are not derived, and the components of those that are.
         self.required = dict.fromkeys(list_requested_pairs(pairs, (), derived))
+        #: The required pairs whose quotes form a band.
+        self.band_parts = frozenset(list_requested_pairs(self.bands, (), derived))
         #: The required pairs and their conversion rates.
         self.all_pairs = list_requested_pairs(pairs, sources, derived)
         #: The factors of each derived pair, in dependency order.

@@ -82,7 +82,7 @@ def aggregate(
     """Return the median of the live quotes, or a failure if there are fewer than `min_sources`."""
     live = {name: one for name, one in results.items() if isinstance(one, Quote)}
     if bounds is not UNBOUNDED:
-        thin = _find_thin(live, bounds.min_volume)
+        thin = _find_thin(live, bounds)
         live = _omit(live, thin)
         outside = _find_outside(live, bounds)
         results = {**results, **thin, **outside}
@@ -184,14 +184,19 @@ def _omit(quotes: Mapping[str, Quote], names: Collection[str]) -> dict[str, Quot
     return {name: one for name, one in quotes.items() if name not in names}
 
 
-def _find_thin(quotes: Mapping[str, Quote], least: Decimal | None) -> dict[str, SourceError]:
-    """Return an error for each quote that has a volume, if it is below `least`."""
+def is_thin(quote: Quote, bounds: PriceBounds) -> bool:
+    """Return whether a quote has a volume, and it is below the pair's minimum."""
+    return bool(bounds.min_volume and quote.volume and quote.volume < bounds.min_volume)
+
+
+def _find_thin(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
+    least = bounds.min_volume
     return {
         name: SourceError(
             "illiquid", f"the daily volume {one.volume:f} is below minVolume {least:f}", quote=one
         )
         for name, one in quotes.items()
-        if least and one.volume and one.volume < least
+        if least and is_thin(one, bounds)
     }
 
 

@@ -102,6 +102,14 @@ def get_quote(result: QuoteResult) -> Quote | None:
     return result.quote if isinstance(result, SourceError) else result
 
 
+def get_live_quote(result: QuoteResult) -> Quote | None:
+    """Return the quote of a market that is trading, even if its price or spread was rejected."""
+    if isinstance(result, Quote):
+        return result
+    is_live = result.reason in ("outlier", "out_of_range", "illiquid")
+    return result.quote if is_live and result.quote and all(result.quote.book or ()) else None
+
+
 def is_unlisted(result: QuoteResult | None) -> bool:
     """Return whether a result says that the source does not list the pair."""
     return isinstance(result, SourceError) and result.reason == "unlisted"
@@ -174,10 +182,11 @@ class ParsedResponse:
             quote = Quote(price, time_ms, volume)
         else:
             quote = Quote(price, time_ms, volume, book, last, reading.is_inverted)
-            _check_book(quote, *book, bounds.max_spread or SPREAD_MAX_BP)
         is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
         if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:
             raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
+        if book is not None:
+            _check_book(quote, *book, bounds.max_spread or SPREAD_MAX_BP)
         return quote
 
     def read_table(self, table: Table) -> dict[str, Quote]:

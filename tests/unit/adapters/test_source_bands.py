@@ -1,0 +1,252 @@
+"""The edges that a member observes for a band, from local HTTP sources."""
+
+from __future__ import annotations
+
+import json
+import logging
+import random
+from decimal import Decimal
+
+import pytest
+
+from gossip_price.adapters.sources.band import observe_edges
+from gossip_price.adapters.sources.plan import Plan
+from gossip_price.adapters.sources.pricing import aggregate
+from gossip_price.adapters.sources.response import Quote
+from gossip_price.core.types import PRICE_MAX
+from gossip_price.network.bands import name_edges
+from gossip_price.network.price_bounds import (
+    find_bounds_problems,
+    format_bounds,
+    list_quote_limits,
+    parse_bounds,
+)
+from gossip_price.network.price_policy import PriceBounds
+from gossip_price.network.sources import Source
+from support.sources.canned_server import CannedServer, ManualClock, make_response
+from support.sources.price_observer import NOW_S, ONE, PAIR, at, make_observer, observe_all, priced
+
+BANDED = (PAIR, *name_edges(PAIR))
+PATHS = {f"{name}_path": ("{pair}", name) for name in ("bid", "ask", "volume", "time")}
+
+
+@pytest.fixture
+async def server():
+    async with CannedServer.start() as started:
+        yield started
+
+
+def make_ticker(text: object) -> dict:
+    """Return a ticker from "last" or "bid last ask", followed by an optional volume and age."""
+    values = str(text).split()
+    if len(values) == 1:
+        return {"last": values[0], "time": NOW_S}
+    ticker = dict(zip(("bid", "last", "ask", "volume", "age"), values, strict=False))
+    return ticker | {"time": NOW_S - int(ticker.get("age", 0))}
+
+
+def serve(server, name: str, markets: object, **fields) -> Source:
+    markets = markets if isinstance(markets, dict) else {PAIR: markets}
+    body = json.dumps({market: make_ticker(one) for market, one in markets.items()})
+    url = server.serve(f"/{name}", make_response(body))
+    return Source(name, url, ("{pair}", "last"), **PATHS | fields)
+
+
+async def observe_band(*sources, pair=PAIR, limits=None, **options) -> str:
+    """Return the low edge, the price and the high edge."""
+    low, high = name_edges(pair)
+    bounds = parse_bounds({pair: limits} if limits else {})
+    seen, _, _ = await observe_all(*sources, pairs=[low, pair, high], bounds=bounds, **options)
+    return " ".join(f"{Decimal(one.price) / ONE:f}" for one in seen.values())
+
+
+@pytest.mark.parametrize(
+    ("tickers", "limits", "expected"),
+    [
+        # The floor applies to each side.
+        ([100], None, "99.95 100 100.05"),
+        ([100], {"bandFloor": "2%"}, "98 100 102"),
+        ([100, 100, 103], {"bandFloor": "2%"}, "98 100 103"),
+        # The quartiles, by the number of sources.
+        (["99 100 102"], None, "99 100 102"),
+        (["98 99 100", "100 101 102"], None, "99 100 101"),
+        ([80, 100, 900], None, "80 100 900"),
+        (["79 80 81", "99 100 101", "119 120 121"], None, "81 100 119"),
+        ([98, 99, 101, 900], None, "99 100 101"),
+        ([1, 99, 100, 102, 103], None, "99 100 102"),
+        ([1, 2, 98, 99, 101, 102, 800, 900], None, "98 100 102"),
+        # A source without a book weighs as much as one with a book.
+        ([90, "99 100 101", "99 100 101"], None, "90 100 100.05"),
+        # The price is limited to the book, but the last trade is not.
+        (["99 90 101"], None, "90 99 101"),
+        # Quotes that are rejected for their price or spread count.
+        ([80, 100, 102], {"dropOutliers": True}, "80 101 102"),
+        ([80, 100, 120], {"minPrice": 99, "maxPrice": 101}, "80 100 120"),
+        ([80, 100], {"minPrice": 99}, "80 100 100.05"),
+        ([100, 100, "50 60 70"], None, "70 100 100.05"),
+        # Dead markets do not, whatever their spread.
+        ([100, 100, "59 60 61 9"], {"minVolume": 10}, "99.95 100 100.05"),
+        ([100, 100, "50 60 70 9"], {"minVolume": 10}, "99.95 100 100.05"),
+        ([100, 100, "0 60 70"], None, "99.95 100 100.05"),
+        ([100, 100, "50 60 70 0"], None, "99.95 100 100.05"),
+        ([100, 100, "59 60 61 9 61"], None, "99.95 100 100.05"),
+        ([100, 100, "50 60 70 9 61"], None, "99.95 100 100.05"),
+        # No price, no band.
+        ([80, 120], None, "0 0 0"),
+        (["50 60 70"], None, "0 0 0"),
+        ([100], {"maxPrice": 99}, "0 0 0"),
+    ],
+)
+async def test_edges(server, tickers, limits, expected):
+    sources = [serve(server, f"s{place}", one) for place, one in enumerate(tickers)]
+    assert await observe_band(*sources, limits=limits) == expected
+
+
+async def test_volume_moves_the_price_but_not_the_quartiles(server):
+    tickers = ["98 98 98 1", "99 99 99 1", "100 100 100 1", "101 101 101 1", "104 104 104 50"]
+    sources = [serve(server, f"s{place}", one) for place, one in enumerate(tickers)]
+    assert await observe_band(*sources, is_weighted=True) == "99 104 104.052"
+
+
+async def test_wide_book_stops_counting_once_it_is_frozen(server):
+    clock = ManualClock(NOW_S * 1_000)
+    sources = serve(server, "a", 100), serve(server, "b", 100), serve(server, "c", "50 60 70")
+    observer = make_observer(*sources, clock=clock)
+    assert (await observer.observe(BANDED, 20))[1].price == 70 * ONE
+    clock.mono_ms += 3_600_001
+    assert (await observer.observe(BANDED, 20))[1].price == 9995 * ONE // 100
+    await observer.aclose()
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({"scale": Decimal(10)}, "800 1000 1250"),
+        ({"inverted": True}, "0.008 0.01 0.0125"),
+        ({"inverted": True, "scale": Decimal(10)}, "0.08 0.1 0.125"),
+    ],
+)
+async def test_book_is_scaled_and_inverted_like_the_price(server, fields, expected):
+    source = serve(server, "a", "80 100 125", **fields)
+    assert await observe_band(source, limits={"maxSpread": "50%"}) == expected
+
+
+async def test_inverted_book_is_not_mirrored(server):
+    source = serve(server, "a", "80 200 100", inverted=True)
+    assert await observe_band(source, limits={"maxSpread": "50%"}) == "0.005 0.01 0.0125"
+
+
+@pytest.mark.parametrize(("ticker", "low"), [("179 180 181", "90.5"), ("100 120 140", "70")])
+async def test_book_is_converted_like_the_price(server, ticker, low):
+    dollars = [serve(server, name, {PAIR: 100, "USDT-USD": "0.5"}) for name in "ab"]
+    tether = serve(server, "c", {"ETH-USDT": ticker}, quotes=(("USD", "USDT"),))
+    assert await observe_band(*dollars, tether) == f"{low} 100 100.05"
+
+
+@pytest.mark.parametrize(
+    ("pair", "limits", "expected"),
+    [
+        ("USD-ETH", None, "0.008 0.01 0.0125"),
+        ("USD-ETH", {"bandFloor": "22%"}, "0.0078 0.01 0.0125"),
+        ("ETH-BTC", None, "0.16 0.25 0.625"),
+        ("BTC-ETH", None, "1.6 4 6.25"),
+    ],
+)
+async def test_derived_band_spans_the_ranges_of_its_components(server, pair, limits, expected):
+    prices = (80, 200), (100, 400), (125, 500)
+    sources = [serve(server, f"s{eth}", {PAIR: eth, "BTC-USD": btc}) for eth, btc in prices]
+    derived = {"USD-ETH": [PAIR], "ETH-BTC": [PAIR, "BTC-USD"], "BTC-ETH": ["ETH-BTC"]}
+    assert await observe_band(*sources, pair=pair, limits=limits, derived=derived) == expected
+
+
+async def test_edges_are_neither_requested_nor_reported(server, caplog):
+    caplog.set_level(logging.INFO)
+    paths = ["/each/ETH-USD", "/bulk?ids=ETH-USD", "/fixed", "/down"]
+    for path in paths[:3]:
+        server.serve(path, make_response('{"price": 100, "ETH-USD": 100}'))
+    sources = (
+        Source("each", server.url + "/each/{pair}", ("price",)),
+        Source("bulk", server.url + "/bulk?ids={pairs}", ("{pair}",), each="{pair}"),
+        Source("fixed", server.url + "/fixed", ("price",)),
+        at(server, "down", make_response("", status="451 Unavailable")),
+    )
+    observer = make_observer(*sources, pairs=BANDED, min_sources=3)
+    for observe in (observer.probe, observer.observe):
+        seen = await observe(BANDED, 20)
+        assert [one.price * 100 // ONE for one in seen] == [10000, 9995, 10005]
+    await observer.aclose()
+    assert sorted(head.split(" ")[1] for head in server.heads) == sorted(2 * paths)
+    shown = (*observer.seen, *observer.list_outcomes(), *observer.describe())
+    assert {one.pair for one in shown} == {PAIR}
+    assert sum(observer.get_counters().answers.values()) == 2 * len(sources)
+    logged = str([vars(record) for record in caplog.records])
+    assert "source_failing" in logged
+    assert not any(edge in logged for edge in name_edges(PAIR))
+
+
+async def test_pair_that_only_looks_like_an_edge_is_requested(server):
+    markets = {PAIR: 100, "ETH-FLOW": 7, "ETH-USDLOW": 8}
+    seen, _, _ = await observe_all(serve(server, "a", markets), pairs=list(markets))
+    assert {pair: one.price // ONE for pair, one in seen.items()} == markets
+
+
+async def test_third_source_is_retried_although_two_agree(server):
+    flaky = at(server, "c", make_response("", status="503 Busy"), priced("80"))
+    sources = at(server, "a", priced("100")), at(server, "b", priced("100")), flaky
+    assert await observe_band(*sources) == "80 100 100.05"
+
+
+def find_edges(quotes: list[Quote], bounds: PriceBounds, *, is_weighted: bool = False) -> tuple:
+    results = {str(place): one for place, one in enumerate(quotes)}
+    outcome = aggregate(PAIR, results, 1, bounds=bounds, is_weighted=is_weighted)
+    low, high = observe_edges(Plan(BANDED, (), {}), {PAIR: outcome}, {PAIR: bounds}).values()
+    return low.price, outcome.seen.price, high.price
+
+
+@pytest.mark.parametrize(
+    ("units", "floor_bp", "expected"),
+    [
+        (["1"], 1, (1, 1, 2)),
+        (["10001"], 1, (9999, 10001, 10003)),
+        (["90.9", "100", "110.1"], 1, (90, 100, 111)),
+        (["500"], 10_000, (1, 500, 1000)),
+        ([PRICE_MAX], 10_000, (1, PRICE_MAX, PRICE_MAX)),
+    ],
+)
+def test_edges_round_outwards_within_the_price_range(units, floor_bp, expected):
+    quotes = [Quote(Decimal(f"{one}e-18")) for one in units]
+    assert find_edges(quotes, PriceBounds(band_floor=floor_bp)) == expected
+
+
+def test_edges_enclose_the_price_and_one_wild_source_of_five_cannot_move_them_out():
+    rng = random.Random(0)  # noqa: S311 - the cases must be reproducible
+
+    def draw(centre: int) -> Quote:
+        bid, last, ask = (Decimal(centre + rng.randint(-50, 50)) for _ in range(3))
+        bid, ask = sorted((bid, ask))
+        book = rng.choice([None, (bid, ask)])
+        return Quote(min(max(last, bid), ask), None, Decimal(rng.randint(1, 99)), book, last)
+
+    for _ in range(300):
+        honest = [draw(rng.randint(2_900, 3_100)) for _ in range(rng.randint(4, 9))]
+        wild = draw(rng.choice([51, 2_000, 4_000, 10**9]))
+        bounds = PriceBounds(drop_outliers=rng.random() < 0.5, band_floor=rng.choice([1, 5, 300]))
+        low, price, high = find_edges([*honest, wild], bounds, is_weighted=rng.random() < 0.5)
+        margin = price * bounds.band_floor // 10_000
+        values = [
+            int(value) * ONE
+            for one in honest
+            for value in ((*one.book, one.last) if one.book else (one.price,))
+        ]
+        assert min(*values, price - margin) <= low <= price - margin < price
+        assert max(*values, price + margin) >= high >= price + margin
+
+
+def test_floor_is_a_new_setting_that_derived_pairs_take():
+    bounds = parse_bounds({"USD-ETH": {"bandFloor": 25}})
+    assert format_bounds(bounds) == '{"USD-ETH": {"bandFloor": "0.25%"}}'
+    assert list_quote_limits(bounds["USD-ETH"]) == ["bandFloor"]
+    assert bounds["USD-ETH"].price_only == PriceBounds(band_floor=25)
+    assert not list(find_bounds_problems(bounds, 1, {"USD-ETH": [PAIR]}))
+    with pytest.raises(ValueError, match=r"bandFloor.*0\.01% to 100%"):
+        parse_bounds({PAIR: {"bandFloor": 0}})

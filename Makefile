@@ -97,7 +97,7 @@ bench-catchup: .venv/.ready ## measure the requests and bytes needed to recover 
 bench-sources: .venv/.ready ## compare the latency and CPU use of streamed and polled price sources
 	@exec .venv/bin/python benchmarks/sources.py
 
-bench-crash: .venv/.ready ## replay a generated market crash, or the trades file in ARGS, and count lost prices
+bench-crash: .venv/.ready ## replay a generated market crash, or the trades file in ARGS, and measure prices and bands
 	@exec .venv/bin/python benchmarks/crash.py $(ARGS)
 
 bench-page: .venv/.ready ## measure the dashboard's size and load time

@@ -1,4 +1,4 @@
-"""Replay a market crash through four members, and count the lost prices: `make bench-crash`.
+"""Replay a market crash through four members, and measure prices and bands: `make bench-crash`.
 
 Each member is the node's own price source, with its retries and aggregation, and their prices are
 combined by the protocol's rule. Only the exchanges and the clock are simulated. An exchange
@@ -29,6 +29,7 @@ from gossip_price.adapters.sources import HttpPriceSource, observer
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.core.observations import compute_price
 from gossip_price.core.types import Now
+from gossip_price.network.bands import compute_confidence, name_edges
 from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.sources import Source
 
@@ -36,16 +37,20 @@ MEMBERS: Final = 4
 QUORUM: Final = 3
 HOUR_S: Final = 3_600
 STEP_S: Final = 10
+#: A file's calm hour starts this long after its first trade, when its markets have a last price.
+WARM_UP_S: Final = 60
 #: The observation deadlines for intervals of 50 s or more (OBS-1).
 DEADLINES_S: Final = (5, 18)
 LATENCY_S: Final = (0.05, 0.6)
 DEVIATIONS_BP: Final = (100, 200, 300, 500)
 LOST_MAX: Final = 0.01
+#: Euler's adapter for Pyth reverts if the confidence exceeds this share of the price.
+CONFIDENCE_MAX: Final = 0.05
 
 Trades = dict[str, dict[str, tuple[list[float], list[float]]]]
 """The times in seconds and the prices of the trades, by exchange and coin."""
 Observed = dict[str, list[list[int]]]
-"""The members' prices in each round, by coin."""
+"""The members' prices in each round, by pair."""
 
 
 class Scenario(NamedTuple):
@@ -55,6 +60,7 @@ class Scenario(NamedTuple):
     failing: float = 0
     retries: bool = True
     drop_outliers: bool = False
+    has_bands: bool = False
 
 
 SCENARIOS: Final = (
@@ -82,8 +88,8 @@ def read_trades(path: Path) -> Trades:
     return trades
 
 
-def generate_trades(exchanges: int) -> Trades:
-    """Return an hour in which ten coins fall by 40 to 70%, and the exchanges drift apart."""
+def generate_trades(exchanges: int, *, is_calm: bool = False) -> Trades:
+    """Return a calm hour, or one in which ten coins fall by 40 to 70% and exchanges drift apart."""
     trades: Trades = {}
     for coin in range(10):
         rng = random.Random(coin)
@@ -91,6 +97,7 @@ def generate_trades(exchanges: int) -> Trades:
         for second in range(HOUR_S + 1):
             # A fall that takes ten minutes, and a slower, partial recovery.
             stress = math.exp(-(((second - 900) / (300 if second < 900 else 1_800)) ** 2))
+            stress *= not is_calm
             walk += rng.gauss(0, 0.0002 + 0.002 * stress)
             market.append((stress, walk - depth * stress))
         for exchange in range(exchanges):
@@ -164,9 +171,11 @@ async def replay(
         return httpx.Response(status, stream=httpx.ByteStream(json.dumps(last).encode()))
 
     pairs = [f"{coin}-USD" for coin in coins]
+    if scenario.has_bands:
+        pairs += [edge for pair in pairs for edge in name_edges(pair)]
     sources = [Source(f"s{at}", f"http://localhost/{at}", ("{base}",)) for at in range(len(venues))]
     client = httpx.AsyncClient(transport=httpx.MockTransport(respond))
-    observed: Observed = {coin: [] for coin in coins}
+    observed: Observed = {pair: [] for pair in pairs}
     with ExitStack() as patches:
         patches.enter_context(patch.object(observer, "make_client", return_value=client))
         if not scenario.retries:
@@ -186,9 +195,16 @@ async def replay(
         for time_s in range(start_s, start_s + HOUR_S, STEP_S):
             shift_s = time_s - loop.time()
             seen = await asyncio.gather(*(one.observe(pairs, *DEADLINES_S) for one in members))
-            for coin, *prices in zip(coins, *seen, strict=True):
-                observed[coin].append([one.price for one in prices if one.price])
+            for pair, *prices in zip(pairs, *seen, strict=True):
+                observed[pair].append([one.price for one in prices if one.price])
     return observed
+
+
+def run_replay(trades: Trades, coins: list[str], start_s: int, scenario: Scenario) -> Observed:
+    """Run `replay` on a simulated clock."""
+    with asyncio.Runner(loop_factory=SimulatedLoop) as runner:
+        loop: Any = runner.get_loop()
+        return runner.run(replay(loop, trades, coins, start_s, scenario))
 
 
 def measure_excess(medians: list[float], interval_s: int) -> float:
@@ -206,12 +222,10 @@ def report(title: str, trades: Trades, start_s: int, scenarios: tuple[Scenario, 
     limits = "".join(f"{limit // 100:>7}%" for limit in DEVIATIONS_BP)
     print(f"{'lost at maxDeviation':28}{limits}   longest gap   error: median, 99%, largest")
     for scenario in scenarios:
-        with asyncio.Runner(loop_factory=SimulatedLoop) as runner:
-            loop: Any = runner.get_loop()
-            observed = runner.run(replay(loop, trades, list(medians), start_s, scenario))
+        observed = run_replay(trades, list(medians), start_s, scenario)
         by_limit = [
             {
-                coin: [compute_price(one, QUORUM, limit) for one in observed[coin]]
+                coin: [compute_price(one, QUORUM, limit) for one in observed[f"{coin}-USD"]]
                 for coin in medians
             }
             for limit in DEVIATIONS_BP
@@ -239,6 +253,31 @@ def report(title: str, trades: Trades, start_s: int, scenarios: tuple[Scenario, 
     return losses[0]
 
 
+def report_bands(title: str, trades: Trades, start_s: int, scenario: Scenario) -> None:
+    """Print how often a report has a price and both edges, and their confidence over the price."""
+    coins = list(list_medians(trades, start_s))
+    observed = run_replay(trades, coins, start_s, scenario._replace(has_bands=True))
+    for limit in (500, 100):
+        agreed = {
+            pair: [compute_price(one, QUORUM, limit) for one in rounds]
+            for pair, rounds in observed.items()
+        }
+        rounds = [
+            values
+            for pair in (f"{coin}-USD" for coin in coins)
+            for values in zip(*map(agreed.__getitem__, (pair, *name_edges(pair))), strict=True)
+        ]
+        widths = sorted(compute_confidence(*one) / one[0] for one in rounds if all(one))
+        priced, present = statistics.mean(one[0] > 0 for one in rounds), len(widths) / len(rounds)
+        widths = widths or [math.nan]
+        above = statistics.mean(one > CONFIDENCE_MAX for one in widths)
+        shown = (priced, present, widths[len(widths) // 2], widths[len(widths) * 99 // 100], above)
+        print(
+            f"{f'{len(trades)} {title}':20}{scenario.name:12}{limit // 100:12}%"
+            + "".join(f"{one:10.2%}" for one in shown)
+        )
+
+
 def main() -> int:
     """Run the benchmark. Returns 1 if it loses too many prices without any failed request."""
     parser = argparse.ArgumentParser(description=__doc__)
@@ -250,7 +289,9 @@ def main() -> int:
         help="start of the replayed hour (default: the file's last hour, from a multiple of 600)",
     )
     options = parser.parse_args()
-    sets = [("generated", generate_trades(3), 0, SCENARIOS)]
+    crashes = {count: generate_trades(count) for count in (3, 7)}
+    sets = [("generated", crashes[3], 0, SCENARIOS)]
+    banded = []
     if options.file:
         try:
             trades = read_trades(options.file)
@@ -265,9 +306,24 @@ def main() -> int:
         if start_s + HOUR_S > end_s or not list_medians(trades, start_s):
             parser.error(f"{options.file} has no hour of trades from {start_s} s; change --start")
         sets.insert(0, (f"{options.file.name} from {start_s} s", trades, start_s, SCENARIOS))
-    sets.append(("generated", generate_trades(7), 0, SCENARIOS[:3]))
+        first_s = min(times[0] for coins in trades.values() for times, _ in coins.values())
+        if (calm_s := int(first_s) + WARM_UP_S) + HOUR_S <= start_s:
+            banded.append(("recorded, calm", trades, calm_s, SCENARIOS[:1]))
+        banded.append(("recorded, crash", trades, start_s, SCENARIOS[:2]))
+    sets.append(("generated", crashes[7], 0, SCENARIOS[:3]))
+    for count, crash in crashes.items():
+        banded.append(("generated, calm", generate_trades(count, is_calm=True), 0, SCENARIOS[:1]))
+        banded.append(("generated, crash", crash, 0, SCENARIOS[:2]))
     print(f"A round every {STEP_S} s. Gaps and errors are at the default maxDeviation of 1%.")
     lost, *_ = [report(*one) for one in sets]
+    print("\nBands: reports with the price, and with both edges too; confidence over the price")
+    headings = ("price", "band", "median", "99%", f"above {CONFIDENCE_MAX:.0%}")
+    print(
+        f"{'exchanges':20}{'requests':12} maxDeviation" + "".join(f"{one:>10}" for one in headings)
+    )
+    for title, trades, start_s, scenarios in banded:
+        for scenario in scenarios:
+            report_bands(title, trades, start_s, scenario)
     print(
         f"\n{'met' if lost <= LOST_MAX else 'MISSED'}: at most {LOST_MAX:.0%} lost in the first row"
     )

@@ -139,6 +139,72 @@ async def test_never_moves_back_and_recovers_from_a_forgery(
     await expect_price(page, price)
 
 
+@pytest.mark.parametrize("node", [{"band": True, "pairs": 2}], indirect=True)
+async def test_shows_a_band_as_verified_only_if_it_is(node: FakeNode, open_page: OpenPage) -> None:
+    honest, settled = node.proven[0], node.prices[0]["band"]
+    node.prices[1]["band"] = None
+    del node.prices[2]["band"]
+    node.prices[3]["band"] = settled
+    page = await open_page(node.url)
+    shown, verified = page.locator("#price-band"), page.locator("#price-band [data-verified]")
+    await expect_price(page, honest, "Verified in your browser as a current price with its band")
+    band = honest["band"]
+    low, high = float(band["low"]["price"]), float(band["high"]["price"])
+    text = f"Confidence ± {float(band['confidence']):.2f} (0.06 %) Band {low:,.2f} to {high:,.2f}"
+    await expect(verified).to_have_text(text)
+
+    await expect(page.locator("[data-verify]")).to_have_count(12)
+    await expect(page.locator("#prices [data-verified]")).to_have_count(0)
+    await page.locator("#verify-all").dispatch_event("click")
+    await expect_text(page, "#verify-summary", "1 of 12 prices is NOT PROVEN")
+    await expect_text(page, ".proof", "wrong_band")
+    await expect(page.locator("#prices [data-verified]")).to_have_count(9)
+    missing = ["No band in this report", "No band: this node did not send it"]
+    await expect(page.locator("#prices .off")).to_have_text(missing)
+    for row in (0, 1):
+        await page.locator("[data-verify]").nth(row).dispatch_event("click")
+    await expect_text(page, ".proof >> nth=0", f"confidence is ± {settled['confidence']}.")
+    await expect_text(page, ".proof >> nth=1", "in this report. Only the price is proven.")
+
+    without = "Verified in your browser as a current price, against"
+    for changed, verdict, text in (
+        (honest | {"band": None}, without, missing[0]),
+        ({name: one for name, one in honest.items() if name != "band"}, without, missing[1]),
+        (honest | {"band": band | {"confidence": "0.5"}}, "Refused (wrong_band)", "± 0.50"),
+        (honest | {"band": band | {"low": band["high"]}}, "Refused (wrong_band)", "± 1.76"),
+        (honest | {"band": MARKUP}, "Undecided", "Unreadable band"),
+    ):
+        node.proven = [changed]
+        await announce(node, page)
+        await expect_text(page, "#price-band", text)
+        await expect_price(page, honest, verdict)
+        await expect(verified).to_have_count(0)
+    await page.get_by_role("link", name="BTC-USD").press("Enter")
+    await expect(shown).to_be_empty()
+
+    # Each case is the price, the low edge, the high edge and the confidence.
+    cases = {
+        "0.0000123 0.00001228 0.00001231 0.00000002": (
+            "± 0.000000020 (0.16 %) 0.000012280 to 0.000012310"
+        ),
+        "1 0.99999 1.00001 0.00001": "± 0.000010 (<0.01 %) 0.999990 to 1.000010",
+        "2 2 2 0": "± 0.00 (<0.01 %) 2.00 to 2.00",
+        "3000 0.004 9000 6000": "± 6,000.0000 (200.00 %) 0.0040 to 9,000.0000",
+        "98765432109876543 98000000000000001 99000000000000001 765432109876542": (
+            "± 765,432,109,876,542 (0.78 %) 98,000,000,000,000,001 to 99,000,000,000,000,001"
+        ),
+    }
+    drawn = await page.evaluate(
+        """async (cases) => {
+      const { drawBand } = await import("./page/band.js");
+      return cases.map((one) => one.split(" ")).map(([price, low, high, confidence]) =>
+        drawBand({ price }, { low, high, confidence }).textContent.replace(/Confidence|Band/g, ""));
+    }""",
+        list(cases),
+    )
+    assert [" ".join(text.split()) for text in drawn] == list(cases.values())
+
+
 async def test_tells_a_wrong_clock_from_an_old_price(node: FakeNode, open_page: OpenPage) -> None:
     price = node.proven[0]
     page = await open_page(node.url)

@@ -250,6 +250,7 @@ async def test_verifies_price_in_the_browser(node: FakeNode, open_page: OpenPage
         await expect_text(page, ".proof .signed", signature["signer"])
     await expect(button).to_be_focused()
     await expect(button).to_have_text("Proven")
+    await expect(page.locator("main")).not_to_contain_text(re.compile("band", re.IGNORECASE))
 
 
 async def test_verifies_against_the_trusted_epoch_hash(node: FakeNode, open_page: OpenPage) -> None:
@@ -661,6 +662,9 @@ async def raise_alerts(node: FakeNode, page: Page) -> None:
         "a" * 32, "2935.1" + "0" * 12 + "1", ratio=10.0, reason="outlier", detail="x" * 200
     )
     node.history.problems["pairs"] = node.history.problems["candles"] = JSONResponse(None)
+    node.prices[1]["band"] = None
+    for price in (node.proven[0], node.prices[0]):
+        price["band"] |= {"low": {"price": "0." + "0" * 17 + "1"}, "confidence": "9" * 20}
     node.database = False
     node.unproven = 2
     node.problems = {"p" * 60: "x" * 200}
@@ -686,6 +690,7 @@ async def open_crowded_page(node: FakeNode, open_page: OpenPage) -> Page:
     return page
 
 
+@pytest.mark.parametrize("node", [{"band": True}], indirect=True)
 async def test_no_horizontal_overflow(
     node: FakeNode, open_page: OpenPage, expected_errors: list[str]
 ) -> None:
@@ -720,7 +725,7 @@ async def test_no_horizontal_overflow_on_bootstrap_node(
     await expect_no_overflow(page)
 
 
-@MANY_PAIRS
+@pytest.mark.parametrize("node", [{"pairs": 200, "band": True}], indirect=True, ids=["200 pairs"])
 @pytest.mark.parametrize(("theme", "width"), [("light", 1200), ("dark", 360)])
 async def test_axe_finds_no_accessibility_violations(
     node: FakeNode, open_page: OpenPage, theme: str, width: int
@@ -732,6 +737,7 @@ async def test_axe_finds_no_accessibility_violations(
     node.add_source_result("binance", "3035.1", ratio=0.04, reason="stale", detail="90 s old")
     node.prices[1]["price"] = "1.00"
     node.prices[2]["observedAt"] = "unknown"
+    node.prices[3]["band"] = None
     node.history.complete = False
     node.history.gaps = [(1800, 1200)]
     node.history.quotes = {"BTC-USD": {"time": "2027-01-16T09:12:00Z"}}

@@ -28,11 +28,11 @@ from gossip_price.core.handovers import Handover
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import SignedReport, StoredRow, pack_prices
 from gossip_price.formats.price_json import make_epochs, make_price
-from gossip_price.network.bands import find_bands, omit_edges
+from gossip_price.network.bands import compute_confidence, find_bands, name_edges, omit_edges
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from support.api.fake_history import FakeHistory, make_pairs, make_problem
-from support.protocol.networks import START, SampleNetwork, make_network
+from support.protocol.networks import PAIR, START, SampleNetwork, make_network
 
 Json = dict[str, Any]
 
@@ -61,7 +61,8 @@ class FakeNode:
     """A fake of member 0's HTTP API.
 
     `deviations` maps a member index to the bias of its observations: 0.05 is 5% above the market.
-    Only the first of the `pairs` has rounds and signed prices.
+    Only the first of the `pairs` has rounds and signed prices. With `band`, it also has a band,
+    which reaches from 0.05% below the price to 0.06% above.
     """
 
     def __init__(
@@ -69,10 +70,12 @@ class FakeNode:
         members: int = 4,
         *,
         pairs: int = 1,
+        band: bool = False,
         seed: int = 7,
         deviations: Mapping[int, float] = MappingProxyType({}),
     ) -> None:
-        self.network: SampleNetwork = make_network(members, interval=INTERVAL_S, start=AFTERNOON)
+        signed = (PAIR, *name_edges(PAIR)) if band else (PAIR,)
+        self.network = make_network(members, interval=INTERVAL_S, start=AFTERNOON, pairs=signed)
         self.document = self.network.document
         self.addresses = [format_address(address) for address in self.document.addresses]
         self.pair = self.document.pairs[0]
@@ -164,10 +167,11 @@ class FakeNode:
         self, index: int, observations: dict[int, int], members: list[int], *, stored: bool = True
     ) -> Json:
         """Return the API's JSON for the median of `observations`, signed by `members`."""
-        row = _make_row(self.network, index, tuple(observations.items()), tuple(members))
+        row, *edges = _make_rows(self.network, index, tuple(observations.items()), tuple(members))
         report = row.report
         settled_ms = 1000 * (report.round + 2 + SETTLE_S)
         return make_price(row, self.document) | {
+            **({"band": _describe_band(row, *edges)} if edges else {}),
             "observedAt": format_ms(1000 * report.round),
             "storedAt": format_ms(settled_ms + 200) if stored else None,
             "state": "stored" if stored else "settled",
@@ -513,22 +517,35 @@ class FakeNode:
 
 
 @cache  # every test signs the same history
-def _make_row(
+def _make_rows(
     network: SampleNetwork,
     index: int,
     observations: tuple[tuple[int, int], ...],
     members: tuple[int, ...],
-) -> StoredRow:
-    prices = (_find_median(price for _, price in observations),)
+) -> tuple[StoredRow, ...]:
+    def widen(price: int) -> tuple[int, ...]:
+        """Return the price and any edges in the document's order: the high one is first."""
+        prices = (price, price + price * 6 // 10_000, price - price * 5 // 10_000)
+        return prices[: len(network.document.pairs)]
+
+    prices = widen(_find_median(price for _, price in observations))
     report = network.report(index, prices=prices)
     signed = SignedReport(
         report,
         pack_prices(prices),
         tuple(network.sign(report, member) for member in members),
-        tuple(network.observation(member, index, price) for member, price in observations),
+        tuple(network.observation(one, index, prices=widen(price)) for one, price in observations),
     )
-    (row,) = network.rows(signed)
-    return row
+    return network.rows(signed)
+
+
+def _describe_band(row: StoredRow, high: StoredRow, low: StoredRow) -> Json:
+    edges = {
+        side: {"price": format_price(edge.price), "proof": [f"0x{one.hex()}" for one in edge.proof]}
+        for side, edge in (("low", low), ("high", high))
+    }
+    confidence = compute_confidence(row.price, low.price, high.price)
+    return edges | {"confidence": format_price(confidence)}
 
 
 def _find_median(prices: Iterable[int]) -> int:

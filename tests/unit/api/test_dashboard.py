@@ -115,6 +115,7 @@ def test_first_visit_stays_within_size_budget() -> None:
     }
     later = ("vendor/noble", "verify", "current.js", "proof.js")
     verifier = sum(size for path, size in sizes.items() if path.startswith(later))
+    verifier -= sizes["verify-bands.js"]  # the page imports it from the start
     assert sum(sizes.values()) - verifier < 147_000
     assert verifier < 130_000
     assert all(

@@ -14,7 +14,8 @@ const EPOCH_CHANGE_MS = 30_000;
 
 /**
  * A verdict is {kind, text, isSigned}. `isSigned` means that a trusted quorum signed the price for
- * a round of its own epoch that has begun. Only `current` means that the price is valid now.
+ * a round of its own epoch that has begun. Only `current` means that the price is valid now,
+ * and only it has the verifier's `band`.
  */
 const makeVerdict = (kind, text, isSigned = false) => ({ kind, text, isSigned });
 const makeUnchecked = (detail) => makeVerdict("unchecked", `Not checked: ${detail}.`);
@@ -65,9 +66,9 @@ function findTrust(state, { report, document }, trusted) {
 
 function checkAt(price, trust, nowMs) {
   try {
-    verifyCurrentPrice(price, trust.hashes, trust.epochs, { now: nowMs });
-    const text = `Verified in your browser as a current price, against ${trust.source}.`;
-    return makeVerdict("current", text, true);
+    const { band } = verifyCurrentPrice(price, trust.hashes, trust.epochs, { now: nowMs });
+    const text = `Verified in your browser as a current price${band ? " with its band" : ""}, against ${trust.source}.`;
+    return { ...makeVerdict("current", text, true), band };
   } catch (error) {
     if (error instanceof Undecided)
       return makeVerdict("undecided", `Undecided: ${error.message}.`);

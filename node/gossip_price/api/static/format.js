@@ -35,6 +35,12 @@ export function formatShortPrice(text) {
   return `${groupDigits(whole)}.${fraction}`;
 }
 
+/** Return a function that formats decimal strings with enough decimals to show `smallest`. */
+export function makeFormatter(smallest) {
+  const digits = smallest < 1000 ? Math.min(18, Math.max(2, 1 - Math.floor(Math.log10(smallest)))) : 0;
+  return new Intl.NumberFormat("en", { minimumFractionDigits: digits, maximumFractionDigits: digits }).format;
+}
+
 /** Parse a decimal string into an exact BigInt in units of 10^-18. */
 export function parseUnits(text) {
   const [whole, part = ""] = text.split(".");

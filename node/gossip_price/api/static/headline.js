@@ -1,5 +1,6 @@
 // The page header, and the latest price with its age, signers and verdict.
 
+import { drawBand } from "./band.js";
 import { drawIfChanged, find, make, makeIcon, setText } from "./dom.js";
 import { formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
 import { getNow, analyzeObservations } from "./model.js";
@@ -31,6 +32,9 @@ export function drawHeadline(state) {
       make("span", { class: "unit" }, quote),
     ];
   });
+  drawIfChanged(find("price-band"), [newest?.id, newest?.price, { band: newest?.band }, verdict?.band], () =>
+    [newest && drawBand(newest, verdict?.band)].filter(Boolean),
+  );
   drawVerdict(verdict);
   if (newest === null) {
     document.title = "gossip-price";

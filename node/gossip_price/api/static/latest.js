@@ -5,7 +5,7 @@
 
 import { ApiProblem, fetchJson, importWithRetry } from "./connection.js";
 import { findQuotable, getNow } from "./model.js";
-import { hasEpoch, loadVerifier, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
+import { hasEpoch, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 
 const STATES = ["proven", "settled", "stored"];
 /** Interval for verifying an unchanged price again, because it ages and its epoch can end. */
@@ -101,7 +101,8 @@ function hasMissedRounds({ rounds }, { report }) {
 
 function startLoading(state) {
   check = () => CHECKING;
-  Promise.all([importWithRetry(() => import("./current.js")), loadVerifier()])
+  // All at once, which is faster and lets the user verify prices while the node is unreachable.
+  importWithRetry(() => Promise.all([import("./current.js"), import("./proof.js"), import("./verify.js")]))
     .then(
       ([module]) => (check = module.checkCurrent),
       () => (check = () => NO_VERIFIER),

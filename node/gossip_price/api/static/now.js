@@ -207,7 +207,7 @@ function drawPreviousRounds(state, rounds, now) {
           { class: "lane", "data-state": round.state },
           make("span", { class: "lane-time" }, formatTime(1000 * round.round, now)),
           make("span", { class: "lane-status" }, text),
-          make("span", { class: "lane-price" }, leading?.price ? formatPrice(leading.price) : "", makeJump(jump)),
+          make("span", {}, leading?.price ? formatPrice(leading.price) : "", makeJump(jump)),
           make("div", { class: "meter small", "aria-hidden": "true" }, make("i")),
         ),
       ),

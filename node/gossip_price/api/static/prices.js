@@ -1,10 +1,11 @@
 // The table of settled prices, which the user can verify as history: age does not matter here.
 
+import { drawBand } from "./band.js";
 import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
 import { formatPrice, formatTime, shorten } from "./format.js";
 import { findJump, getNow, getVerdict } from "./model.js";
-import { hasEpoch, lacksTrusted, loadVerifier, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
+import { hasEpoch, lacksTrusted, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 
 const COLUMNS = ["Round", "Price", "Signatures", "State", "ID", "Proof"];
 export const INITIAL_ROWS = 12;
@@ -27,7 +28,7 @@ function describeOutcome({ proven, reason, isUndecided }) {
 
 let body = null;
 /** See proof.js. Null until the first verification. */
-let drawEvidence = null;
+let proof = null;
 
 /** Validate the trusted hash field and discard the results that relied on its previous value. */
 export function onTrustedHashInput(state) {
@@ -56,8 +57,8 @@ export function drawPrices(state, count) {
   const wanted = [];
   for (const [at, price] of state.prices.slice(0, count).entries()) {
     const jump = findJump(state, price.price, state.prices[at + 1]?.price);
-    const row = drawRow(state, price, jump, kept.get(price.id));
     const verdict = getVerdict(state, price);
+    const row = drawRow(state, price, jump, verdict?.band, kept.get(price.id));
     updateButton(row, verdict);
     wanted.push(row);
     if (verdict?.open)
@@ -67,7 +68,6 @@ export function drawPrices(state, count) {
     if (body.children[at] !== row) body.insertBefore(row, body.children[at] ?? null);
   });
   while (body.children.length > wanted.length) body.lastElementChild.remove();
-  find("prices").classList.toggle("empty", wanted.length === 0);
 }
 
 function drawProofIfChanged(before, verdict) {
@@ -80,13 +80,13 @@ function drawProofIfChanged(before, verdict) {
 }
 
 /** Update or create a price's row. The button is reused so that a click in progress is not lost. */
-function drawRow(state, price, jump, before) {
-  const text = JSON.stringify([price, jump]);
+function drawRow(state, price, jump, band, before) {
+  const text = JSON.stringify([price, jump, band]);
   const row = before ?? makeRow(state, price.id);
   if (row.shown === text) return row;
   const actionCell = row.lastElementChild;
   while (row.firstElementChild !== actionCell) row.firstElementChild.remove();
-  actionCell.before(...drawCells(state, price, jump));
+  actionCell.before(...drawCells(state, price, jump, band));
   row.shown = text;
   return row;
 }
@@ -98,7 +98,7 @@ function makeRow(state, id) {
   return make("tr", { role: "row", "data-key": id }, cell);
 }
 
-function drawCells(state, price, jump) {
+function drawCells(state, price, jump, band) {
   const [round, amount, signatures, at, id] = COLUMNS;
   return [
     makeCell(
@@ -106,7 +106,7 @@ function drawCells(state, price, jump) {
       make("time", { datetime: price.time }, formatTime(Date.parse(price.time), getNow(state))),
       { class: "number when" },
     ),
-    makeCell(amount, [formatPrice(price.price), makeJump(jump)], { class: "number amount", title: price.price }),
+    makeCell(amount, [formatPrice(price.price), makeJump(jump), drawBand(price, band)], { class: "number amount", title: price.price }),
     makeCell(signatures, `${price.signatures.length} of ${price.document?.members.length ?? "?"}`, {
       class: "number count",
     }),
@@ -153,10 +153,8 @@ async function checkDisplayedPrice(state, id) {
 
 async function checkPrice(state, price) {
   const skip = (detail) => ({ proven: false, reason: NOT_CHECKED, detail });
-  let verifyPrice, Undecided;
   try {
-    const modules = [loadVerifier(), importWithRetry(() => import("./proof.js"))];
-    [{ verifyPrice, Undecided }, { drawEvidence }] = await Promise.all(modules);
+    proof = await importWithRetry(() => import("./proof.js"));
   } catch {
     return skip(OBSTACLES.verifier);
   }
@@ -168,24 +166,15 @@ async function checkPrice(state, price) {
     return skip(OBSTACLES.epochs(error.message));
   }
   if (lacksTrusted(state, trusted)) return skip(OBSTACLES.epochs(state.epochsProblem));
-  try {
-    const isDirectlyTrusted = trusted.includes(price.report.epoch);
-    return { proven: true, isDirectlyTrusted, ...verifyPrice(price, trusted, state.epochs) };
-  } catch (error) {
-    const isUndecided = error instanceof Undecided;
-    return { proven: false, isUndecided, reason: error.reason, detail: error.message };
-  }
+  return proof.verifySettled(price, trusted, state.epochs);
 }
 
 /** Verify all displayed prices in small batches, so that the page stays responsive. */
 export async function verifyAll(state, count) {
   const shown = state.prices.slice(0, count);
   const text = find("trusted").value;
-  const trusted = readTrusted() ?? [];
   const startMs = performance.now();
-  let unproven = 0;
-  let undecided = 0;
-  let signatures = 0;
+  const verdicts = [];
   for (const [at, price] of shown.entries()) {
     const verdict = await checkDisplayedPrice(state, price.id);
     if (verdict === null) {
@@ -199,36 +188,15 @@ export async function verifyAll(state, count) {
       return;
     }
     state.verdicts.set(price.id, { ...verdict, open: !verdict.proven });
-    if (verdict.proven) signatures += verdict.signers.length;
-    else if (verdict.isUndecided) undecided += 1;
-    else unproven += 1;
+    verdicts.push(verdict);
     if (at % 4 === 3) {
       state.redraw();
       summarize(`Checked ${at + 1} of ${shown.length}…`, null);
       await new Promise((resolve) => setTimeout(resolve));
     }
   }
-  const elapsedS = ((performance.now() - startMs) / 1000).toFixed(1);
-  const hashes = [...new Set(shown.map((one) => one.report.epoch))];
-  if (unproven + undecided > 0) {
-    const describe = (count, text) =>
-      count === 0 ? "" : `${count} of ${shown.length} prices ${count === 1 ? "is" : "are"} ${text}. `;
-    summarize(
-      `${describe(unproven, "NOT PROVEN")}${describe(undecided, "undecided and may be valid")}See the reasons below.`,
-      unproven > 0 ? false : null,
-    );
-  } else if (shown.length === 0) {
-    summarize("No prices to verify yet.", null);
-  } else {
-    const trust =
-      trusted.length > 0
-        ? "against your trusted epoch hash"
-        : `against epoch hash ${hashes.map(shorten).join(", ")}, supplied by this node`;
-    summarize(
-      `All ${shown.length} prices are proven ${trust} (${signatures} signatures checked in ${elapsedS} s).`,
-      true,
-    );
-  }
+  if (shown.length === 0) summarize("No prices to verify yet.", null);
+  else summarize(...proof.describeTotals(verdicts, performance.now() - startMs));
   state.redraw();
 }
 
@@ -250,21 +218,8 @@ function summarize(text, good) {
 
 function drawProof(verdict) {
   const { title, icon, good } = describeOutcome(verdict);
-  const cell = make("td", {
-    role: "cell",
-    colspan: String(COLUMNS.length),
-    class: "proof",
-    "data-good": good,
-  });
-  cell.append(make("p", { class: "outcome" }, makeIcon(icon), title));
-  if (verdict.proven) {
-    cell.append(drawEvidence(verdict));
-  } else if (verdict.reason === NOT_CHECKED) {
-    cell.append(make("p", {}, `${verdict.detail}.`));
-  } else {
-    cell.append(make("p", {}, make("code", {}, verdict.reason), `: ${verdict.detail}`));
-    if (verdict.isUndecided)
-      cell.append(make("p", {}, "The price may be valid, but this data is not enough to check it."));
-  }
+  const details = verdict.reason === NOT_CHECKED ? [make("p", {}, `${verdict.detail}.`)] : proof.drawDetails(verdict);
+  const attributes = { role: "cell", colspan: COLUMNS.length, class: "proof", "data-good": good };
+  const cell = make("td", attributes, make("p", { class: "outcome" }, makeIcon(icon), title), ...details);
   return make("tr", { role: "row", class: "proof-row" }, cell);
 }

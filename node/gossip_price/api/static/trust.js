@@ -1,6 +1,6 @@
-// What verification in the browser needs: the verifier, the user's trusted hashes and the epochs.
+// What verification in the browser needs: the user's trusted hashes and the epochs.
 
-import { fetchJson, importWithRetry } from "./connection.js";
+import { fetchJson } from "./connection.js";
 import { find } from "./dom.js";
 
 const HASH = /^0x[0-9a-f]{64}$/;
@@ -11,17 +11,6 @@ export const OBSTACLES = {
   hash: "the trusted epoch hash is not 0x and 64 hex digits; correct it or clear the field",
   epochs: (problem) => `cannot load the epoch list: ${problem}`,
 };
-
-let verifier = null;
-
-/** Import verify.js. It is large, so it loads after the first price is shown. */
-export function loadVerifier() {
-  verifier ??= importWithRetry(() => import("./verify.js"));
-  verifier.catch(() => {
-    verifier = null;
-  });
-  return verifier;
-}
 
 /**
  * Return the trusted hashes: an empty list if the field is empty, or null if it is malformed.

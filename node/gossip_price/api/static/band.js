@@ -1,0 +1,30 @@
+// A price's confidence and band, as shown beside it.
+
+import { make } from "./dom.js";
+import { formatSpread, makeFormatter } from "./format.js";
+import { findBands } from "./verify-bands.js";
+
+/** Say why a price lacks its pair's band. Returns null if it has one, or the pair has none. */
+export function explainMissingBand({ pair, band, document }) {
+  if (band || !findBands(document?.pairs ?? []).has(pair)) return null;
+  return band === null ? "No band in this report" : "No band: this node did not send it";
+}
+
+/** Return a price's band, or null if its pair has none. `verified` is the verifier's result. */
+export function drawBand(price, verified) {
+  const warn = (text) => text && make("p", { class: "band-values off" }, text);
+  if (!verified && !price.band) return warn(explainMissingBand(price));
+  const { band } = price;
+  const { low, high, confidence } = verified ?? { ...band, low: band.low?.price, high: band.high?.price };
+  if (![low, high, confidence].every((one) => one >= 0)) return warn("Unreadable band");
+  const format = makeFormatter(Math.min(low, Number(confidence) || low));
+  const ratio = confidence / price.price;
+  const percent = ratio < 1e-4 ? `<${formatSpread(1e-4)}` : formatSpread(ratio);
+  const draw = (label, title, text) => make("span", { title }, make("span", {}, label), make("b", {}, text), " ");
+  return make(
+    "p",
+    { class: "band-values", "data-verified": Boolean(verified) },
+    draw("Confidence ", confidence, `±\u00a0${format(confidence)} (${percent})`),
+    draw("Band ", `${low} to ${high}`, `${format(low)} to ${format(high)}`),
+  );
+}

@@ -65,6 +65,7 @@ from gossip_price.network.quantities import MIB, parse_quantity
 from gossip_price.network.signer_uri import ADDRESS_FORM, SignerUri, SignerUriError
 from gossip_price.network.source_mapping import parse_sources
 from gossip_price.network.sources import MAX_AGE_S, Source
+from gossip_price.network.spec_serving import PythFeeds
 from gossip_price.network.spec_transport import TransportName
 from gossip_price.network.spec_values import SOURCES_MAX, DerivedPairs, check_proxy
 from gossip_price.network.strict_yaml import load_mapping
@@ -463,6 +464,12 @@ class Settings(SourceSettings):
         default=api_limits.STREAMS_DEFAULT,
         alias="GP_MAXSTREAMS",
         description="Most price streams that the node keeps open.",
+    )
+    pyth_feeds: Annotated[PythFeeds, List] = Field(
+        default=(),
+        alias="GP_PYTH_FEEDS",
+        description="Comma-separated `PAIR[:DECIMALS][=ID]` entries that replace the default"
+        " decimals (8) and feed ID of pairs in the [Hermes routes](api.md#hermes).",
     )
     access: Access = Field(
         default=Access.PRIVATE,

@@ -11,6 +11,7 @@ from gossip_price.api.routes import (
 )
 from gossip_price.api.routes_bootstrap import make_absent_routes
 from gossip_price.api.routes_events import make_event_routes
+from gossip_price.api.routes_hermes import make_hermes_routes
 from gossip_price.api.routes_network import NetworkPage, make_network_routes
 from gossip_price.api.routes_prices import make_price_routes
 from gossip_price.api.routes_rounds import make_round_routes
@@ -28,6 +29,7 @@ __all__ = [
     "make_app",
     "make_docs_routes",
     "make_event_routes",
+    "make_hermes_routes",
     "make_metrics_routes",
     "make_network_routes",
     "make_page_routes",

@@ -38,7 +38,7 @@ REQUESTS_MAX: Final = 384
 CLIENT_REQUESTS_MAX: Final = 256
 #: Price streams have their own slots, so that all of them can reconnect at once. These spare ones
 #: let further requests reach the route, which refuses them with 503.
-_PRICE_STREAM: Final = "/api/v1/prices/stream"
+_PRICE_STREAMS: Final = frozenset({"/api/v1/prices/stream", "/hermes/v2/updates/price/stream"})
 _SPARE_STREAMS: Final = 64
 #: A request that has taken this long is expensive. The limits on those bound latency and memory.
 EXPENSIVE_S: Final = 0.05
@@ -149,7 +149,7 @@ class Pacing:
                     self._requests.release(request)
             await send(message)
 
-        slots = self._streams if scope["path"] == _PRICE_STREAM else self._requests
+        slots = self._streams if scope["path"] in _PRICE_STREAMS else self._requests
         if not is_monitoring and not slots.take(request):
             detail = "too many requests are in progress; retry later, with fewer at a time"
             detail += explain_ignored_proxy(scope)

@@ -19,6 +19,9 @@ from gossip_price.network.document import INTEGER_MAX
 _CURSOR: Final = re.compile(r"([0-9]{1,16})-([0-9a-f]{64})")
 _COUNT: Final = re.compile(r"[0-9]{1,9}")
 _SECONDS: Final = re.compile(r"[0-9]{1,10}(\.[0-9]{1,20})?")
+_FEED_IDS: Final = re.compile(r"ids\[[0-9]*\]")
+_FEED_ID: Final = re.compile(r"(?:0[xX])?([0-9a-fA-F]{64})")
+_UNIX_TIME: Final = re.compile(r"[0-9]{1,15}")
 _PAIRS_SHOWN: Final = 20
 TIME_FORMAT: Final = "RFC 3339 with a time zone, such as 2026-11-25T17:00:00Z (encode + as %2B)"
 
@@ -26,18 +29,27 @@ TIME_FORMAT: Final = "RFC 3339 with a time zone, such as 2026-11-25T17:00:00Z (e
 class Parameters:
     """The query parameters of a request. Only names in `known` are accepted, each at most once.
 
-    The constructor and all getters raise ProblemError with status 400 for invalid input.
+    With `ignores_others`, other names are no error. The constructor and all getters raise
+    ProblemError with status 400 for invalid input.
     """
 
-    def __init__(self, request: Request, known: Collection[str]) -> None:
+    def __init__(
+        self, request: Request, known: Collection[str], *, ignores_others: bool = False
+    ) -> None:
         self._values: dict[str, str] = {}
         for name, value in request.query_params.multi_items():
             if name not in known:
+                if ignores_others:
+                    continue
                 allowed = ", ".join(known) or "none"
                 raise _make_error(name, "unknown parameter", f"supported parameters: {allowed}")
             if name in self._values:
                 raise _make_error(name, "repeated parameter", "specify it only once")
             self._values[name] = value
+
+    def get_text(self, name: str) -> str | None:
+        """Return a parameter, or None if it is omitted."""
+        return self._values.get(name)
 
     def get_pair(self, pairs: Collection[str]) -> str | None:
         """Return the `pair` parameter, which must be one of `pairs`, or None if it is omitted."""
@@ -53,11 +65,11 @@ class Parameters:
             raise _make_pair_error("missing parameter", pairs)
         return pair
 
-    def get_pairs(self, pairs: Collection[str], default: Collection[str]) -> list[str]:
-        """Return the comma-separated `pairs` in the `pair` parameter, or `default` if omitted."""
+    def get_pairs(self, pairs: Collection[str]) -> list[str] | None:
+        """Return the comma-separated `pairs` in the `pair` parameter, or None if it is omitted."""
         text = self._values.get("pair")
         if text is None:
-            return list(default)
+            return None
         named = list(dict.fromkeys(text.split(",")))
         for pair in named:
             if pair not in pairs:
@@ -145,6 +157,28 @@ def get_id(request: Request) -> bytes:
     except ValueError:
         fix = "expected 0x and 64 hex digits in lower case"
         raise _make_error("id", _quote(text), fix) from None
+
+
+def get_feed_ids(request: Request, count_max: int) -> list[bytes]:
+    """Return the distinct values of Hermes' repeated `ids[]` parameter. Raises ProblemError."""
+    texts = [text for name, text in request.query_params.multi_items() if _FEED_IDS.fullmatch(name)]
+    if not 1 <= len(texts) <= count_max:
+        fix = f"expected 1 to {count_max} feeds, as in ids[]=ID&ids[]=ID"
+        raise _make_error("ids[]", f"{len(texts)} values", fix)
+    ids = {}
+    for text in texts:
+        if (match := _FEED_ID.fullmatch(text)) is None:
+            raise _make_error("ids[]", _quote(text), "expected 64 hex digits, with or without 0x")
+        ids[bytes.fromhex(match[1])] = None
+    return list(ids)
+
+
+def get_unix_time(request: Request) -> int:
+    """Return the time in the request path. Raises ProblemError if it is malformed."""
+    text = request.path_params["time"]
+    if _UNIX_TIME.fullmatch(text) is None:
+        raise _make_error("time", _quote(text), "expected Unix seconds, such as 1797611230")
+    return int(text)
 
 
 def format_pairs(pairs: Collection[str]) -> str:

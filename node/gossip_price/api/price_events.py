@@ -61,8 +61,9 @@ class SharedEvents:
             kept = _ReportEvents(report)
             if self._kept is None or report.number >= self._kept.report.number:
                 self._kept = kept
-        key = (options.is_brief, options.has_calldata, *pairs)
-        return kept.events.get(key) or await kept.add(key, pairs, options)
+        key = (options.is_brief, options.has_calldata, options.hermes, *pairs)
+        event = kept.events.get(key)
+        return await kept.add(key, pairs, options) if event is None else event
 
 
 class _ReportEvents:
@@ -79,6 +80,9 @@ class _ReportEvents:
         self, key: tuple[object, ...], pairs: Sequence[str], options: PriceOptions
     ) -> bytes:
         """Encode an event, and keep it under `key` if there is room."""
+        prices = map(self.report.make_price, pairs)
+        if options.hermes:
+            return self._keep(key, await options.hermes.encode(prices, is_event=True))
         encoded = []
         for pair in pairs:
             if (parts := self._prices.get((pair, options.is_brief))) is None:
@@ -87,7 +91,9 @@ class _ReportEvents:
             encoded.append(parts)
         if key in self.events:  # Another task was faster.
             return self.events[key]
-        data = encode_event(encoded, map(self.report.make_price, pairs), options)
+        return self._keep(key, encode_event(encoded, prices, options))
+
+    def _keep(self, key: tuple[object, ...], data: bytes) -> bytes:
         if self._event_bytes < SHARED_BYTES_MAX:
             self.events[key] = data
             self._event_bytes += len(data)

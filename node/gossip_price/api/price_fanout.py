@@ -132,6 +132,8 @@ class Fanout:
         (report, pairs), options = subscriber.due[0], subscriber.options
         if options.max_age_s and options.is_too_old(report.round, self._proven.wall_ms()):
             return b""
+        if options.hermes and self._proven.has_ended(report.document):
+            return b""
         return await self._events.encode(report, pairs, options)
 
 

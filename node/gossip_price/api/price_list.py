@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from gossip_price.api.cacheable import JsonBody, make_body
+from gossip_price.api.hermes_updates import UpdateFormat
 from gossip_price.api.parameters import Parameters
 from gossip_price.core.proof import format_price
 from gossip_price.core.types import Report
@@ -25,11 +26,15 @@ CALL_PRICES_MAX: Final = 100
 
 
 class PriceOptions(NamedTuple):
-    """The parameters that the latest prices and the price stream have in common."""
+    """The parameters that the latest prices and the price stream have in common.
+
+    A stream with `hermes` has events in that format, and none of an epoch that has ended.
+    """
 
     has_calldata: bool
     is_brief: bool
-    max_age_s: float | None
+    max_age_s: float | None = None
+    hermes: UpdateFormat | None = None
 
     def is_too_old(self, round_: int, now_ms: int) -> bool:
         """Return whether a round started more than `max_age_s` ago."""

@@ -32,7 +32,7 @@ CLIENTS_MAX: Final = 4_096
 
 #: Longer than any address. A proxy can forward arbitrary text in place of one.
 _HOST_CHARS_MAX: Final = 64
-_PREFIX: Final = "/api/v1/"
+_PREFIXES: Final = ("/api/v1/", "/hermes/")
 #: The operator polls this route and needs a response even during a flood from its address.
 _EXEMPT: Final = frozenset({"/api/v1/status"})
 
@@ -70,7 +70,7 @@ class RateLimit:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one request."""
         app = self._app
-        if scope["path"].startswith(_PREFIX) and scope["path"] not in _EXEMPT:
+        if scope["path"].startswith(_PREFIXES) and scope["path"] not in _EXEMPT:
             bucket = self._limiter.get(find_client(scope))
             if not bucket.take(1):
                 retry_s = max(1, math.ceil(bucket.get_delay_s(1)))

@@ -104,8 +104,9 @@ def make_app(
             CORSMiddleware,
             allow_origins=cors_origins,
             allow_methods=("GET", "HEAD"),
-            # Event stream clients that are built on fetch() send the first two.
-            allow_headers=("Last-Event-ID", "Cache-Control", "If-None-Match"),
+            # Event stream clients that are built on fetch() send the first two, and a Hermes client
+            # that still has Pyth's API key sends the last, which is ignored.
+            allow_headers=("Last-Event-ID", "Cache-Control", "If-None-Match", "Authorization"),
             expose_headers=("Retry-After", "ETag"),
         )
         # CORS wraps the limits so that cross-origin pages can read 429 responses.

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+from typing import Any, TypeVar
 
 from starlette.requests import Request
 from starlette.types import Receive, Scope, Send
@@ -30,6 +32,7 @@ from gossip_price.readmodel.archive import (
 
 #: Prices, each with the parts of its JSON.
 _Encoded = list[tuple[FoundPrice, Sequence[bytes]]]
+_T = TypeVar("_T")
 
 
 class PriceStream:
@@ -40,15 +43,13 @@ class PriceStream:
         self._proven = archive.proven
         self._fanout = Fanout(archive.proven, lambda: len(archive.get_documents()[-1].listed_pairs))
         #: The searches in progress, at most one per subscriber.
-        self._searches: dict[tuple[object, ...], asyncio.Task[_Encoded]] = {}
+        self._searches: dict[tuple[object, ...], asyncio.Task[Any]] = {}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Stream prices until the client disconnects or the node shuts down."""
         request, proven = Request(scope), self._proven
-        parameters = Parameters(request, ("pair", "encoding", "maxAge", "brief"))
-        listed = self._archive.list_pairs(has_edges=False)
-        pairs = parameters.get_pairs(self._archive.list_pairs(), listed)
-        options = read_price_options(parameters)
+        named, options = self._read_request(request)
+        pairs = list(self._archive.list_pairs(has_edges=False)) if named is None else named
         if request.method == "HEAD":
             await send_head(send)
             return
@@ -62,11 +63,15 @@ class PriceStream:
             async with open_stream(scope, receive, send, wakeup) as stream:
                 await stream.write(f"{RETRY_FIELD}\n".encode())
                 subscriber = await self._send_current(scope, stream, pairs, options)
-                named = pairs if "pair" in request.query_params else None
                 await self._fanout.follow(scope, subscriber, named)
                 await stream.write(b"", is_last=True)
         finally:
             proven.leave(wakeup)
+
+    def _read_request(self, request: Request) -> tuple[list[str] | None, PriceOptions]:
+        """Return the pairs that a request names, if any, and its options. Raises ProblemError."""
+        parameters = Parameters(request, ("pair", "encoding", "maxAge", "brief"))
+        return parameters.get_pairs(self._archive.list_pairs()), read_price_options(parameters)
 
     async def _send_current(
         self, scope: Scope, stream: Stream, pairs: list[str], options: PriceOptions
@@ -83,30 +88,37 @@ class PriceStream:
         await self._fanout.send_due(subscriber)
         others = [pair for pair in pairs if pair not in ranks]
         if others and not self._fanout.is_over(stream):
-            found = await self._share_search(scope, others, is_brief=options.is_brief)
+            search = partial(self._search, others, is_brief=options.is_brief)
+            found = await self._share(scope, (options.is_brief, *others), search)
             searched = {price.row.pair: price.rank for price, _ in found}
             subscriber.position = Position(number, ranks | searched)
             await self._send_found(stream, found, options)
         return subscriber
 
-    async def _share_search(self, scope: Scope, pairs: list[str], *, is_brief: bool) -> _Encoded:
-        """Search once for the streams that open together, as all do after a restart."""
-        key = (self._proven.number, is_brief, *pairs)
+    async def _search(self, pairs: list[str], *, is_brief: bool) -> _Encoded:
+        search, found = ProvenSearch(self._archive, pairs), []
+        await search.run()
+        for price in search.prices.values():
+            found.append((price, encode_price(price, is_brief=is_brief)))
+            await asyncio.sleep(0)
+        return found
 
-        async def run() -> _Encoded:
-            search, found = ProvenSearch(self._archive, pairs), []
+    async def _share(
+        self, scope: Scope, key: tuple[object, ...], search: Callable[[], Awaitable[_T]]
+    ) -> _T:
+        """Search once for the streams that open together, as all do after a restart."""
+        key = (self._proven.number, *key)
+
+        async def run() -> _T:
             try:
-                await search.run()
-                for price in search.prices.values():
-                    found.append((price, encode_price(price, is_brief=is_brief)))
-                    await asyncio.sleep(0)
+                return await search()
             finally:
                 del self._searches[key]
-            return found
 
         if key not in self._searches:
             self._searches[key] = start_paced(scope, run)
-        return await asyncio.shield(self._searches[key])
+        task: asyncio.Task[_T] = self._searches[key]
+        return await asyncio.shield(task)
 
     async def _send_found(self, stream: Stream, found: _Encoded, options: PriceOptions) -> None:
         now_ms, documents = self._proven.wall_ms(), self._archive.get_documents()

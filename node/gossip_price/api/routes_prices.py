@@ -78,7 +78,7 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
             try:
                 page = await archive.read_page(pair, before, begin, limit, has_edges=has_future)
             except OlderUnavailableError as error:
-                raise _make_unavailable_error(error) from error
+                raise make_database_error(error) from error
             rest: dict[str, Any] = {"next": None if page.next is None else format_cursor(page.next)}
             if page.unproven:
                 rest["unproven"] = page.unproven
@@ -104,7 +104,7 @@ def _make_latest_route(archive: Archive) -> Route:
 
     async def latest(request: Request) -> Response:
         parameters = Parameters(request, ("pair", "encoding", "state", "maxAge", "brief"))
-        pairs = parameters.get_pairs(archive.list_pairs(), archive.list_pairs(has_edges=False))
+        pairs = parameters.get_pairs(archive.list_pairs()) or [*archive.list_pairs(has_edges=False)]
         options = read_price_options(parameters)
         is_proven = _asks_for_proven(parameters)
         now_ms = archive.proven.wall_ms()
@@ -132,10 +132,8 @@ def _make_price_route(archive: Archive) -> Route:
         try:
             if found is None or not found.is_proven():
                 found = await archive.find(id_)
-        except OlderUnavailableError as error:
-            raise _make_unavailable_error(error) from error
-        except InvalidRowError as error:
-            raise _make_invalid_row_error(error) from error
+        except (OlderUnavailableError, InvalidRowError) as error:
+            raise make_database_error(error) from error
         if found is not None:
             body = await encode_body({**describe_price(found), "verified": True})
             return await respond(request, body, _choose_lifetime(found))
@@ -154,10 +152,8 @@ def _make_price_at_route(archive: Archive) -> Route:
         time_s = parameters.require_time("time")
         try:
             found = await archive.find_before(pair, max(0, time_s + 1))
-        except OlderUnavailableError as error:
-            raise _make_unavailable_error(error) from error
-        except InvalidRowError as error:
-            raise _make_invalid_row_error(error) from error
+        except (OlderUnavailableError, InvalidRowError) as error:
+            raise make_database_error(error) from error
         if found is None:
             when = format_s(time_s) or "that time"
             problem = f"{pair} has no settled price at or before {when}"
@@ -206,7 +202,7 @@ async def _find_latest(
             detail = f"no recent price of {format_pairs(pairs)}, and the database is unavailable"
             raise ProblemError(503, f"{detail}: {search.error}", headers={"retry-after": RETRY_S})
         if search.error is not None:
-            raise _make_invalid_row_error(search.error)
+            raise make_database_error(search.error)
         progress = "been proven" if is_proven else "settled"
         raise ProblemError(404, f"no price of {format_pairs(pairs)} has {progress} yet")
     prices, missing, size, now_ms = [], [], 0, archive.proven.wall_ms()
@@ -228,9 +224,8 @@ async def _find_latest(
     return prices, missing
 
 
-def _make_invalid_row_error(error: InvalidRowError) -> ProblemError:
-    return ProblemError(502, f"a database row failed verification: {error}")
-
-
-def _make_unavailable_error(error: OlderUnavailableError) -> ProblemError:
+def make_database_error(error: Exception) -> ProblemError:
+    """Return the response for an invalid row, or else for a database that is unavailable."""
+    if isinstance(error, InvalidRowError):
+        return ProblemError(502, f"a database row failed verification: {error}")
     return ProblemError(503, str(error), headers={"retry-after": RETRY_S})

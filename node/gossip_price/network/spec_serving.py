@@ -14,8 +14,10 @@ from gossip_price.network.api_limits import (
     TRUSTED_PROXIES_MAX,
     check_trusted_proxy,
 )
+from gossip_price.network.document import PAIR_PATTERN
 from gossip_price.network.pod_values import EgressRule
 from gossip_price.network.problems import Problem
+from gossip_price.network.pyth_feeds import parse_pyth_feeds
 from gossip_price.network.spec_pods import SpreadPart
 from gossip_price.network.spec_values import Listed, Name, Part, Text
 
@@ -30,10 +32,27 @@ _Proxy = Annotated[
     Field(pattern=r"^[0-9a-fA-F:.]+(/[0-9]{1,3})?$", max_length=49),
     AfterValidator(check_trusted_proxy),
 ]
+#: This many entries fit in an environment variable, which Linux limits to 128 KiB.
+PYTH_FEEDS_MAX: Final = 1024
+
+
+def _check_pyth_feeds(texts: tuple[str, ...]) -> tuple[str, ...]:
+    for feed in parse_pyth_feeds(texts):
+        name = feed.id.rstrip(b"\0").decode("latin-1")
+        if name != feed.pair and PAIR_PATTERN.fullmatch(name):
+            raise ValueError(f"an ID for {feed.pair} that is not the default ID of {name}")
+    return texts
+
+
+PythFeeds = Annotated[
+    tuple[Annotated[StrictStr, Field(max_length=120)], ...],
+    Field(max_length=PYTH_FEEDS_MAX),
+    AfterValidator(_check_pyth_feeds),
+]
 
 
 class ApiPart(Part):
-    """Limits of the HTTP API, on each node and read replica."""
+    """Settings of the HTTP API, on each node and read replica."""
 
     trusted_proxies: (
         Annotated[tuple[_Proxy, ...], Listed, Field(max_length=TRUSTED_PROXIES_MAX)] | None
@@ -49,6 +68,11 @@ class ApiPart(Part):
     )
     max_streams: Annotated[StrictInt, Field(ge=1, le=STREAMS_MAX)] | None = Field(
         default=None, description=f"Open price streams per pod. Defaults to {STREAMS_DEFAULT}."
+    )
+    pyth_feeds: Annotated[PythFeeds, Listed] | None = Field(
+        default=None,
+        description="`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a pair with"
+        " a band has 8 decimals, and its name as its feed ID.",
     )
 
 
@@ -81,6 +105,7 @@ def make_api_variables(api: ApiPart | None) -> dict[str, str]:
         "GP_TRUSTEDPROXIES": ",".join(api.trusted_proxies or ()),
         "GP_RATELIMIT": api.rate_limit,
         "GP_MAXSTREAMS": api.max_streams,
+        "GP_PYTH_FEEDS": ",".join(api.pyth_feeds or ()),
     }
     return {name: str(value) for name, value in values.items() if value}
 

@@ -37,6 +37,7 @@ from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.problems import Problem
 from gossip_price.network.protocols import advertise_protocol
+from gossip_price.network.pyth_feeds import parse_pyth_feeds
 from gossip_price.network.sizing import compute_journal_limit
 from gossip_price.ports import JournalError, Observer, RemoteSigner, StoreUnavailableError
 from gossip_price.price_source import make_price_source
@@ -173,6 +174,7 @@ async def _run(
         is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,
         streams_max=settings.max_streams,
+        pyth_feeds=parse_pyth_feeds(settings.pyth_feeds),
     )
     del restored  # would otherwise keep a week of ids and the backlog in memory
     backlog = BacklogCollector(lambda: machine.describe_backlog(clock.now()))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 
 from starlette.routing import BaseRoute
 
@@ -14,6 +14,7 @@ from gossip_price.api import (
     NetworkPage,
     make_docs_routes,
     make_event_routes,
+    make_hermes_routes,
     make_network_routes,
     make_page_routes,
     make_price_routes,
@@ -25,6 +26,7 @@ from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
 from gossip_price.core.types import SourcePrice
 from gossip_price.network.api_limits import STREAMS_DEFAULT
+from gossip_price.network.pyth_feeds import PythFeed
 from gossip_price.ports import Observer
 from gossip_price.readmodel.agreement import Agreement
 from gossip_price.readmodel.archive import (
@@ -59,6 +61,7 @@ class NodeSite:
         is_simulated: bool | None = None,
         first_epoch: int = 1,
         streams_max: int = STREAMS_DEFAULT,
+        pyth_feeds: Sequence[PythFeed] = (),
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -147,6 +150,7 @@ class NodeSite:
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
             *make_price_routes(self._archive),
+            *make_hermes_routes(self._archive, pyth_feeds),
             *summaries.routes,
             *make_round_routes(live),
             *make_event_routes(self._events, live.list_pairs),

@@ -10,7 +10,7 @@ from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest
 
 #: The published paths. They leave out the metrics and probes, which have no rate limit.
-PREFIXES: Final = ("/api", "/page", "/docs")
+PREFIXES: Final = ("/api", "/hermes", "/page", "/docs")
 FILES: Final = ("/", "/openapi.json", "/docs.css", "/docs.svg")
 
 

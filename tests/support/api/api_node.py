@@ -20,6 +20,7 @@ from gossip_price.api import (
     make_app,
     make_docs_routes,
     make_event_routes,
+    make_hermes_routes,
     make_price_routes,
     make_round_routes,
     make_source_routes,
@@ -155,10 +156,11 @@ class ApiNode:
         """Fake the state machine's lookup of a settled report."""
         return self.memory.get(id_)
 
-    def make_app(self, *, cors_origins: Sequence[str] = ()) -> ASGIApp:
+    def make_app(self, *, cors_origins: Sequence[str] = (), pyth_feeds=()) -> ASGIApp:
         """Return the ASGI app with the price, round, event, source and docs routes."""
         routes = [
             *make_price_routes(self.archive),
+            *make_hermes_routes(self.archive, pyth_feeds),
             *make_round_routes(self.board),
             *make_event_routes(self.ring, self.board.list_pairs),
             *make_source_routes(make_source(PRESETS["coinbase"]), self.board.list_pairs),

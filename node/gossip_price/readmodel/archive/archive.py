@@ -41,6 +41,8 @@ _INVALID_PAGE: Final = 50
 #: A page without edges reads three rows for each price, and this many more, because the rows of a
 #: round are in random order. It is short only if that was not enough.
 _SPARE_ROWS: Final = 64
+#: Maximum prices of one pair that are read from one round, which normally has one report.
+_ROUND_PRICES_MAX: Final = 8
 
 
 class OlderUnavailableError(Exception):
@@ -172,6 +174,22 @@ class Archive:
         if page.unproven:
             raise InvalidRowError("unproven", f"the row for {pair} at that time is invalid")
         return page.prices[0] if page.prices else None
+
+    async def find_in_round(self, pair: str, round_: int) -> list[FoundPrice]:
+        """Return a pair's proven prices in one round, signed in the epoch that scheduled it.
+
+        Raises OlderUnavailableError, or InvalidRowError if the round has only invalid rows.
+        """
+        if (active := self.epochs.find_active(round_)) is None:
+            return []
+        kept = (one for one in self.proven.reports if one.round == round_ and one.get_price(pair))
+        prices = [one.make_price(pair) for one in kept if one.document.hash == active.hash]
+        if prices:
+            return prices
+        page = await self.read_page(pair, (round_ + 1, b""), round_, _ROUND_PRICES_MAX)
+        if page.unproven and not page.prices:
+            raise InvalidRowError("unproven", f"the row for {pair} in round {round_} is invalid")
+        return [one for one in page.prices if one.document.hash == active.hash]
 
     def is_final(self, price: FoundPrice, time_s: int) -> bool:
         """Return whether a price is of the last round scheduled at or before `time_s`.

@@ -81,6 +81,15 @@ class KnownEpochs:
         active = self._get_chain().get_active(time_s)
         return active or max(started, key=lambda one: one.start, default=None)
 
+    async def find_first_round(self, time_s: int) -> int | None:
+        """Return the first round at or after `time_s`, or None if its epoch is unknown."""
+        if (document := self.find_active(time_s)) is None:
+            known = await self.read_list()
+            if (document := self.find_active(time_s)) is None:
+                return None if known.is_partial else min(one.start for one in known.epochs)
+        # The next epoch starts on a round boundary of this one, so rounding up cannot pass it.
+        return document.get_round(time_s + document.interval - 1)
+
     async def make_book(self, rows: Iterable[HistoryRow]) -> EpochBook:
         """Return the trusted epochs for verifying `rows`. Raises StoreUnavailableError."""
         documents = self._get_chain().documents

@@ -164,6 +164,16 @@ class ProvenPrices:
         """The number of subscribers."""
         return len(self._subscribers)
 
+    @property
+    def reports(self) -> Sequence[ProvenReport]:
+        """The kept reports, newest first."""
+        self.follow_clock()
+        return tuple(self._reports)
+
+    def has_ended(self, document: Document) -> bool:
+        """Return whether a later epoch has started, so that contracts refuse this one's prices."""
+        return document.epoch < self._get_chain().get_current(self.wall_ms() // 1000).epoch
+
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven, signed again, settled or stored."""
         report = self._by_id.get(diagnostic.id)
@@ -248,7 +258,7 @@ class ProvenPrices:
         for report in [one for one in self._reports if one.number > position.number]:
             newer = [
                 pair
-                for pair in pairs or report.document.listed_pairs
+                for pair in (report.document.listed_pairs if pairs is None else pairs)
                 if report.rank > ranks.get(pair, _LOWEST) and report.get_price(pair)
             ]
             if newer:

@@ -119,7 +119,7 @@ spec:
               pairs:
                 type: array
                 description: 'Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping
-                  with `name` and its limits. Default: ETH-USD.'
+                  with `name`, `band` and its limits. Default: ETH-USD.'
                 minItems: 1
                 maxItems: 50000
                 items:
@@ -185,11 +185,26 @@ spec:
                       minimum: 1
                       maximum: 10000
                       maxLength: 8
+                    bandFloor:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Smallest distance from a member's price to each edge of the pair's
+                        `band`. Defaults to 0.05%.
+                      pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
+                      minimum: 1
+                      maximum: 10000
+                      maxLength: 8
                     name:
                       type: string
                       description: The pair, as BASE-QUOTE in upper case.
                       pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
                       maxLength: 25
+                    band:
+                      type: boolean
+                      description: Whether the members also sign a band that says how uncertain the price
+                        is. A band counts as two more pairs.
                     decimals:
                       type: integer
                       description: 'Deprecated and ignored: all prices have 18 decimals.'
@@ -249,6 +264,10 @@ spec:
                     - dropOutliers
                   - required:
                     - maxSpread
+                  - required:
+                    - bandFloor
+                  - required:
+                    - band
               networkId:
                 type: string
                 description: The ID that this network must have, in quotes, as `status.networkId` shows

@@ -96,6 +96,15 @@ async def test_prices_observed_from_the_feed_are_inferred_as_simulated(network, 
     assert await infer_kind(network, empty_url) == "simulated"
 
 
+async def test_edges_are_no_evidence_of_real_prices(network, postgres_url, sql):
+    sample = make_network(start=1_800_000_000, pairs=("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW"))
+    signer, epoch = sample.document.members[0].address, f"0x{sample.document.hash.hex()}"
+    await sql.execute(INSERT, f"0x{1:064x}", MARKET, signer, sample.round(0), epoch)
+    await sql.execute("UPDATE prices SET pair = 'ETH-USDLOW'")
+    network = replace(network, file=NetworkFile((sample.document,)))
+    assert await infer_kind(network, postgres_url) is None
+
+
 async def test_a_damaged_journal_is_not_assumed_to_be_simulated(network, empty_url):
     network.nodes[0].journal.write_text("not a database")
     assert await infer_kind(network, empty_url) == "unknown"

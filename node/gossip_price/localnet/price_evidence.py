@@ -31,7 +31,7 @@ _TABLES_WITH_SOURCES: Final = ("prices", "format1_prices")
 #: One price for each round is enough, because all pairs of a round come from the same feed.
 _NEXT_ROUNDS: Final = """
 SELECT DISTINCT ON (round) round, epoch, pair, price * 1e18 FROM prices
-WHERE round > $1 AND epoch = ANY($2::text[]) ORDER BY round LIMIT 1000
+WHERE round > $1 AND epoch = ANY($2::text[]) AND pair <> ALL($3::text[]) ORDER BY round LIMIT 1000
 """
 _JOURNAL_TABLES: Final = "SELECT name FROM sqlite_master WHERE name IN ('proven', 'format1_proven')"
 _QUERY_TIMEOUT_S: Final = 300.0
@@ -93,13 +93,13 @@ async def _check_database(url: str, epochs: _Epochs) -> set[bool]:
                 found |= {row[0] for row in await connection.fetch(query, SOURCE_NAME)}
         if "proof" not in {row[0] for row in await connection.fetch(_COLUMNS, "prices")}:
             return found
-        after = -1
-        while all(found) and (rows := await connection.fetch(_NEXT_ROUNDS, after, list(epochs))):
+        edges = [edge for one in epochs.values() for band in one.bands.values() for edge in band]
+        after, scope = -1, (list(epochs), edges)
+        while all(found) and (rows := await connection.fetch(_NEXT_ROUNDS, after, *scope)):
             found.add(
                 all(
                     _is_simulated(epochs[epoch], round_s, pair, int(units))
                     for round_s, epoch, pair, units in rows
-                    if pair in epochs[epoch].listed_pairs
                 )
             )
             after = rows[-1]["round"]

@@ -302,7 +302,7 @@ def _find_size_problems(count: int, pairs: int, bands: int) -> Iterable[Problem]
     if pairs <= MEMBER_PAIRS_MAX < count * (pairs + 2 * bands):
         yield Problem(
             "spec.pairs",
-            f"{pairs} pairs" + f" and 2 more for each of {bands} bands" * (bands > 0),
+            f"{pairs} pairs" + " and 2 more for each band" * (bands > 0),
             f"at most {MEMBER_PAIRS_MAX // count} for {count} nodes, because one message holds at"
             f" most {MEMBER_PAIRS_MAX} prices",
         )

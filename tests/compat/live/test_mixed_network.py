@@ -17,6 +17,9 @@ from compat.processes import PAIRS, Network, create_network
 from compat.source_tree import CURRENT, SAME_PROTOCOL, SINCE_219786A, SourceTree, extract_release
 from gossip_price.cli import run
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.protocols import LEVEL_BANDS
+from support.api.api_node import ApiNode, connect
+from support.protocol.networks import make_network
 
 #: Nodes 0 and 1 run the release, and node 3 runs py-libp2p.
 CURRENT_NODE = 2
@@ -121,6 +124,44 @@ def test_released_command_verifies_current_responses(
     for response in responses:
         output = release.run("verify", response, "--trust", trust, "--epochs", epochs, "--json")
         assert json.loads(output)["rows"] == len(list_prices(response)) > 0
+
+
+async def test_released_verifier_accepts_a_banded_price_and_an_edge(
+    release: SourceTree, tmp_path: Path
+) -> None:
+    sample = make_network(start=1_500_000_000, pairs=("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW"))
+    node = ApiNode(sample, tmp_path)
+    node.settle(sample.signed(prices=(20 * 10**18, 23 * 10**18, 19 * 10**18)))
+    async with connect(node.make_app()) as client:
+        epochs = await client.get("/api/v1/epochs")
+        latest = await client.get("/api/v1/prices/latest?pair=ETH-USD,ETH-USDLOW")
+    node.journal.close()
+    prices = latest.json()["prices"]
+    assert prices[0]["band"]["confidence"] == "3"
+    (tmp_path / "epochs").write_bytes(epochs.content)
+    (tmp_path / "prices").write_text(json.dumps(prices))
+    files = tmp_path / "epochs", tmp_path / "prices"
+    output = release.python("-c", VERIFY_IN_PYTHON, f"0x{sample.document.hash.hex()}", *files)
+    assert output.split() == ["20", "19"]
+
+
+def test_released_members_are_seen_to_lack_support_for_bands(
+    release: SourceTree, network: Network, capsys: pytest.CaptureFixture[str]
+) -> None:
+    statuses = [network.get("status", node) for node in range(4)]
+    assert [one.get("protocol", 1) >= LEVEL_BANDS for one in statuses] == [False, False, True, True]
+    options = (
+        "next",
+        str(network.file),
+        "--dry-run",
+        f"--url={network.nodes[CURRENT_NODE].base_url}",
+    )
+    assert run(["network", *options, "--add-band=ETH-USD"]) == 0
+    outdated = re.findall(r"upgrade (0x\w+)", capsys.readouterr().out)
+    assert set(outdated) == {one["address"] for one in statuses[:CURRENT_NODE]}
+    if release.path.name in SINCE_219786A:
+        # The release takes the higher level as support for protocol 2.
+        assert "would start" in release.run("network", *options, "--add-pair=S-USD")
 
 
 def test_clients_read_from_nodes_of_the_other_version(

@@ -9,6 +9,7 @@ import os
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.cli import run
@@ -215,6 +216,89 @@ def test_url_adds_short_symbol_only_if_heartbeats_show_support(
         assert next_epoch(file, "--add-pair=S-USD", "--url", node.url, "--proven") == code
     assert expected in "".join(capsys.readouterr())
     assert [one.protocol for one in read_network(file).epochs] == ([1] if code else [1, 2])
+
+
+@pytest.mark.parametrize(
+    ("member", "expected"),
+    [
+        ({}, "1%: ETH-USD (band)"),
+        ({"version": "0.1.0+p2"}, f"epoch: upgrade {FOUR.members[2].address}\n"),
+        ({"state": "silent"}, "a band needs every member to be upgraded, online"),
+    ],
+)
+def test_url_adds_band_only_if_heartbeats_show_support(file, capsys, member, expected):
+    responses = describe_upgraded_network()
+    responses["/api/v1/network"]["members"][2] |= member
+    with run_node() as node:
+        node.serve(responses)
+        assert next_epoch(file, "--add-band=ETH-USD", "--url", node.url, "--proven") == len(member)
+        output, warnings = capsys.readouterr()
+        newest = read_network(file).epochs[-1]
+        assert (bool(newest.bands), newest.protocol) == (not member, 1)
+        assert next_epoch(file, "--protocol=3", "--url", node.url, "--dry-run") == 0
+        assert "not yet" in capsys.readouterr().out
+    assert expected in output
+    assert "upgrade them first" in warnings
+
+
+@pytest.fixture
+def banded(file: Path) -> Path:
+    pairs = ("BTC-F", "BTC-FLOW", "ETH-USD", "ETH-USDHIGH", "ETH-USDLOW")
+    first = make_network(4, start=15_000).document
+    write_network(file, NetworkFile((replace(first, protocol=2, pairs=pairs),)))
+    return file
+
+
+@pytest.mark.parametrize(
+    ("options", "changes", "pairs"),
+    [
+        ("--remove-band=eth-usd", ["- band ETH-USD"], "BTC-F, BTC-FLOW, ETH-USD"),
+        ("--remove-pair=ETH-USD", ["- pair ETH-USD", "- band ETH-USD"], "BTC-F, BTC-FLOW"),
+        ("--pairs=BTC-F,BTC-FLOW", ["- pair ETH-USD", "- band ETH-USD"], "BTC-F, BTC-FLOW"),
+        ("--pairs=ETH-USD,BTC-F", ["- pair BTC-FLOW"], "BTC-F, ETH-USD (band)"),
+        ("--add-band=ETH-USD", [], "BTC-F, BTC-FLOW, ETH-USD (band)"),
+        (
+            "--add-pair=SOL-USD --add-band=SOL-USD --all-upgraded",
+            ["+ pair SOL-USD", "+ band SOL-USD"],
+            "BTC-F, BTC-FLOW, ETH-USD (band), SOL-USD (band)",
+        ),
+    ],
+)
+def test_a_band_belongs_to_its_pair(banded, capsys, options, changes, pairs):
+    assert next_epoch(banded, *options.split(), "--proven") == 0
+    output, warnings = capsys.readouterr()
+    assert [line[11:] for line in output.splitlines() if line.startswith("change")] == changes
+    assert run(["network", "show", str(banded)]) == 0
+    assert f"\npairs           {pairs}\n" in capsys.readouterr().out
+    assert "USDLOW" not in output + warnings
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ("--add-band=BTC-FLOW", "pass --url with a member's HTTP address to check them, or --all"),
+        ("--add-band=SOL-USD", "has no pair SOL-USD; add it too"),
+        ("--add-band=ETH-USDLOW", "has no pair ETH-USDLOW"),
+        ("--add-band=BTC-F", "BTC-FLOW is an edge of the band of BTC-F"),
+        ("--add-band=ETH-USD --remove-pair=ETH-USD", "has no pair ETH-USD"),
+        ("--add-band=ETH-USD --remove-band=ETH-USD", "also given to --remove-band"),
+        ("--add-band=A-ABCDEFGHI --add-pair=A-ABCDEFGHI", "longer than 12"),
+        ("--remove-band=BTC-F", "BTC-F has no band in epoch 1"),
+        ("--remove-pair=ETH-USDLOW", "no pair ETH-USDLOW, only BTC-F, BTC-FLOW, ETH-USD (band)"),
+        ("--add-pair=ETH-USDLOW", "ETH-USDLOW is an edge of the band of ETH-USD"),
+        ("--add-pair=BTC-FHIGH", "for the band of BTC-F; if they are markets"),
+        ("--pairs=SOL-USD,SOL-USDLOW,SOL-USDHIGH", "omit both and pass --add-band"),
+    ],
+)
+def test_rejects_invalid_bands(banded, capsys, options, expected):
+    assert next_epoch(banded, *options.split(), "--proven") == 2
+    assert expected in capsys.readouterr().err
+    assert len(read_network(banded).epochs) == 1
+
+
+def test_warns_that_a_new_member_must_support_bands(banded, capsys):
+    assert next_epoch(banded, *add(NEW), "--proven") == 0
+    assert "check a new member's version" in capsys.readouterr().err
 
 
 def test_prints_a_diff_and_keeps_a_raised_threshold(

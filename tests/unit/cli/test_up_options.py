@@ -462,6 +462,19 @@ def test_price_bounds_are_kept_until_a_manifest_changes_them(tmp_path: Path) -> 
             assert directory.read_bounds() == expected
 
 
+def test_pairs_option_keeps_bands(tmp_path: Path) -> None:
+    spec = {"pairs": [{"name": "ETH-USD", "band": True}, "BTC-USD"]}
+    data = "--data", str(tmp_path), "--pairs", "ETH-USD"
+    banded = "-f", str(write_resource(tmp_path / "a.yaml", spec))
+    first = load_or_create(parse(*data, *banded))
+    assert first.file.epochs[0].pairs == ("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW")
+    assert load_or_create(parse(*data)) == load_or_create(parse(*data, *banded)) == first
+    with pytest.raises(LaunchError, match=r"ETH-USD requested, but .* has ETH-USD \(band\)"):
+        load_or_create(parse(*data, "-f", str(write_resource(tmp_path / "b.yaml", {}))))
+    with pytest.raises(ProblemsError, match="--pairs: members would take ETH-USDLOW"):
+        load_or_create(parse(*data, "--pairs", "ETH-USDLOW,ETH-USDHIGH"))
+
+
 def test_api_limits_apply_and_read_replicas_are_ignored(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

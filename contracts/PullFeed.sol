@@ -65,11 +65,14 @@ contract PullFeed is AbstractPyth {
     error NoAverages();
     error RefundFailed();
 
-    /// @dev Nobody could withdraw ether, so it returns to the caller, after all state changes.
+    /// @dev Nobody could withdraw ether, so it returns to the caller, after all state changes. Pyth
+    /// keeps it, so some consumers forward ether that they cannot take back. The transaction's sender
+    /// then gets it, with only the stipend of 2,300 gas, which is too little to reenter the consumer.
     modifier refunds() {
         _;
         if (msg.value != 0) {
             (bool isRefunded,) = msg.sender.call{value: msg.value}("");
+            if (!isRefunded) (isRefunded,) = tx.origin.call{value: msg.value, gas: 0}("");
             if (!isRefunded) revert RefundFailed();
         }
     }

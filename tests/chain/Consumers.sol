@@ -2,6 +2,7 @@
 pragma solidity ^0.8.24;
 
 import {AggregatorV2V3Interface} from "@chainlink/contracts/src/v0.8/interfaces/AggregatorV2V3Interface.sol";
+import {IPyth} from "@pythnetwork/pyth-sdk-solidity/IPyth.sol";
 
 /// Reads a feed in the ways of protocols that publish no package with their oracle contracts.
 contract Reader {
@@ -27,5 +28,23 @@ contract Reader {
         (uint80 id, int256 answer,, uint256 updatedAt, uint80 answeredIn) = _feed.getRoundData(requested);
         require(id > 0 && answeredIn >= id && answer > 0 && updatedAt > 0 && updatedAt <= block.timestamp);
         return answer;
+    }
+}
+
+/// Forwards ether to Pyth's interface, and needs more than the gas stipend to receive any.
+contract Forwarder {
+    IPyth private immutable _pyth;
+    uint256 private _received;
+
+    constructor(IPyth pyth) {
+        _pyth = pyth;
+    }
+
+    receive() external payable {
+        _received += msg.value;
+    }
+
+    function update(bytes[] calldata data) external payable {
+        _pyth.updatePriceFeeds{value: msg.value}(data);
     }
 }

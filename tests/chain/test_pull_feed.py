@@ -246,6 +246,22 @@ def test_there_is_no_fee_and_ether_returns_once(pull) -> None:
         assert pull.eth.get_balance(pull.contract.address) == 100
 
 
+def test_ether_that_a_consumer_cannot_take_back_goes_to_the_sender(pull) -> None:
+    request, sender = pull.anvil.web3.provider.make_request, pull.eth.default_account
+    index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S
+    data = [make_update(pull.network, index)]
+    forwarder = pull.anvil.deploy("Forwarder", pull.contract.address)
+    pull.anvil.send(forwarder.functions.update(data), value=7)
+    assert pull.eth.get_balance(forwarder.address) == 7
+    call = pull.anvil.deploy("Till", pull.contract.address).functions.getPrice(data)
+    before, receipt = pull.eth.get_balance(sender), pull.anvil.send(call, value=7)
+    assert before - pull.eth.get_balance(sender) == receipt.gasUsed * receipt.effectiveGasPrice
+    # A sender with code gets too little gas to change any state.
+    request("anvil_setBalance", [forwarder.address, hex(ONE)])
+    with reverts("RefundFailed"):
+        call.call({"value": 7, "from": forwarder.address})
+
+
 # --- refused updates ----------------------------------------------------------------------------
 
 
@@ -434,8 +450,6 @@ def test_documented_consumer_stops_when_the_band_is_wide(pull) -> None:
     index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S
     calm = till.getPrice([make_update(pull.network, index)])
     assert calm.call() == 2_500 * 10**8
-    with reverts("RefundFailed"):
-        calm.call({"value": 1})
     with pytest.raises(ContractLogicError, match="uncertain price"):
         till.getPrice([make_update(pull.network, index, (BAND[0], 2_000 * ONE, BAND[2]))]).call()
 

@@ -10,13 +10,16 @@ import pytest
 
 from gossip_price.cli import deploy, deploy_checks, run
 from gossip_price.crypto import get_address
-from gossip_price.evm.decimals import find_loss
+from gossip_price.evm.decimals import find_loss, find_pull_fault
 from gossip_price.formats.price_json import make_price
+from gossip_price.network.bands import name_edges
 from support.evm.evm_rpc import RpcChain, RpcError, decode_transaction, serve
 from support.protocol.networks import PAIR, make_network
 
 KEY = 32 * b"\7"
 NETWORK = make_network(4, start=1_500_000_000)
+BANDED = make_network(4, start=1_500_000_000, pairs=(PAIR, *name_edges(PAIR), "BTC-USD"))
+ID = 32 * "ab"
 
 
 class FailingChain(RpcChain):
@@ -37,12 +40,12 @@ class FailingChain(RpcChain):
 @pytest.fixture
 def run_deploy(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(deploy, "_POLL_INTERVAL_S", 0)
-    epochs = {"epochs": [json.loads(NETWORK.document.canonical)]}
-    (tmp_path / "network.json").write_text(json.dumps(epochs))
     (tmp_path / "key").write_text(KEY.hex())
     files = ["--key", str(tmp_path / "key"), "--network", str(tmp_path / "network.json")]
 
-    def run_on(chain: RpcChain, *options: str) -> int:
+    def run_on(chain: RpcChain, *options: str, networks=(NETWORK,)) -> int:
+        epochs = {"epochs": [json.loads(one.document.canonical) for one in networks]}
+        (tmp_path / "network.json").write_text(json.dumps(epochs))
         with serve(chain) as url:
             return run(["deploy", "--chain", url, *files, *options])
 
@@ -117,7 +120,9 @@ def test_decimals_are_checked_before_paying(run_deploy, capsys, monkeypatch, fee
     transport = httpx.MockTransport(
         lambda _: httpx.Response(200 if served else 404, stream=httpx.ByteStream(body))
     )
-    monkeypatch.setattr(deploy_checks, "make_client", lambda: httpx.AsyncClient(transport=transport))
+    monkeypatch.setattr(
+        deploy_checks, "make_client", lambda: httpx.AsyncClient(transport=transport)
+    )
     nodes = () if served is None else ("--node", "http://node")
     assert run_deploy(RefusingChain(), "--feed", feed, *nodes) == 1
     *warnings, _failure = capsys.readouterr().err.splitlines()
@@ -127,3 +132,72 @@ def test_decimals_are_checked_before_paying(run_deploy, capsys, monkeypatch, fee
 def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
     assert run_deploy(RefusingChain(), "--node", "ws://node:8081") == 2
     assert "--url: expected one URL" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("options", "error"),
+    [
+        ("--pull-feed BTC-USD", "--pull-feed: BTC-USD has no band"),
+        ("--pull-feed SOL-USD", "--pull-feed: SOL-USD has no band"),
+        (f"--pull-feed {name_edges(PAIR).low}", "has no band"),
+        (f"--pull-feed {PAIR}:19", "--pull-feed: expected PAIR[:DECIMALS][=ID]"),
+        (f"--pull-feed {PAIR} --pull-feed eth-usd:9", "each pair and each ID at most once"),
+        (f"--pull-feed {PAIR} --grid 0", "--grid: expected at least 1s"),
+        ("--grid 1m", "together with --pull-feed"),
+        (f"--pull-feed {PAIR} --contract=", "--contract: expected an address"),
+        (f"--contract 0x{40 * '1'}", "nothing to deploy"),
+    ],
+)
+def test_invalid_pull_feed_costs_nothing(run_deploy, capsys, options, error) -> None:
+    assert run_deploy(chain := RefusingChain(), *options.split(), networks=[BANDED]) == 2
+    assert error in capsys.readouterr().err
+    assert not chain.limits
+
+
+@pytest.mark.parametrize(
+    ("interval", "grid", "warning"),
+    [(15, "1m", None), (15, "20s", "15s does not divide --grid"), (20, "1m", "exits after 30s")],
+)
+def test_unsuitable_interval_is_a_warning(run_deploy, capsys, interval, grid, warning) -> None:
+    network = make_network(4, interval=interval, start=0, pairs=BANDED.document.pairs)
+    assert run_deploy(RefusingChain(), "--pull-feed", PAIR, "--grid", grid, networks=[network]) == 1
+    *warnings, unchecked, _failure = capsys.readouterr().err.splitlines()
+    assert [warning in line for line in warnings] == [True] * bool(warning)
+    assert unchecked.endswith("8 decimals suit prices from 0.0001 to 92233720368.54775807")
+
+
+@pytest.mark.parametrize(
+    ("price", "decimals", "suggested"),
+    [(3000 * 10**18, 18, 13), (3000 * 10**18, 14, 13), (449 * 10**9, 8, 13)],
+)
+def test_suggested_decimals_fit_pyths_price(price, decimals, suggested) -> None:
+    assert find_pull_fault(PAIR, decimals, price).endswith(f"use --pull-feed {PAIR}:{suggested}")
+    assert find_pull_fault(PAIR, suggested, price) is None
+
+
+def test_pull_feed_joins_an_existing_contract(run_deploy, capsys) -> None:
+    chain, networks = FailingChain(0), [BANDED, BANDED.follow(start_index=1)]
+    address = chain.chain.deploy_network(BANDED.document)
+    options = "--contract", address, "--pull-feed", f"eth-usd:6=0x{ID}", "--grid", "1m"
+    assert run_deploy(chain, *options, networks=networks) == 0
+    output, errors = capsys.readouterr()
+    name, pull_feed = output.split()
+    assert name == "PullFeed"
+    assert chain.chain.call(pull_feed, "network()") == [int(address, 16)]
+    assert chain.chain.call(pull_feed, "grid()") == [60]
+    assert f"GP_PYTH_FEEDS={PAIR}:6=0x{ID}\n" in errors
+    assert f'spec.api.pythFeeds: ["{PAIR}:6=0x{ID}"]' in errors
+    assert "the contract trusts epoch 1" in errors
+    assert "warning: the active epoch is 2; run `gossip-price push`" in errors
+
+
+def test_unsuitable_existing_contract_costs_nothing(run_deploy, capsys) -> None:
+    chain = RefusingChain()
+    for address, error in [
+        (chain.chain.deploy_released_network(BANDED.document), "version 1 does not revoke keys"),
+        (chain.chain.deploy_network(NETWORK.document), "not in the network file"),
+        (f"0x{40 * '1'}", "there is no PriceNetwork"),
+    ]:
+        assert run_deploy(chain, "--contract", address, "--pull-feed", PAIR, networks=[BANDED]) == 1
+        assert error in capsys.readouterr().err
+    assert not chain.limits

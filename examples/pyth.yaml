@@ -10,6 +10,7 @@ spec:
   price:
     interval: 5s # Pyth's pusher exits after 30 s without a new price
     minSources: 4
+    maxDeviation: 5% # in a crash, members agree on the edges less closely than on the price
     sources: # five or more, so that one faulty source cannot widen the band
       - name: coinbase-exchange
       - name: kraken
@@ -17,7 +18,6 @@ spec:
       - name: cryptocom
       - name: gemini
   consensus:
-    maxDeviation: 5% # in a crash, members agree on the edges less closely than on the price
     settle: 2s
   nodes:
     count: 4

@@ -21,6 +21,12 @@ from support.localnet.live_network import DEADLINE_S, LiveNetwork, find_free_por
 
 pytestmark = pytest.mark.asyncio(loop_scope="session")
 TIMEOUT_MS = 1000 * DEADLINE_S
+MANIFEST = """
+apiVersion: gossip-price.io/v1alpha1
+kind: PriceNetwork
+metadata: {name: banded}
+spec: {pairs: [{name: ETH-USD, band: true}]}
+"""
 
 
 @pytest.fixture
@@ -28,7 +34,9 @@ def network() -> Iterator[LiveNetwork]:
     port = find_free_ports(5)
     with tempfile.TemporaryDirectory(prefix="gp-page-") as directory:
         options = ("--interval", "5s", "--settle", "4s", "--data", str(Path(directory) / "data"))
-        with LiveNetwork(*options, "--port", str(port), port=port) as network:
+        manifest = Path(directory) / "network.yaml"
+        manifest.write_text(MANIFEST)
+        with LiveNetwork("-f", str(manifest), *options, "--port", str(port), port=port) as network:
             yield network
 
 
@@ -51,7 +59,7 @@ async def test_dashboard_follows_real_network_through_failures(
 
     # The headline shows a verified price before it settles.
     await expect(page.locator("#price-facts")).to_contain_text("proven, not yet settled")
-    await expect(page.locator("#newest-verdict")).to_contain_text("Verified in your browser")
+    await expect(page.locator("#newest-verdict")).to_contain_text("current price with its band")
 
     # A stored price arrives without a reload, and the browser verifies it.
     await asyncio.to_thread(network.wait_for_event, "stored")
@@ -59,6 +67,9 @@ async def test_dashboard_follows_real_network_through_failures(
     row = page.locator(f"[data-verify='{newest}']")
     await row.click()
     await expect(row).to_have_text("Proven")
+    await expect(page.locator(".proof")).to_contain_text("The recomputed confidence is")
+    await expect(page.locator("#pairs tbody th")).to_have_text(["ETH-USD"])
+    await expect(page.locator("body")).not_to_contain_text(re.compile("USD(LOW|HIGH)"))
     await expect(page.locator("#notices")).to_contain_text("Simulated prices.")
     await expect(page.locator("#matrix-verdict")).to_have_text("No connectivity problems detected.")
     await expect(page.locator("#members tbody tr")).to_have_count(4)

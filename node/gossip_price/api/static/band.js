@@ -16,7 +16,7 @@ export function drawBand(price, verified) {
   if (!verified && !price.band) return warn(explainMissingBand(price));
   const { band } = price;
   const { low, high, confidence } = verified ?? { ...band, low: band.low?.price, high: band.high?.price };
-  if (![low, high, confidence].every((one) => one >= 0)) return warn("Unreadable band");
+  if (![low, high, confidence].every((one) => parseFloat(one) >= 0)) return warn("Unreadable band");
   const format = makeFormatter(Math.min(low, Number(confidence) || low));
   const ratio = confidence / price.price;
   const percent = ratio < 1e-4 ? `<${formatSpread(1e-4)}` : formatSpread(ratio);

@@ -22,6 +22,10 @@ class Anvil:
         self.web3.eth.default_account = self.web3.eth.accounts[0]
         self._compiled = compiled
 
+    def connect(self, url: str) -> Anvil:
+        """Return the same for another chain."""
+        return Anvil(url, self._compiled)
+
     def send(self, call, value: int = 0):
         sent = call.transact({"gas": 25_000_000, "value": value})
         receipt = self.web3.eth.wait_for_transaction_receipt(sent, poll_latency=0.01)

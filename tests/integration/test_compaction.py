@@ -22,6 +22,7 @@ from gossip_price.core.types import PRICE_MAX
 from gossip_price.network.document import DAY_S, INTEGER_MAX
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive.older import try_read_verified_row
+from support.api.api_node import ApiNode
 from support.postgres.stored_history import maintain, store_rows
 from support.protocol.networks import make_network
 
@@ -365,12 +366,26 @@ async def test_command_explains_why_it_cannot_run(empty_url, capsys, arguments, 
     assert message in capsys.readouterr().err
 
 
-async def test_pairs_of_a_report_are_read_from_both_tiers(url, reader):
-    await maintain(url, NOW, HOUR_S)
-    for index_rows in (ROWS[:2], first_rows(1), ROWS[-2:]):
-        report = index_rows[0].report
-        for rows in (index_rows, index_rows[:1]):
-            found = await reader.read_pairs({report: [row.pair for row in rows]})
-            assert {try_read_verified_row(one, BOOK).row.id for one in found} == {
-                row.id for row in rows
-            }
+async def test_bands_are_served_from_both_tiers(postgres_url, sql, tmp_path):
+    pairs = tuple(pair + edge for pair in PAIRS[:2] for edge in ("", "HIGH", "LOW"))
+    network = make_network(4, interval=600, pairs=pairs, start=START)
+    lows = {0: 10, 1: 0, 20: 30, 21: 0}  # The first two rounds are compacted.
+    reports = [network.signed(at, prices=(50, 51, 49, 50, 52, low)) for at, low in lows.items()]
+    rows = [row for signed in reports for row in network.rows(signed)]
+    await store_rows(postgres_url, [network.document], rows)
+    await maintain(postgres_url, NOW, HOUR_S)
+    assert await count(sql, "packed_reports") == 2
+    node = ApiNode(network, tmp_path)
+    node.table, node.wall_ms = PostgresHistory(lambda: postgres_url), NOW * 1000
+    node.journal.close()
+    node._path.unlink()
+    node.start()
+    for pair, size in ((None, 8), ("ETH-USD", 4)):
+        page = await node.archive.read_page(pair, (NOW, b""), 0, 50)
+        bands = [one.band for one in page.prices if one.row.pair == "ETH-USD"]
+        edges = [band and (band[0].price, band[1].price) for band in bands]
+        assert (len(page.prices), edges) == (size, [None, (30, 52), None, (10, 52)])
+    for price in page.prices:
+        assert await node.archive.find(price.row.id) == price
+    node.journal.close()
+    await node.table.aclose()

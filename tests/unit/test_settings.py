@@ -89,6 +89,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
         "GP_TRUSTEDPROXIES": "10.0.0.0/8, ::1",
         "GP_RATELIMIT": "100",
         "GP_MAXSTREAMS": "5000",
+        "GP_PYTH_FEEDS": "ETH-USD:6, BTC-USD",
         "GP_SOURCES": "coinbase,kraken",
         "GP_MINSOURCES": "2",
         "GP_SOURCE_TIMEOUT": "7",
@@ -124,6 +125,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
     assert (settings.min_sources, settings.source_timeout_s) == (2, 7)
     assert settings.source_max_age_s == 120
     assert settings.derived == {"ETH-BTC": ("ETH-USD", "BTC-USD"), "USD-ETH": ("ETH-USD",)}
+    assert settings.pyth_feeds == ("ETH-USD:6", "BTC-USD")
     assert settings.weights is Weights.VOLUME
     assert settings.read_source_proxy() == PROXY
     assert settings.source_ca_file == Path(certifi.where())

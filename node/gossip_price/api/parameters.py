@@ -165,12 +165,12 @@ def get_feed_ids(request: Request, count_max: int) -> list[bytes]:
     if not 1 <= len(texts) <= count_max:
         fix = f"expected 1 to {count_max} feeds, as in ids[]=ID&ids[]=ID"
         raise _make_error("ids[]", f"{len(texts)} values", fix)
-    ids = {}
+    ids = []
     for text in texts:
         if (match := _FEED_ID.fullmatch(text)) is None:
             raise _make_error("ids[]", _quote(text), "expected 64 hex digits, with or without 0x")
-        ids[bytes.fromhex(match[1])] = None
-    return list(ids)
+        ids.append(bytes.fromhex(match[1]))
+    return list(dict.fromkeys(ids))
 
 
 def get_unix_time(request: Request) -> int:

@@ -7,10 +7,13 @@ from itertools import combinations
 import pytest
 
 from gossip_price.cli import run
+from gossip_price.core.merkle import compute_leaf, hash_pair
+from gossip_price.core.types import Report, compute_price_id
 from gossip_price.formats.price_json import make_price
 from gossip_price.network.bands import find_bands, name_edges, omit_edges
 from gossip_price.verifier import Band, PriceFormatError, verify
 from support.client.scripted_nodes import attach_bands, get_hash, list_banded
+from support.client.vectors import sign_digest
 from support.protocol.networks import make_network
 from support.verification import verifiers
 from support.verification.verifiers import ACCEPTED, Question
@@ -23,6 +26,26 @@ def sign(index, high):
     amounts = tuple(one * 10**17 for one in (1000, high, 975, 1000, high, 975, 1000))
     rows = NETWORK.rows(NETWORK.signed(index, prices=amounts))
     return attach_bands([make_price(row, NETWORK.document) for row in rows], NETWORK.document)
+
+
+def sign_band(low, high):
+    """Return ETH-USD with edges that a quorum has signed, although they may be out of range."""
+    names, dollars = ("ETH-USD", *name_edges("ETH-USD")), (100, low, high)
+    leaves = [compute_leaf(name, one * 10**18) for name, one in zip(names, dollars, strict=True)]
+    edges = hash_pair(*leaves[1:])
+    report = Report(NETWORK.document.hash, NETWORK.round(0), hash_pair(leaves[0], edges))
+    digest = NETWORK.compute_id(report)
+    price, first, second = ("0x" + one.hex() for one in leaves)
+    return ETH | {
+        "id": "0x" + compute_price_id(digest, leaves[0]).hex(),
+        "report": ETH["report"] | {"prices": "0x" + report.prices.hex()},
+        "proof": ["0x" + edges.hex()],
+        "signatures": sign_digest(digest, NETWORK),
+        "band": {
+            "low": {"price": str(low), "proof": [second, price]},
+            "high": {"price": str(high), "proof": [first, price]},
+        },
+    }
 
 
 PRICES, LATER = sign(0, 1020), sign(1, 1040)
@@ -47,6 +70,9 @@ CASES = [
         (BAND | {"confidence": 2.5000000001}, "rounded_price"),
     ]
 ] + [
+    (sign_band(99, 101), ACCEPTED),
+    (sign_band(0, 101), "wrong_band"),
+    (sign_band(99, 8 * 10**10), "wrong_band"),
     (PRICES["SOL-USD"] | {"band": BAND}, "wrong_band"),
     (ETH | {"band": BAND | {"confidence": "2"}, "time": "soon"}, "wrong_band"),
 ]

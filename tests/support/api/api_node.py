@@ -156,11 +156,11 @@ class ApiNode:
         """Fake the state machine's lookup of a settled report."""
         return self.memory.get(id_)
 
-    def make_app(self, *, cors_origins: Sequence[str] = (), pyth_feeds=()) -> ASGIApp:
+    def make_app(self, *, cors_origins: Sequence[str] = ()) -> ASGIApp:
         """Return the ASGI app with the price, round, event, source and docs routes."""
         routes = [
             *make_price_routes(self.archive),
-            *make_hermes_routes(self.archive, pyth_feeds),
+            *make_hermes_routes(self.archive),
             *make_round_routes(self.board),
             *make_event_routes(self.ring, self.board.list_pairs),
             *make_source_routes(make_source(PRESETS["coinbase"]), self.board.list_pairs),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from gossip_price.api import make_app, make_price_routes
 from gossip_price.core.merkle import compute_leaf, compute_root
 from gossip_price.core.proof import parse_hash, parse_price
 from gossip_price.formats.rfc3339 import format_s
@@ -42,7 +43,7 @@ def node(tmp_path):
 
 
 async def get(node, path, headers=None, **query):
-    async with connect(node.make_app()) as client:
+    async with connect(make_app(make_price_routes(node.archive))) as client:
         return await client.get(f"/api/v1/prices{path}", params=query, headers=headers)
 
 
@@ -121,12 +122,12 @@ async def test_pages_have_each_price_once_and_edges_only_for_export(
     node, monkeypatch, spare, prefer
 ):
     monkeypatch.setattr(archive, "_SPARE_ROWS", spare)
-    only_edges = [NETWORK.signed(index, prices=(0, 0, 2, 1, 0)) for index in (1, 2, 3, 101)]
-    store(node, sign(0), *only_edges[:3], sign(4))
-    node.settle(sign(100), only_edges[3], sign(102))
+    only_edges = [NETWORK.signed(index, prices=(0, 0, 2, 1, 0)) for index in (2, 3, 4, 101)]
+    store(node, sign(1), *only_edges[:3], sign(5))
+    node.settle(sign(0), sign(100), only_edges[3], sign(102))
     rows = [
         row
-        for signed in (*only_edges, *map(sign, (0, 4, 100, 102)))
+        for signed in (*only_edges, *map(sign, (0, 1, 5, 100, 102)))
         for row in NETWORK.rows(signed)
         if prefer or row.pair not in (LOW, HIGH)
     ]

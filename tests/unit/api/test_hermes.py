@@ -57,7 +57,8 @@ def node(tmp_path):
 
 
 async def get(node, route, *ids, feeds=(), **query):
-    async with connect(node.make_app(pyth_feeds=parse_pyth_feeds(feeds))) as client:
+    routes = make_hermes_routes(node.archive, parse_pyth_feeds(feeds))
+    async with connect(make_app(routes)) as client:
         path = route if str(route).startswith("/") else f"{UPDATES}/{route}"
         return await client.get(path, params={"ids[]": ids, **query})
 
@@ -118,16 +119,18 @@ async def test_latest_survives_a_restart_but_not_the_end_of_its_epoch(node):
 
 async def test_a_time_has_exactly_the_first_round_from_then_on(node):
     node.settle(sign(0), stored=True)
-    node.prove(sign(2), sign(3, NO_BAND), sign(8))  # The last is of an outdated epoch.
-    for index in (0, 1):
+    node.prove(sign(2), sign(3, NO_BAND))
+    node.settle(sign(8))  # This is of an outdated epoch.
+    for index in (0, 1, 4):
         prove_next(node, index)
+    node.wall_ms -= 1  # The last round has not started.
     start, later = NETWORK.round(0), NEXT.round(0)
     served = {0: start, start: start, start + 16: start + 30, later - 14: later}
     for time_s, round_ in (served | {later + 1: later + 20}).items():
         response = await get(node, time_s, ETH)
         assert read_times(response.json()) == {ETH: round_}
         assert response.headers["cache-control"] == f"max-age={3600 if round_ == start else 1}"
-    for time_s in (start + 1, start + 31, later + 21, NETWORK.round(8), 10**15 - 1):
+    for time_s in (start + 1, start + 31, later + 21, NETWORK.round(8), later + 80, 10**15 - 1):
         response = await get(node, time_s, ETH, ignore_invalid_price_ids="true")
         assert (response.status_code, response.headers["cache-control"]) == (404, "no-store")
 
@@ -160,6 +163,7 @@ async def test_a_stream_starts_at_once_and_skips_only_the_feed_in_trouble(node):
         httpx.AsyncClient(base_url=url, trust_env=False) as client,
         client.stream("GET", f"{UPDATES}/stream", params=query) as response,
         client.stream("GET", f"{UPDATES}/stream", params=query | {"ids[]": SOL}) as silent,
+        client.stream("GET", f"{UPDATES}/stream", params=query | {"parsed": "false"}) as bare,
     ):
         lines = (line async for line in response.aiter_lines() if line and "retry" not in line)
 
@@ -174,9 +178,10 @@ async def test_a_stream_starts_at_once_and_skips_only_the_feed_in_trouble(node):
         await asyncio.sleep(0.05)
         prove_next(node, 1)
         assert await read() == {ETH: NEXT.round(1)}
-        assert node.proven.subscribers == 2
+        assert node.proven.subscribers == 3
         node.proven.close()
         assert await silent.aread() == b"retry: 2000\n\n"
+        assert b"parsed" not in await bare.aread()
 
 
 async def test_feeds_are_the_banded_pairs_with_their_overrides(node):

@@ -137,7 +137,10 @@ async def _run(
     )
     registry, live = make_registry(), chain.list_live(now.wall_ms // 1000)
     metrics = NodeMetrics(registry, live, me=signer.address, is_simulated=is_simulated)
-    notes = DiagnosticLogger(signer.address)
+    notes = DiagnosticLogger(
+        signer.address,
+        find_epoch=lambda epoch: watch.chain.find(epoch),  # noqa: PLW0108  # `watch` comes later
+    )
 
     def take(changed: EpochChain) -> None:
         find_roles(changed, address, peer_id, clock.now().wall_ms // 1000)

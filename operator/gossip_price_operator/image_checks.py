@@ -48,11 +48,10 @@ def is_image_check(live: Manifest) -> bool:
     return get_labels(live).get(names.COMPONENT) == names.IMAGE_CHECK
 
 
-def has_bands(spec: NetworkSpec, file: NetworkFile | None, now: int) -> bool:
-    """Return whether a node that starts now would meet a band. `file` is None in a new network."""
-    if file is None:
-        return bool(spec.banded_pairs)
-    return any(document.bands for document in EpochChain(file.epochs).list_ahead(now))
+def has_bands(spec: NetworkSpec, files: Sequence[NetworkFile | None], now: int) -> bool:
+    """Return whether a node that starts now could meet a band in the recorded or supplied file."""
+    ahead = [one for file in files if file for one in EpochChain(file.epochs).list_ahead(now)]
+    return any(document.bands for document in ahead) if ahead else bool(spec.banded_pairs)
 
 
 def find_image_waits(ctx: Context) -> dict[str | None, Wait]:

@@ -208,7 +208,7 @@ class Reconciler:
             supplied=await self._read_supplied(ctx),
             lost=ctx.lost,
         )
-        ctx.has_bands = has_bands(network.spec, desired.supplied or ctx.file, int(self._wall_s()))
+        ctx.has_bands = has_bands(network.spec, (ctx.file, desired.supplied), int(self._wall_s()))
         ctx.image_waits = find_image_waits(ctx)
         observed = find_drift(ctx, observe(ctx), deployments)
         plan = make_plan(desired, observed, int(self._wall_s()))

@@ -3687,6 +3687,15 @@ spec:
                     description: Open price streams per pod. Defaults to 2048.
                     minimum: 1
                     maximum: 20000
+                  pythFeeds:
+                    type: array
+                    description: '`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a
+                      pair with a band has 8 decimals, and its name as its feed ID.'
+                    maxItems: 1024
+                    items:
+                      type: string
+                      maxLength: 120
+                      description: An entry of `pythFeeds`.
               readReplicas:
                 type: object
                 description: Listeners without a signing key, to which `ingress` and `httpRoute` point

@@ -5,7 +5,7 @@
     bootstrap/identity.key              the bootstrap node's key
     postgres/                           the embedded database of `up`
     price-kind                          whether `up` signs real or simulated prices here
-    price-bounds.json                   minPrice and maxPrice of the last manifest, if any
+    price-bounds.json                   the last manifest's minPrice, maxPrice and bandFloor
 
 `network new` or the first `up` creates the directory. A file lock limits it to one process at a
 time, and the operating system releases the lock however that process exits.

@@ -877,18 +877,18 @@ data:
     ,\n   \"epoch\": 1,\n   \"previous\": \"0x0000000000000000000000000000000000000000000000000000000000000000\"\
     ,\n   \"start\": 1800000000,\n   \"interval\": 300,\n   \"minimumSigners\": 5,\n   \"faulty\": 2,\n\
     \   \"fallbackDelay\": 10,\n   \"skew\": 15,\n   \"settle\": 30,\n   \"settleCap\": 90,\n   \"maxDeviation\"\
-    : 100,\n   \"pairs\": [\n    \"BTC-USD\",\n    \"ETH-BTC\",\n    \"ETH-USD\"\n   ],\n   \"members\"\
-    : [\n    {\n     \"address\": \"0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718\",\n     \"peerId\": \"\
-    16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6\"\n    },\n    {\n     \"address\": \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\"\
-    ,\n     \"peerId\": \"16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r\"\n    },\n    {\n   \
-    \  \"address\": \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\",\n     \"peerId\": \"16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u\"\
-    \n    },\n    {\n     \"address\": \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\",\n     \"peerId\"\
-    : \"16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh\"\n    },\n    {\n     \"address\": \"0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb\"\
-    ,\n     \"peerId\": \"16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe\"\n    },\n    {\n   \
-    \  \"address\": \"0xe1AB8145F7E55DC933d51a18c793F901A3A0b276\",\n     \"peerId\": \"16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX\"\
-    \n    },\n    {\n     \"address\": \"0xE57bFE9F44b819898F47BF37E5AF72a0783e1141\",\n     \"peerId\"\
-    : \"16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv\"\n    }\n   ]\n  }\n ],\n \"peers\": {\n\
-    \  \"bootstrap\": [\n   \"/dns/treasury-bootstrap-0.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
+    : 100,\n   \"pairs\": [\n    \"BTC-USD\",\n    \"ETH-BTC\",\n    \"ETH-USD\",\n    \"ETH-USDHIGH\"\
+    ,\n    \"ETH-USDLOW\"\n   ],\n   \"members\": [\n    {\n     \"address\": \"0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718\"\
+    ,\n     \"peerId\": \"16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6\"\n    },\n    {\n   \
+    \  \"address\": \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\",\n     \"peerId\": \"16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r\"\
+    \n    },\n    {\n     \"address\": \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\",\n     \"peerId\"\
+    : \"16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u\"\n    },\n    {\n     \"address\": \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\"\
+    ,\n     \"peerId\": \"16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh\"\n    },\n    {\n   \
+    \  \"address\": \"0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb\",\n     \"peerId\": \"16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe\"\
+    \n    },\n    {\n     \"address\": \"0xe1AB8145F7E55DC933d51a18c793F901A3A0b276\",\n     \"peerId\"\
+    : \"16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX\"\n    },\n    {\n     \"address\": \"0xE57bFE9F44b819898F47BF37E5AF72a0783e1141\"\
+    ,\n     \"peerId\": \"16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv\"\n    }\n   ]\n  }\n\
+    \ ],\n \"peers\": {\n  \"bootstrap\": [\n   \"/dns/treasury-bootstrap-0.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
     ,\n   \"/dns/treasury-bootstrap-1.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAm5yYWL7ZPX4duDTmaic39iScYBfmnt23PjUR7i6P1y3vE\"\
     ,\n   \"/dns4/bootstrap.partner.example/tcp/8000/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq\"\
     \n  ],\n  \"admitted\": [],\n  \"listeners\": [\n   \"16Uiu2HAkvjv2YEcFyjkCTXDbdXqYcVGzAY4XaEfgaq9rZzdq98kt\"\
@@ -917,18 +917,18 @@ data:
     ,\n   \"epoch\": 1,\n   \"previous\": \"0x0000000000000000000000000000000000000000000000000000000000000000\"\
     ,\n   \"start\": 1800000000,\n   \"interval\": 300,\n   \"minimumSigners\": 5,\n   \"faulty\": 2,\n\
     \   \"fallbackDelay\": 10,\n   \"skew\": 15,\n   \"settle\": 30,\n   \"settleCap\": 90,\n   \"maxDeviation\"\
-    : 100,\n   \"pairs\": [\n    \"BTC-USD\",\n    \"ETH-BTC\",\n    \"ETH-USD\"\n   ],\n   \"members\"\
-    : [\n    {\n     \"address\": \"0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718\",\n     \"peerId\": \"\
-    16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6\"\n    },\n    {\n     \"address\": \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\"\
-    ,\n     \"peerId\": \"16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r\"\n    },\n    {\n   \
-    \  \"address\": \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\",\n     \"peerId\": \"16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u\"\
-    \n    },\n    {\n     \"address\": \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\",\n     \"peerId\"\
-    : \"16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh\"\n    },\n    {\n     \"address\": \"0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb\"\
-    ,\n     \"peerId\": \"16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe\"\n    },\n    {\n   \
-    \  \"address\": \"0xe1AB8145F7E55DC933d51a18c793F901A3A0b276\",\n     \"peerId\": \"16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX\"\
-    \n    },\n    {\n     \"address\": \"0xE57bFE9F44b819898F47BF37E5AF72a0783e1141\",\n     \"peerId\"\
-    : \"16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv\"\n    }\n   ]\n  }\n ],\n \"peers\": {\n\
-    \  \"bootstrap\": [\n   \"/dns/treasury-bootstrap-0.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
+    : 100,\n   \"pairs\": [\n    \"BTC-USD\",\n    \"ETH-BTC\",\n    \"ETH-USD\",\n    \"ETH-USDHIGH\"\
+    ,\n    \"ETH-USDLOW\"\n   ],\n   \"members\": [\n    {\n     \"address\": \"0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718\"\
+    ,\n     \"peerId\": \"16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6\"\n    },\n    {\n   \
+    \  \"address\": \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\",\n     \"peerId\": \"16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r\"\
+    \n    },\n    {\n     \"address\": \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\",\n     \"peerId\"\
+    : \"16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u\"\n    },\n    {\n     \"address\": \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\"\
+    ,\n     \"peerId\": \"16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh\"\n    },\n    {\n   \
+    \  \"address\": \"0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb\",\n     \"peerId\": \"16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe\"\
+    \n    },\n    {\n     \"address\": \"0xe1AB8145F7E55DC933d51a18c793F901A3A0b276\",\n     \"peerId\"\
+    : \"16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX\"\n    },\n    {\n     \"address\": \"0xE57bFE9F44b819898F47BF37E5AF72a0783e1141\"\
+    ,\n     \"peerId\": \"16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv\"\n    }\n   ]\n  }\n\
+    \ ],\n \"peers\": {\n  \"bootstrap\": [\n   \"/dns/treasury-bootstrap-0.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
     ,\n   \"/dns/treasury-bootstrap-1.treasury-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAm5yYWL7ZPX4duDTmaic39iScYBfmnt23PjUR7i6P1y3vE\"\
     ,\n   \"/dns4/bootstrap.partner.example/tcp/8000/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq\"\
     \n  ],\n  \"admitted\": [],\n  \"listeners\": [\n   \"16Uiu2HAkvjv2YEcFyjkCTXDbdXqYcVGzAY4XaEfgaq9rZzdq98kt\"\
@@ -2119,7 +2119,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 0f02fecd12350ec3
+    gossip-price.io/template-hash: 9b663693e0555b21
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2207,6 +2207,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -2219,6 +2221,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2402,7 +2406,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: 904798a57ef3fb3d
+    gossip-price.io/template-hash: db89e477ab38eb25
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2490,6 +2494,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -2500,6 +2506,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2682,7 +2690,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: d0dece39005b9d2b
+    gossip-price.io/template-hash: c7d6ba7e8e059ef3
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2770,6 +2778,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -2782,6 +2792,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -2965,7 +2977,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: acfd17237917407c
+    gossip-price.io/template-hash: e0bcca69e4f40936
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3053,6 +3065,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -3063,6 +3077,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3245,7 +3261,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: '1451776550371132'
+    gossip-price.io/template-hash: 70357139b5c88149
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3333,6 +3349,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -3345,6 +3363,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3528,7 +3548,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 0273ed61e51cf314
+    gossip-price.io/template-hash: 4486797047676df8
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3616,6 +3636,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -3626,6 +3648,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -3808,7 +3832,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: 1dfc2990dae75e86
+    gossip-price.io/template-hash: 794afc7cba1eb981
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3896,6 +3920,8 @@ spec:
           value: '{"ETH-BTC": ["ETH-USD", "BTC-USD"]}'
         - name: GP_SOURCE_PROXY
           value: http://proxy.example.com:3128
+        - name: GP_PRICE_BOUNDS
+          value: '{"ETH-USD": {"bandFloor": "0.1%"}}'
         - name: GP_COMPACT_AFTER
           value: 7d
         - name: GP_RETENTION
@@ -3908,6 +3934,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         - name: GP_SOURCE_CAFILE
           value: /etc/gossip-price/sources/ca.crt
         ports:
@@ -5262,7 +5290,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: ce65f051e25f5151
+    gossip-price.io/template-hash: dbdbbaa88cc464d9
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -5335,6 +5363,8 @@ spec:
           value: '50'
         - name: GP_MAXSTREAMS
           value: '4096'
+        - name: GP_PYTH_FEEDS
+          value: ETH-USD:10
         ports:
         - name: http
           containerPort: 8080

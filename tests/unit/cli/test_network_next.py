@@ -231,12 +231,12 @@ def test_url_adds_band_only_if_heartbeats_show_support(file, capsys, member, exp
     responses["/api/v1/network"]["members"][2] |= member
     with run_node() as node:
         node.serve(responses)
+        assert next_epoch(file, "--protocol=3", "--url", node.url, "--dry-run") == 0
+        assert "protocol 3 needs every member" in capsys.readouterr().out
         assert next_epoch(file, "--add-band=ETH-USD", "--url", node.url, "--proven") == len(member)
         output, warnings = capsys.readouterr()
         newest = read_network(file).epochs[-1]
         assert (bool(newest.bands), newest.protocol) == (not member, 1)
-        assert next_epoch(file, "--protocol=3", "--url", node.url, "--dry-run") == 0
-        assert "not yet" in capsys.readouterr().out
     assert expected in output
     assert "upgrade them first" in warnings
 

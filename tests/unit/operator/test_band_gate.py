@@ -6,11 +6,15 @@ import msgspec
 import pytest
 
 from gossip_price.network.planner import make_next
+from gossip_price.network.spec import make_network_file
 from gossip_price_operator import kube as k
 from gossip_price_operator.plan import make_plan
+from gossip_price_operator.resources.keys import read_identity
+from gossip_price_operator.resources.network_file import FILE_KEY
 from gossip_price_operator.status import View, compute_status
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import (
+    NETWORK_ID,
     START,
     make_desired,
     make_health,
@@ -121,6 +125,19 @@ async def test_new_network_with_a_band_does_not_start_with_an_old_image():
     await cluster.reconcile(3)
     assert not cluster.server.find(k.DEPLOYMENT)
     assert f"{OLD} does not support bands; remedy" in cluster.conditions["Stalled"]["message"]
+
+
+async def test_new_member_of_a_supplied_network_does_not_start_with_an_old_image():
+    cluster = make_cluster(OLD, documentRef={"name": "shared"})
+    await cluster.reconcile()  # generates the keys
+    secrets = (cluster.server.objects[k.SECRET, f"eth-node-{n}"] for n in range(4))
+    members = [read_identity(secret).member for secret in secrets]
+    file = make_network_file(make_inputs(BAND).spec, members, network_id=NETWORK_ID, start=START)
+    shared = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "shared"}}
+    cluster.server.put({**shared, "data": {FILE_KEY: file.encode().decode()}}, manager="kubectl")
+    await cluster.reconcile(4)
+    assert not cluster.server.find(k.DEPLOYMENT)
+    assert cluster.conditions["Stalled"]["reason"] == "SettingsUnsupported"
 
 
 async def test_old_image_is_refused_until_the_last_epoch_with_a_band_has_ended():

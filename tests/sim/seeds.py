@@ -29,6 +29,7 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "query the sources twice": 2,
     "ignore the deviation limit": 12,
     "wait for every member's observation": 3,
+    "propose a report with only edges": 7,
     "count an observer twice": 6,
     "accept another round's observations": 5,
     "accept unsigned observations": 30,

@@ -107,6 +107,8 @@ class EpochParams(NamedTuple):
     addresses: tuple[bytes, ...]
     peers: tuple[str, ...]
     protocol: int
+    #: The `pairs` that are edges of bands.
+    edges: frozenset[str] = frozenset()
 
 
 class Alarms:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Final, NamedTuple
 
 from gossip_price.simulator.rng import Rng
@@ -12,6 +12,9 @@ PRICE: Final = 2_500 * 10**18
 #: Maximum price movement per minute and maximum quote error, in basis points.
 _WALK_BP: Final = 12
 _NOISE_BP: Final = 4
+#: How often a member lacks an edge of a band, and the errors from which it otherwise draws one.
+_NO_EDGE_PERMILLE: Final = 150
+_EDGE_SHIFTS_BP: Final = (-300, 0, 0, 0, 0, 0, 0, 0, 95, 300)
 #: The first and the longest time between attempts at a failed source, as in the HTTP adapter.
 _RETRY_MS: Final = 250
 _RETRY_MAX_MS: Final = 2_000
@@ -28,13 +31,14 @@ class Market:
     """A true price for each pair and minute, which each member observes with a small error.
 
     A fetch normally takes between `fetch_ms` and twice that. Faults change the per-member
-    attributes.
+    attributes. The `edges` of bands are unreliable even without a fault.
     """
 
-    def __init__(self, rng: Rng, *, fetch_ms: int = 80) -> None:
+    def __init__(self, rng: Rng, *, fetch_ms: int = 80, edges: Container[str] = ()) -> None:
         self._rng = rng
+        self._edges = edges
         self.fetch_ms = fetch_ms
-        #: Offset added to all of a member's quotes, in basis points.
+        #: Offset added to a member's quotes other than edges, in basis points.
         self.shift_bp: dict[int, int] = {}
         #: How many seconds a member's quotes lag behind the market.
         self.lag_s: dict[int, int] = {}
@@ -65,10 +69,14 @@ class Market:
             noise_bp = rng.between(-_NOISE_BP, _NOISE_BP)
             after_ms = slow_ms if pair == pairs[-1] else usual_ms
             is_unseen = member in self.failing or (member in self.blind and pair == pairs[0])
+            error_bp = self.shift_bp.get(member, 0)
+            if pair in self._edges:
+                is_unseen |= rng.chance(_NO_EDGE_PERMILLE)
+                error_bp = rng.pick(_EDGE_SHIFTS_BP)
             if is_unseen or after_ms > deadline_ms:
                 prices.append(None)
                 continue
-            shift_bp = 10_000 + noise_bp + self.shift_bp.get(member, 0)
+            shift_bp = 10_000 + noise_bp + error_bp
             prices.append(max(1, self.get_price(pair, unix_s) * shift_bp // 10_000))
         return Quotes(min(slow_ms, deadline_ms), tuple(prices))
 

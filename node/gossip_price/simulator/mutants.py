@@ -68,7 +68,13 @@ MUTANTS: Final = (
            _only("sources", "slowsource", byzantine=False)),
     Mutant("disable fallback leaders", "liveness", rounds.never_follow,
            _only("kill", "stop", byzantine=False)),
+    Mutant("wait for the edges of a band", "liveness", rounds.await_edges,
+           _only("kill", byzantine=False, banded=True)),
+    Mutant("propose a report with only edges", "votes", rounds.propose_only_edges,
+           _only("blind", "disagree", byzantine=False, banded=True)),
     # --- check, then sign
+    Mutant("sign a report with only edges", "votes", rounds.sign_only_edges,
+           _only(behaviours=("drop",), banded=True)),
     Mutant("sign without checking the derivation", "votes", rounds.sign_anything,
            _only(behaviours=("invent",))),
     Mutant("count an observer twice", "votes", rounds.count_observer_twice,

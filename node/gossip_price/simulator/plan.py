@@ -38,6 +38,8 @@ _MANY_PERMILLE: Final = 80
 _OVERSTATING_PERMILLE: Final = 200
 #: Share of seeds with epoch changes that may also change the settle time or the pairs.
 _TERMS_PERMILLE: Final = 400
+#: Share of seeds in which the first pair has a band.
+_BANDED_PERMILLE: Final = 100
 #: Faults of the storage tiers, and the share of seeds that add some of them to their other faults.
 _STORAGE: Final = ("compact", "packed", "flood", "backlog")
 _STORAGE_PERMILLE: Final = 300
@@ -68,8 +70,8 @@ class Options(NamedTuple):
 
     `faults` limits the kinds of fault; an empty tuple disables them. If `behaviours` is not empty,
     f members are Byzantine and use only those behaviours. `pairs` is the number of pairs in the
-    first epoch. `epochs` forces epoch changes, `long` forces a scenario that lasts hours, and
-    `capped` forces a short settle cap with late signers.
+    first epoch. `epochs` forces epoch changes, `long` forces a scenario that lasts hours,
+    `capped` forces a short settle cap with late signers, and `banded` forces a band.
     """
 
     members: int | None = None
@@ -82,6 +84,7 @@ class Options(NamedTuple):
     long: bool = False
     capped: bool = False
     pairs: int | None = None
+    banded: bool = False
 
 
 class ByzantinePlan(NamedTuple):
@@ -118,6 +121,8 @@ class Plan(NamedTuple):
     pairs: int = 1
     #: Whether the nodes have remote signers.
     is_remote: bool = False
+    #: Whether the first pair has a band, whose edges are not counted in `pairs`.
+    is_banded: bool = False
 
     @property
     def begin_ms(self) -> int:
@@ -194,6 +199,8 @@ def make_plan(seed: int, options: Options = Options()) -> Plan:  # noqa: B008  #
     if is_free and storage_rng.chance(_STORAGE_PERMILLE):
         plan = plan._replace(faults=(*plan.faults, *_draw_faults(plan, _STORAGE, storage_rng)))
     plan = _add_signing_faults(plan, names, is_free=is_free)
+    has_band = is_free and Rng(seed, "pair with a band").chance(_BANDED_PERMILLE)
+    plan = plan._replace(is_banded=options.banded or (has_band and options.pairs is None))
     cap_rng = Rng(seed, "cap")
     if options.capped or (is_free and cap_rng.chance(_CAPPED_PERMILLE)):
         return _shorten_cap(plan, cap_rng)

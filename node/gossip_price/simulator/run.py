@@ -8,6 +8,7 @@ from traceback import format_exception
 from typing import Final, NamedTuple, TypeVar
 
 from gossip_price import crypto
+from gossip_price.network.bands import add_edges
 from gossip_price.network.document import (
     ZERO_HASH,
     Document,
@@ -148,7 +149,7 @@ class _Run:
                 jitter_ms=plan.jitter_ms,
                 step_ms=1 if plan.members < _LARGE else _STEP_MS,
             ),
-            market=Market(Rng(plan.seed, "market"), fetch_ms=plan.fetch_ms),
+            market=Market(Rng(plan.seed, "market"), fetch_ms=plan.fetch_ms, edges=params.edges),
             table=Table(),
             watchers=self._watchers,
             scheme=scheme,
@@ -267,7 +268,7 @@ def make_members(plan: Plan) -> tuple[tuple[bytes, ...], tuple[Member, ...]]:
 
 def make_first(plan: Plan, members: Sequence[Member]) -> Document:
     """Return the first epoch document, with the first `plan.members` nodes as its roster."""
-    faulty = compute_faulty_default(plan.members)
+    faulty, pairs = compute_faulty_default(plan.members), make_pairs(plan.pairs)
     return Document(
         protocol=PROTOCOL_VERSION,
         network_id="0x" + crypto.keccak256(b"simulated network").hex(),
@@ -282,7 +283,7 @@ def make_first(plan: Plan, members: Sequence[Member]) -> Document:
         settle=SETTLE_S,
         settle_cap=plan.settle_cap,
         max_deviation=100,
-        pairs=make_pairs(plan.pairs),
+        pairs=tuple(sorted(add_edges(pairs, pairs[:1]))) if plan.is_banded else pairs,
         members=tuple(members[: plan.members]),
     )
 
@@ -315,6 +316,7 @@ def make_epoch_params(document: Document) -> EpochParams:
         addresses=document.addresses,
         peers=tuple(member.peer_id for member in document.members),
         protocol=document.protocol,
+        edges=frozenset(document.pairs).difference(document.listed_pairs),
     )
 
 

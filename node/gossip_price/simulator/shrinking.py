@@ -55,6 +55,7 @@ def list_smaller(plan: Plan) -> list[Plan]:
         ),
         *([plan._replace(settle_cap=CAP_S)] if plan.settle_cap != CAP_S else []),
         *([plan._replace(is_remote=False)] if plan.is_remote else []),
+        *([plan._replace(is_banded=False)] if plan.is_banded else []),
         *([plan._replace(pairs=1)] if plan.pairs != 1 else []),
     ]
 

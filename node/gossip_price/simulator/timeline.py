@@ -118,6 +118,8 @@ def render_plan(plan: Plan) -> str:
     ]
     if plan.settle_cap != CAP_S:
         lines.append(f"  settle cap {plan.settle_cap} s")
+    if plan.is_banded:
+        lines.append("  the first pair has a band")
     if plan.is_remote:
         lines.append("  remote signers: 200 ms latency, 5% errors, random nonces")
     for change in plan.changes:

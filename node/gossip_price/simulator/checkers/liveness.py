@@ -1,8 +1,8 @@
 """Liveness invariant: with a healthy honest quorum and a database, every round is stored in time.
 
 A round must also be proven as early as the leader slots allow. One member's slow source may at most
-double the time the others needed, and a dead leader may cost only its own slot. Rounds in which
-honest votes split between reports are counted but are not violations.
+double the time the others needed, and a dead leader may cost only its own slot. A missing edge of a
+band must cost no time. Rounds in which honest votes split are counted but are not violations.
 
 A round is checked only if a quorum of honest members had no fault during it, as reported through
 `disturbed`. Repair recovers lost messages, but no deadline holds under arbitrary loss, so
@@ -11,6 +11,7 @@ tests/sim/test_repair.py covers that case.
 
 from __future__ import annotations
 
+from itertools import compress
 from typing import Final, NamedTuple
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
@@ -65,6 +66,8 @@ class LivenessChecker(Checker):
         self._rounds: dict[int, _Round] = {}
         #: The epoch, round and row IDs of each proven report.
         self._reports: dict[bytes, tuple[EpochParams, int, tuple[bytes, ...]]] = {}
+        #: The proven reports that lack a price other than an edge.
+        self._incomplete: set[bytes] = set()
         self._stored_ms: dict[bytes, int] = {}
         self.counts = Counts(0, 0, 0, 0, 0)
 
@@ -105,6 +108,8 @@ class LivenessChecker(Checker):
         if params is None or proven.id in self._reports:
             return
         self._reports[proven.id] = params, proven.claim.round, list_row_ids(params, proven)
+        if set(params.pairs) - set(compress(params.pairs, proven.prices)) - params.edges:
+            self._incomplete.add(proven.id)
         if self.byzantine:
             round_ = self._get_round(proven.claim.round)
             round_.proven_ms = round_.proven_ms or at.true_ms
@@ -166,11 +171,11 @@ class LivenessChecker(Checker):
     def _check_independence(self, at: Moment) -> None:
         """Check a run whose only faults were in the database.
 
-        Every pair must have a price, and a rejected report must not delay other reports.
+        Every pair but an edge must have a price, and a rejected report must not delay others.
         """
         recovered_ms = max((end_ms for _, end_ms, _, _ in self._disturbances), default=0)
         for id_, (params, start, rows) in self._reports.items():
-            if len(rows) < len(params.pairs):
+            if id_ in self._incomplete:
                 self.add_violation(
                     at, -1, f"only {len(rows)} of {len(params.pairs)} pairs have a price", start
                 )

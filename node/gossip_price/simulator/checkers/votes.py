@@ -34,6 +34,8 @@ class VotesChecker(Checker):
         self._claims: dict[bytes, Claim] = {}
         #: Reports whose prices are derived from the valid observations in some proposal.
         self._derived: set[bytes] = set()
+        #: Those of them whose only prices are edges of bands (VOTE-13).
+        self._only_edges: set[bytes] = set()
         #: By (node, report): the round for which the vote was submitted to the journal.
         self._tried: dict[tuple[int, bytes], int] = {}
         #: Signatures whose report or observations have not yet appeared in a message.
@@ -147,6 +149,8 @@ class VotesChecker(Checker):
             prices = find_prices(params, claim.round, report.observations)
             if prices and hash_prices(prices) == claim.prices:
                 self._derived.add(report.id)
+                if params.edges.issuperset(prices):
+                    self._only_edges.add(report.id)
 
     def _count(self, at: Moment, node: int, report: DecodedReport) -> None:
         """Add a report's signers and check that its round has at most one proven report."""
@@ -205,6 +209,8 @@ class VotesChecker(Checker):
             add_violation("signed a report outside its round's signing window")
         if id_ not in self._derived:
             add_violation("signed a report that is not derived from valid observations")
+        if id_ in self._only_edges:
+            add_violation("signed a report whose only prices are edges of bands")
         if not self._is_slot_open(at, node, params, id_):
             add_violation("signed a report before the leader slot of any of its signers")
 

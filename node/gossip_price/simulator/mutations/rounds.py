@@ -115,6 +115,29 @@ def never_follow() -> AbstractContextManager[None]:
     return changed(Consensus, "_propose", propose)
 
 
+# --- bands ------------------------------------------------------------------------------------
+
+
+def await_edges() -> AbstractContextManager[None]:
+    """Make the first leader wait for the edges of a band as it does for other pairs."""
+    return changed(consensus, "select_listed", lambda document, prices: prices)
+
+
+def _allow_only_edges(method: str) -> AbstractContextManager[None]:
+    """Skip VOTE-13 in one method of `Consensus`."""
+    original = getattr(Consensus, method)
+
+    def skip_rule(*arguments: Any) -> Any:
+        with changed(consensus, "_has_only_edges", lambda document, prices: False):
+            return original(*arguments)
+
+    return changed(Consensus, method, skip_rule)
+
+
+propose_only_edges = partial(_allow_only_edges, "_propose")
+sign_only_edges = partial(_allow_only_edges, "_decide")
+
+
 # --- proposal validation ----------------------------------------------------------------------
 
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import zip_longest
 from typing import Final
 
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.epochs import EpochChain
 from gossip_price.network.spec import list_new_settings
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price.network.spec_pods import PodPart
@@ -50,7 +50,9 @@ def is_image_check(live: Manifest) -> bool:
 
 def has_bands(spec: NetworkSpec, files: Sequence[NetworkFile | None], now: int) -> bool:
     """Return whether a node that starts now could meet a band in the recorded or supplied file."""
-    ahead = [one for file in files if file for one in EpochChain(file.epochs).list_ahead(now)]
+    # A supplied file may not be a valid `EpochChain`.
+    links = (link for file in files if file for link in zip_longest(file.epochs, file.epochs[1:]))
+    ahead = [document for document, after in links if after is None or after.start > now]
     return any(document.bands for document in ahead) if ahead else bool(spec.banded_pairs)
 
 

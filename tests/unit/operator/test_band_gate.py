@@ -138,6 +138,10 @@ async def test_new_member_of_a_supplied_network_does_not_start_with_an_old_image
     await cluster.reconcile(4)
     assert not cluster.server.find(k.DEPLOYMENT)
     assert cluster.conditions["Stalled"]["reason"] == "SettingsUnsupported"
+    cluster.server.put({**shared, "data": {FILE_KEY: '{"epochs": []}'}}, manager="kubectl")
+    await cluster.reconcile(2)
+    assert not cluster.server.find(k.DEPLOYMENT)
+    assert cluster.conditions["Stalled"]["reason"] == "DocumentDiffers"
 
 
 async def test_old_image_is_refused_until_the_last_epoch_with_a_band_has_ended():

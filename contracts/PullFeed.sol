@@ -134,7 +134,8 @@ contract PullFeed is AbstractPyth {
     /// @return feeds The price of each ID.
     /// @return slots The round of each price, in place of Pyth's slot number.
     function parsePriceFeedUpdatesWithConfig(
-        bytes[] calldata updateData, bytes32[] memory ids, uint64 min, uint64 max, bool isUnique, bool isMinimal, bool stores
+        bytes[] calldata updateData, bytes32[] memory ids, uint64 min, uint64 max,
+        bool isUnique, bool isMinimal, bool stores
     ) public payable refunds returns (PythStructs.PriceFeed[] memory feeds, uint64[] memory slots) {
         Update[] memory found = isUnique
             ? _select(updateData, ids, _roundUp(min), _roundUp(min) < max ? _roundUp(min) : max, isMinimal)
@@ -191,7 +192,8 @@ contract PullFeed is AbstractPyth {
     /// @dev The epoch comes first so that outgoing keys cannot lock a feed by signing a future round.
     function _store(Update memory update) private {
         (Quote memory quote, Quote storage last) = (update.quote, _quotes[update.id]);
-        if (quote.epochStart == last.epochStart ? quote.round <= last.round : quote.epochStart < last.epochStart) return;
+        if (quote.epochStart < last.epochStart) return;
+        if (quote.epochStart == last.epochStart && quote.round <= last.round) return;
         _quotes[update.id] = quote;
         emit PriceFeedUpdate(update.id, quote.round, quote.price, quote.conf);
     }
@@ -240,7 +242,9 @@ contract PullFeed is AbstractPyth {
     }
 
     /// @dev Rounds the price down and the confidence up. The caller sets the times.
-    function _convert(Price memory mid, Price memory low, Price memory high) private view returns (Update memory update) {
+    function _convert(Price memory mid, Price memory low, Price memory high)
+        private view returns (Update memory update)
+    {
         Listing memory listing = _listings[mid.pair];
         if (listing.id == 0) return update;
         if (keccak256(abi.encode(low.pair, high.pair)) != listing.edges) revert PythErrors.InvalidUpdateData();
@@ -252,7 +256,8 @@ contract PullFeed is AbstractPyth {
         uint256 width = below > above ? below : above;
         if (width == 0) revert PythErrors.InvalidUpdateData();
         (uint256 price, uint256 conf) = (mid.price / unit, (width - 1) / unit + 1);
-        if (price == 0 || price > uint64(type(int64).max) || conf > type(uint64).max) revert PythErrors.InvalidUpdateData();
+        if (price == 0 || price > uint64(type(int64).max)) revert PythErrors.InvalidUpdateData();
+        if (conf > type(uint64).max) revert PythErrors.InvalidUpdateData();
         (update.id, update.quote) = (listing.id, Quote(int64(uint64(price)), uint64(conf), 0, 0, decimals, true));
     }
 
@@ -264,7 +269,8 @@ contract PullFeed is AbstractPyth {
             if (i >= epoch.signers.length || count >= signed.signatures.length) revert PythErrors.InvalidUpdateData();
             bytes32[2] memory signature = signed.signatures[count++];
             (address signer, ECDSA.RecoverError failure,) = ECDSA.tryRecover(digest, signature[0], signature[1]);
-            if (failure != ECDSA.RecoverError.NoError || signer != epoch.signers[i]) revert PythErrors.InvalidUpdateData();
+            if (failure != ECDSA.RecoverError.NoError) revert PythErrors.InvalidUpdateData();
+            if (signer != epoch.signers[i]) revert PythErrors.InvalidUpdateData();
         }
         if (count < epoch.minimumSigners) revert PythErrors.InvalidUpdateData();
     }

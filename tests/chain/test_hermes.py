@@ -78,7 +78,8 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
         assert run(["network", "next", str(file), *change]) == 0
         first, second = read_network(file).epochs
         assert set(second.addresses) < set(first.addresses)
-        asyncio.run(follow(*shared, "--contract", addresses["PriceNetwork"], "--every", "1s"))
+        only_handovers = "--deviation", "1000000", "--heartbeat", "3650d", "--every", "1s"
+        asyncio.run(follow(*shared, "--contract", addresses["PriceNetwork"], *only_handovers))
         pull(chain, addresses["PullFeed"], url, second.start - 1)
         with pytest.raises(ContractLogicError) as caught:
             chain.attach("IPyth", addresses["PullFeed"]).functions.updatePriceFeeds(retired).call()

@@ -129,7 +129,7 @@ def run(options: argparse.Namespace) -> int:
             print(f"warning: {warning}", file=sys.stderr)
         if options.contract is not None:
             wallet.check_chain()
-            network = Web3.to_checksum_address(options.contract)
+            network: str = Web3.to_checksum_address(options.contract)
             trusted = find_trusted(Rpc(web3), network, chain, needs_revocation=bool(pulled))
         else:
             code = make_network_code(document, keeps_history=options.history)

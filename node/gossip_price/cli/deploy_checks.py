@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from typing import Final
 
@@ -93,12 +93,13 @@ def list_warnings(
             f" is {interval}; to use it, choose an interval that lets it outlast a lost round"
         )
     # Each entry has a pair, its decimals, the check of a price, and advice if there is no price.
-    checks = [
+    checks: list[tuple[str, int, Callable[[str, int, int], str | None], str]] = [
         (pair, decimals, find_loss, describe_range(pair, decimals))
         for pair, decimals in options.feed
         if decimals < DECIMALS_MAX
     ]
-    checks += [(p, d, find_pull_fault, describe_pull_range(d)) for p, _, d in pulled]
+    for pair, _, decimals in pulled:
+        checks.append((pair, decimals, find_pull_fault, describe_pull_range(decimals)))
     if not checks:
         return
     with closing(NodeReader(options.nodes, make_client(), time.time, time.monotonic)) as reader:

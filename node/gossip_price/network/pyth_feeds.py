@@ -41,6 +41,9 @@ def parse_pyth_feeds(texts: Iterable[str]) -> tuple[PythFeed, ...]:
         pair, decimals, id_ = match.groups()
         feed = make_pyth_feed(pair)
         id_ = bytes.fromhex(id_) if id_ else feed.id
+        name = id_.rstrip(b"\0").decode("latin-1")
+        if name != pair and PAIR_PATTERN.fullmatch(name):
+            raise ValueError(f"an ID for {pair} that is not the default ID of {name}")
         feeds.append(PythFeed(pair, id_, int(decimals or feed.decimals)))
     if not len({one.pair for one in feeds}) == len({one.id for one in feeds}) == len(feeds):
         raise ValueError("each pair and each ID at most once")

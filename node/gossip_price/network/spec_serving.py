@@ -14,7 +14,6 @@ from gossip_price.network.api_limits import (
     TRUSTED_PROXIES_MAX,
     check_trusted_proxy,
 )
-from gossip_price.network.document import PAIR_PATTERN
 from gossip_price.network.pod_values import EgressRule
 from gossip_price.network.problems import Problem
 from gossip_price.network.pyth_feeds import parse_pyth_feeds
@@ -37,10 +36,7 @@ PYTH_FEEDS_MAX: Final = 1024
 
 
 def _check_pyth_feeds(texts: tuple[str, ...]) -> tuple[str, ...]:
-    for feed in parse_pyth_feeds(texts):
-        name = feed.id.rstrip(b"\0").decode("latin-1")
-        if name != feed.pair and PAIR_PATTERN.fullmatch(name):
-            raise ValueError(f"an ID for {feed.pair} that is not the default ID of {name}")
+    parse_pyth_feeds(texts)
     return texts
 
 

@@ -25,3 +25,8 @@ def test_a_malformed_feed_is_refused_with_the_format(text):
 def test_a_repeated_pair_or_id_is_refused(texts):
     with pytest.raises(ValueError, match="at most once"):
         parse_pyth_feeds(texts)
+
+
+def test_the_default_id_of_another_pair_is_refused():
+    with pytest.raises(ValueError, match="not the default ID of BTC-USD"):
+        parse_pyth_feeds([f"ETH-USD={b'BTC-USD'.hex():0<64}"])

@@ -27,12 +27,6 @@ struct Feed {
 /// @dev One element of update data is the calldata of `PriceNetwork.update`, in which each price
 /// is followed by its low and its high edge. docs/pyth.md lists the differences from Pyth.
 contract PullFeed is AbstractPyth {
-    /// @dev `edges` is the hash of the names of both edges.
-    struct Listing {
-        bytes32 id;
-        bytes32 edges;
-    }
-
     /// @dev Fills one storage word. A round of zero means that there is no price.
     struct Quote {
         int64 price;
@@ -57,7 +51,9 @@ contract PullFeed is AbstractPyth {
     bytes32 private constant REPORT = keccak256("Report(bytes32 epoch,uint64 round,bytes32 prices)");
     bytes32 private immutable DOMAIN;
 
-    mapping(bytes32 pair => Listing) private _listings;
+    /// @dev The key is the hash of the names of a pair and its edges, so one read checks all three.
+    mapping(bytes32 names => bytes32 id) private _ids;
+    mapping(bytes32 pair => bool) private _hasFeed;
     mapping(bytes32 id => Quote) private _quotes;
 
     event Listed(bytes32 indexed id, Feed feed);
@@ -89,8 +85,9 @@ contract PullFeed is AbstractPyth {
         for (uint256 i = 0; i < feeds.length; ++i) {
             Feed memory feed = feeds[i];
             if (feed.id == 0 || feed.decimals > 18) revert PythErrors.InvalidArgument();
-            if (_quotes[feed.id].isListed || _listings[feed.pair].id != 0) revert PythErrors.InvalidArgument();
-            _listings[feed.pair] = Listing(feed.id, keccak256(abi.encode(feed.low, feed.high)));
+            if (_quotes[feed.id].isListed || _hasFeed[feed.pair]) revert PythErrors.InvalidArgument();
+            _ids[keccak256(abi.encode(feed.pair, feed.low, feed.high))] = feed.id;
+            _hasFeed[feed.pair] = true;
             _quotes[feed.id] = Quote(0, 0, 0, 0, feed.decimals, true);
             emit Listed(feed.id, feed);
         }
@@ -122,6 +119,7 @@ contract PullFeed is AbstractPyth {
 
     /// @notice Like `parsePriceFeedUpdates`, but admits only the first multiple of `grid` from `min`.
     /// @dev A report does not name its predecessor, so any wider rule would let the sender choose.
+    /// A round belongs to one epoch at a time, but `follow` can move it to the next one.
     function parsePriceFeedUpdatesUnique(bytes[] calldata updateData, bytes32[] calldata ids, uint64 min, uint64 max)
         external payable override returns (PythStructs.PriceFeed[] memory feeds)
     {
@@ -245,11 +243,13 @@ contract PullFeed is AbstractPyth {
     function _convert(Price memory mid, Price memory low, Price memory high)
         private view returns (Update memory update)
     {
-        Listing memory listing = _listings[mid.pair];
-        if (listing.id == 0) return update;
-        if (keccak256(abi.encode(low.pair, high.pair)) != listing.edges) revert PythErrors.InvalidUpdateData();
+        update.id = _ids[keccak256(abi.encode(mid.pair, low.pair, high.pair))];
+        if (update.id == 0) {
+            if (_hasFeed[mid.pair]) revert PythErrors.InvalidUpdateData();
+            return update;
+        }
         if (low.price == 0 || high.price == 0) revert PythErrors.InvalidUpdateData();
-        uint8 decimals = _quotes[listing.id].decimals;
+        uint8 decimals = _quotes[update.id].decimals;
         uint256 unit = 10 ** (18 - decimals);
         // Each of the three is a median of its own, so the edges need not enclose the price.
         (uint256 below, uint256 above) = (diff(mid.price, low.price), diff(mid.price, high.price));
@@ -258,7 +258,7 @@ contract PullFeed is AbstractPyth {
         (uint256 price, uint256 conf) = (mid.price / unit, (width - 1) / unit + 1);
         if (price == 0 || price > uint64(type(int64).max)) revert PythErrors.InvalidUpdateData();
         if (conf > type(uint64).max) revert PythErrors.InvalidUpdateData();
-        (update.id, update.quote) = (listing.id, Quote(int64(uint64(price)), uint64(conf), 0, 0, decimals, true));
+        update.quote = Quote(int64(uint64(price)), uint64(conf), 0, 0, decimals, true);
     }
 
     function _check(Epoch memory epoch, bytes32 what, Signed memory signed) private view {

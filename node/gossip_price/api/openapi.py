@@ -31,7 +31,8 @@ DESCRIPTION: Final = (
     "Read-only API of a gossip-price node (GET and HEAD). Prices are decimal "
     "strings and times are RFC 3339 in UTC. Each node serves its own view. Verify a"
     " price by its signatures instead of trusting the node. Clients should ignore "
-    "unknown fields."
+    "unknown fields. The routes under `/hermes/v2` follow the API of Pyth's Hermes service, and "
+    "are not listed here (docs/api.md#hermes)."
 )
 
 #: The meaning of each server-sent event, and its main fields other than `at`.

@@ -76,8 +76,8 @@ PRICE_ENDPOINTS: Final = (
             Parameter(
                 "Prefer",
                 f"`{routes_prices.INCLUDE_FUTURE}` also lists rounds that start more than "
-                f"{AHEAD_MAX_S} s after the node's clock, and the edges of bands as prices of "
-                "their own. Default: both are skipped.",
+                f"{AHEAD_MAX_S} s after the node's clock, and `{routes_prices.INCLUDE_EDGES}` the "
+                "edges of bands as prices of their own. Default: both are skipped.",
                 {"type": "string"},
                 "header",
             ),

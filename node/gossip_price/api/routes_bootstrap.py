@@ -22,6 +22,7 @@ _PATHS: Final = (
     "/api/v1/rounds",
     "/api/v1/events",
     "/api/v1/sources",
+    "/hermes/{path:path}",
 )
 
 

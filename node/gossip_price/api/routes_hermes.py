@@ -66,8 +66,8 @@ class _Hermes(PriceStream):
 
     async def list_feeds(self, request: Request) -> Response:
         parameters = Parameters(request, ("query", "asset_type"), ignores_others=True)
-        query = (parameters.get_text("query") or "").lower()
-        is_crypto = parameters.get_text("asset_type") in (None, "crypto")
+        query = (parameters.get_text("query") or "").lower().replace("-", "/")
+        is_crypto = (parameters.get_text("asset_type") or "crypto").lower() == "crypto"
 
         async def build() -> Built:
             documents = self._archive.get_documents()

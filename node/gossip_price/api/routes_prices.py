@@ -46,10 +46,10 @@ DOCUMENT_BYTES_MAX: Final = 128 * 1024 * 1024
 #: The Retry-After value while the database is unavailable. The node reconnects after a second, but
 #: a database restart takes several.
 RETRY_S: Final = "5"
-#: The preference (RFC 7240) with which a list has every row: also rounds that are ahead, and the
-#: edges of bands. Every release of `export` sends it. It is not a query parameter, because earlier
-#: nodes refuse unknown ones.
+#: The preferences (RFC 7240) with which a list includes rounds that are ahead, and the edges of
+#: bands. `export` also sends them to earlier releases, which refuse unknown query parameters.
 INCLUDE_FUTURE: Final = "include-future"
+INCLUDE_EDGES: Final = "include-edges"
 #: Memory for encoded responses. Pages have their own, so that they cannot evict the latest prices.
 LATEST_CACHE_BYTES: Final = 24 * 1024 * 1024
 PAGE_CACHE_BYTES: Final = 8 * 1024 * 1024
@@ -70,13 +70,14 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
         before = (end, b"")
         cursor = parameters.get_cursor()
         before = before if cursor is None else min(before, cursor)
-        has_future = INCLUDE_FUTURE in map(str.strip, request.headers.get("prefer", "").split(","))
+        preferences = {one.strip() for one in request.headers.get("prefer", "").split(",")}
+        has_future, has_edges = INCLUDE_FUTURE in preferences, INCLUDE_EDGES in preferences
         if not has_future:
             before = min(before, archive.recent.get_end())
 
         async def build() -> Built:
             try:
-                page = await archive.read_page(pair, before, begin, limit, has_edges=has_future)
+                page = await archive.read_page(pair, before, begin, limit, has_edges=has_edges)
             except OlderUnavailableError as error:
                 raise make_database_error(error) from error
             rest: dict[str, Any] = {"next": None if page.next is None else format_cursor(page.next)}
@@ -84,7 +85,7 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
                 rest["unproven"] = page.unproven
             return Built(await make_list_body(page.prices, rest))
 
-        query = bytes([has_future]) + request.scope["query_string"]
+        query = bytes([has_future, has_edges]) + request.scope["query_string"]
         built = await cache.get(query, archive.get_version(), build)
         # No page is final, because a price can settle or be recovered late.
         return await respond(request, built.body, vary="prefer")

@@ -144,6 +144,11 @@ async def test_bootstrap_node_refers_clients_to_a_member(path: str) -> None:
     assert "query a member" in response.json()["detail"]
 
 
+async def test_bootstrap_node_refers_pyths_clients_to_a_member() -> None:
+    response = await connect(make_app(make_absent_routes())).get("/hermes/v2/updates/price/latest")
+    assert (response.status_code, "query a member" in response.json()["detail"]) == (404, True)
+
+
 def test_network_response_is_cached_in_proportion_to_build_time() -> None:
     clock = Clock()
     made = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import httpx
 import pytest
 
 from gossip_price.api import make_app, make_price_routes
@@ -10,11 +11,13 @@ from gossip_price.core.proof import parse_hash, parse_price
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.readmodel.archive import archive
 from support.api.api_node import ApiNode, connect
+from support.export.exported import export
 from support.protocol.networks import make_network
 
 BTC, ETH, HIGH, LOW, SOL = PAIRS = ("BTC-USD", "ETH-USD", "ETH-USDHIGH", "ETH-USDLOW", "SOL-USD")
 NETWORK = make_network(4, pairs=PAIRS)
 UNIT = 10**18
+FUTURE = {"prefer": "include-future"}
 
 
 def sign(index, *, low=2_498, high=2_503):
@@ -117,7 +120,7 @@ async def test_an_invalid_or_deleted_row_leaves_no_band(node, change):
 
 
 @pytest.mark.parametrize("spare", [0, 64])
-@pytest.mark.parametrize("prefer", ["", "include-future"])
+@pytest.mark.parametrize("prefer", ["", "include-edges"])
 async def test_pages_have_each_price_once_and_edges_only_for_export(
     node, monkeypatch, spare, prefer
 ):
@@ -140,3 +143,14 @@ async def test_pages_have_each_price_once_and_edges_only_for_export(
             assert len(page["prices"]) == limit or page["next"] is None or not spare
             query["cursor"] = page["next"]
         assert ids == ["0x" + row.id.hex() for row in rows]
+
+
+async def test_an_export_has_the_edges_that_a_cached_page_lacks(node, capsys):
+    store(node, sign(0))
+    async with node.serve() as url, httpx.AsyncClient(trust_env=False) as client:
+        page = await client.get(f"{url}/api/v1/prices?limit=500", headers=FUTURE)
+        assert {one["pair"] for one in page.json()["prices"]} == {BTC, ETH, SOL}
+        for options, pairs in (((), PAIRS), (("--pairs", ETH), (ETH,))):
+            assert await export("-", "--url", url, "--no-proofs", "--jobs", 1, *options) == 0
+            rows = capsys.readouterr().out.splitlines()[1:]
+            assert tuple(row.split(",")[1] for row in rows) == pairs

@@ -194,6 +194,7 @@ async def test_feeds_are_the_banded_pairs_with_their_overrides(node):
     (eth,) = await list_feeds(query="eth/us", asset_type="crypto")
     expected = {"symbol": "Crypto.ETH/USD", "pair": "ETH-USD", "decimals": "6"}
     assert eth["attributes"].items() >= expected.items()
+    assert await list_feeds(query="ETH-USD", asset_type=eth["attributes"]["asset_type"]) == [eth]
     assert await list_feeds(asset_type="fx") == []
     node.prove(sign(0))
     (parsed,) = (await get(node, "latest", "ab" * 32, feeds=feeds)).json()["parsed"]

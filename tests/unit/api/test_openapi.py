@@ -287,7 +287,9 @@ def test_documented_paths_equal_served_paths(node: ApiNode) -> None:
         ).routes,
     ]
     assert list_paths(api) == OPENAPI["paths"].keys()
-    assert list_paths(make_absent_routes()) < list_paths(api)
+    # Pyth specifies the Hermes routes, so the document only refers to them.
+    assert "`/hermes/v2`" in OPENAPI["info"]["description"]
+    assert list_paths(make_absent_routes()) - list_paths(api) == {"/hermes/{path:path}"}
 
 
 async def test_endpoints_accept_exactly_the_documented_parameters(node: ApiNode) -> None:

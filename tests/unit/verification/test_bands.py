@@ -1,12 +1,10 @@
 """The Python, command-line and JavaScript verifiers check a price's band in the same way."""
 
-import json
 from decimal import Decimal
 from itertools import combinations
 
 import pytest
 
-from gossip_price.cli import run
 from gossip_price.core.merkle import compute_leaf, hash_pair
 from gossip_price.core.types import Report, compute_price_id
 from gossip_price.formats.price_json import make_price
@@ -130,16 +128,3 @@ def test_javascript_returns_the_band_and_names_edges_as_python_does(tmp_path):
         [{pair: edges._asdict() for pair, edges in find_bands(one).items()}, [*omit_edges(one)]]
         for one in lists
     ]
-
-
-def test_command_shows_each_pairs_newest_band_only_if_all_is_proven(tmp_path, capsys):
-    path, newest = tmp_path / "prices.json", LATER["ETH-USD"]
-    path.write_text(json.dumps({"prices": [newest, newest | {"band": None}, ETH]}))
-    assert run(["verify", str(path), "--trust", TRUST]) == 0
-    line = f"\nETH-USD 100 at {newest['time']}: band 97.5 to 104, confidence 4\nall proven\n"
-    assert line in capsys.readouterr().out
-    band = {"pair": "ETH-USD", "round": NETWORK.round(1), "price": "100"}
-    band |= {"low": "97.5", "high": "104", "confidence": "4"}
-    for trust, shown in ((TRUST, [band]), ("0x" + "11" * 32, [])):
-        run(["verify", str(path), "--trust", trust, "--json"])
-        assert json.loads(capsys.readouterr().out)["bands"] == shown

@@ -51,7 +51,7 @@ class NodeReader:
     """One node's unverified prices. Its methods raise UncheckableError if the node fails."""
 
     def __init__(self, client: httpx.Client, base: str, trust: Trust) -> None:
-        client.headers["Prefer"] = "include-future"  # also rounds ahead of the node's clock
+        client.headers["Prefer"] = "include-future, include-edges"  # every row of the database
         self._client, self._base = client, base
         self.place = base.rpartition("@")[2]  # without credentials
         with self._parsing():

@@ -22,8 +22,7 @@ from gossip_price.cli.verify.result import (
 )
 from gossip_price.cli.verify.trust import Trust, collect_epochs
 from gossip_price.cli.workers import make_batches, map_in_order
-from gossip_price.core.band_proof import Band
-from gossip_price.core.proof import Price, UnprovenError, format_price, verify_price
+from gossip_price.core.proof import Price, UnprovenError, verify_price
 from gossip_price.formats.export_rows import GivenRow, check_shown, read_epochs_cell, read_row
 from gossip_price.formats.format1_json import read_any_price
 from gossip_price.formats.json_values import get_field, normalize_hex
@@ -104,7 +103,7 @@ def _record(
         check.fail(outcome)
         return
     key = outcome.epoch if check.current is None else outcome.id
-    pending[key] = max(outcome, pending.get(key, outcome), key=lambda one: (one.round, one.id))
+    pending[key] = max(outcome, pending.get(key, outcome))
     check.count(outcome)
     if len(pending) > CURRENT_PRICES_MAX:
         raise PriceFormatError(f"more than {CURRENT_PRICES_MAX} current prices; split the input")
@@ -223,15 +222,11 @@ def _verify_record(
         if price.report.round < since:
             continue
         try:
-            signers, band = _verify(given, book)
+            signers = _verify(given, book)
         except UnprovenError as error:
             yield Failure.from_error("0x" + price.id.hex(), error)
             continue
         proven = Proven(price.report.epoch, price.report.round, price.id, len(signers))
-        if band and isinstance(price, Price):
-            shown = {"pair": price.pair, "round": proven.round, "price": format_price(price.price)}
-            shown |= {name: f"{value:f}" for name, value in band._asdict().items()}
-            proven = proven._replace(band=shown)
         if fields is record.fields and (ids := _match_others(record, price, document)):
             yield proven._replace(id=max(ids), prices=len(ids))
             return
@@ -256,20 +251,20 @@ def _open_book(document: AnyDocument | None) -> MixedEpochBook:
     return MixedEpochBook({} if document is None else {document: None})
 
 
-def _verify(given: _Given, book: MixedEpochBook) -> tuple[tuple[bytes, ...], Band | None]:
-    price, band = _get_price(given), None
+def _verify(given: _Given, book: MixedEpochBook) -> tuple[bytes, ...]:
+    price = _get_price(given)
     if isinstance(price, Format1Price):
         signers = verify_format1(price, book.find_format1(price.report.epoch))
     elif isinstance(given, GivenPrice):
         document = book.find(price.report.epoch)
         if document.network_id != given.network_id:
             raise UnprovenError("wrong_network", "networkId does not match the epoch document")
-        signers, band = verify_given(given, document)
+        signers, _ = verify_given(given, document)
     else:
         signers = verify_price(price, book.find(price.report.epoch))
     if isinstance(given, GivenRow):
         check_shown(given)
-    return signers, band
+    return signers
 
 
 def _describe(error: OSError | PriceFormatError) -> str:

@@ -8,7 +8,6 @@ from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple, Self
 
 from gossip_price.core.proof import UndecidedError, UnprovenError
-from gossip_price.formats import rfc3339
 from gossip_price.formats.export_rows import Cells
 from gossip_price.formats.price_json import LOSS_REASONS
 from gossip_price.legacy.trust import MixedEpochBook
@@ -58,10 +57,7 @@ class StopError(Exception):
 
 
 class Proven(NamedTuple):
-    """Prices of one report that passed verification. `rows` has their exported cells by id.
-
-    `band` is an entry of `bands` in the JSON result, if the price came with a band.
-    """
+    """Prices of one report that passed verification. `rows` has their exported cells by id."""
 
     epoch: bytes
     round: int
@@ -69,7 +65,6 @@ class Proven(NamedTuple):
     signers: int
     prices: int = 1
     rows: Mapping[bytes, Cells] = {}
-    band: Mapping[str, Any] = {}
 
 
 class Failure(NamedTuple):
@@ -114,7 +109,6 @@ class Check:
         self.first: int | None = None
         self.last: int | None = None
         self.book = MixedEpochBook({})
-        self._bands: dict[str, Mapping[str, Any]] = {}
         self._stop_early = stop_early
         self._quiet = quiet
         self._lacks_epochs = False
@@ -136,8 +130,6 @@ class Check:
         self.epochs.add(proven.epoch)
         self.first = proven.round if self.first is None else min(self.first, proven.round)
         self.last = proven.round if self.last is None else max(self.last, proven.round)
-        if (band := proven.band) and band["round"] >= self._bands.get(band["pair"], band)["round"]:
-            self._bands[band["pair"]] = band
 
     def fail(self, failure: Failure, *, counted: bool = False) -> None:
         """Record an invalid or undecided price, and print it unless the check is quiet.
@@ -184,7 +176,6 @@ class Check:
             "undecided": self.undecided,
             "derived": self.derived,
             "failures": self.failures,
-            "bands": self._list_bands(),
         }
 
     def to_text(self) -> str:
@@ -195,7 +186,6 @@ class Check:
             f"{_count(self.signatures, 'signature')}, {_count(len(self.epochs), 'epoch')}"
             f"{self._get_range()}, in {seconds:.1f} s"
         ]
-        lines += map(_describe_band, self._list_bands())
         more = ", stopped at the first (use --all to continue)" if self._stop_early else ""
         if self.rows == 0:
             lines.append("there are no prices to verify")
@@ -226,10 +216,6 @@ class Check:
             )
         return "\n".join(lines)
 
-    def _list_bands(self) -> list[Mapping[str, Any]]:
-        """Return each pair's newest band, or none if a price failed: its epoch may be untrusted."""
-        return [self._bands[pair] for pair in sorted(self._bands) if self.exit_code == PROVEN]
-
     def _list_warnings(self) -> list[str]:
         is_blind = self.current is not None and not self.current.has_epoch_list
         blind = [_NO_EPOCH_LIST] if is_blind and self.exit_code == PROVEN else []
@@ -245,13 +231,6 @@ class Check:
 def make_printable(text: object) -> str:
     """Replace the control characters in untrusted text."""
     return "".join(letter if letter.isprintable() else "?" for letter in str(text))
-
-
-def _describe_band(band: Mapping[str, Any]) -> str:
-    return (
-        f"{band['pair']} {band['price']} at {rfc3339.format_s(band['round'])}:"
-        f" band {band['low']} to {band['high']}, confidence {band['confidence']}"
-    )
 
 
 def _count(number: int, noun: str) -> str:

@@ -10,10 +10,12 @@ from eth_abi import decode, encode
 from web3.exceptions import ContractLogicError
 
 from gossip_price import crypto
+from gossip_price.cli.deploy_checks import PULL_FEEDS_MAX
 from gossip_price.core.merkle import pad_pair
 from gossip_price.core.types import Report
 from gossip_price.evm.calldata import encode_follow, encode_update
 from gossip_price.evm.contracts import make_network_code, make_pull_feed_code, read_contracts
+from gossip_price.evm.wallet import GAS_MARGIN
 from gossip_price.network.bands import name_edges
 from gossip_price.network.pyth_feeds import PythFeed, make_pyth_feed
 from support.evm.evm_chain import make_released_network_code
@@ -335,7 +337,9 @@ def test_round_must_be_in_the_epoch_and_at_most_an_hour_ahead(pull) -> None:
     pull.refuse(sign_anything(pull.network, pull.network.round(0) - 1), "InvalidUpdateDataSource")
     limit = pull.anvil.get_time_s() + 3_600
     pull.refuse(sign_anything(pull.network, limit + 1))
-    pull.pyth.updatePriceFeeds([sign_anything(pull.network, limit)]).call()
+    pull.update(sign_anything(pull.network, limit))
+    with reverts("StalePrice"):
+        pull.pyth.getPriceNoOlderThan(ETH.id, 60).call()
 
 
 def test_rotation_retires_the_keys_and_replaces_their_price(pull) -> None:
@@ -354,6 +358,30 @@ def test_rotation_retires_the_keys_and_replaces_their_price(pull) -> None:
 def test_outgoing_epoch_cannot_replace_its_successors_price(pull) -> None:
     pull.update(make_update(pull.rotate(start_index=100), 0))
     assert pull.update(make_update(pull.network, 99)).logs == []
+
+
+def test_round_that_two_epochs_signed_belongs_to_one_at_a_time(pull) -> None:
+    second, round_ = pull.network.follow(start_index=3, seed="new keys"), pull.network.round(3)
+    old, new = make_update(pull.network, 3, (ONE, ONE, 2 * ONE)), make_update(second, 0)
+    parse = pull.pyth.parsePriceFeedUpdatesUnique
+    assert parse([old], [ETH.id], round_, LATEST).call()[0][1][0] == 10**8
+    with reverts("InvalidUpdateDataSource"):
+        parse([new], [ETH.id], round_, LATEST).call()
+    pull.update(old)
+    pull.rotate(start_index=3)
+    assert parse([new], [ETH.id], round_, LATEST).call()[0][1] == pull.describe(3)
+    with reverts("InvalidUpdateDataSource"):
+        parse([old], [ETH.id], round_, LATEST).call()
+    # As in PriceNetwork, the stored price remains until the new epoch replaces it.
+    assert pull.read()[0] == 10**8
+    pull.update(new)
+    assert pull.read() == pull.describe(3)
+
+
+def test_most_feeds_that_deploy_allows_fit_one_transaction(pull) -> None:
+    names = (f"{'C' * 20}{number:03}-USDT" for number in range(PULL_FEEDS_MAX))
+    feeds = [PythFeed(name, crypto.keccak256(name.encode()), 8) for name in names]
+    pull.transact(pull.make_code(GRID_S, feeds), gas=2**24 - GAS_MARGIN)
 
 
 def test_constructor_refuses_what_could_never_be_corrected(pull) -> None:
@@ -456,7 +484,7 @@ def test_documented_consumer_stops_when_the_band_is_wide(pull) -> None:
 
 @pytest.mark.parametrize(
     ("members", "updated", "banded", "limit"),
-    [(4, 1, 1, 90_000), (4, 1, 32, 100_000), (10, 1, 1, 120_000), (4, 10, 32, 480_000)],
+    [(4, 1, 1, 90_000), (4, 1, 32, 90_000), (10, 1, 1, 120_000), (4, 10, 32, 480_000)],
 )
 def test_gas(anvil, members, updated, banded, limit) -> None:
     feeds = [make_pyth_feed(f"C{number}-USD") for number in range(banded)]

@@ -13,7 +13,12 @@ from typing import Final
 from web3 import Web3
 
 from gossip_price.adapters.network_file import read_network
-from gossip_price.cli.deploy_checks import check_options, find_trusted, list_warnings
+from gossip_price.cli.deploy_checks import (
+    check_options,
+    find_trusted,
+    list_interval_warnings,
+    list_price_warnings,
+)
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.push import (
     FAILED,
@@ -123,13 +128,15 @@ def run(options: argparse.Namespace) -> int:
     except (OSError, DocumentError, KeyFormatError, ValueError, SignerError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return choose_exit_code(error)
+    grid_s, trusted, network = options.grid or document.interval, document, ""
     try:
-        grid_s, trusted = options.grid or document.interval, document
-        for warning in list_warnings(options, pulled, document):
+        ahead = [one for one in chain.documents if one.epoch >= document.epoch]
+        warnings = list_interval_warnings(ahead, grid_s) if pulled else ()
+        for warning in (*warnings, *list_price_warnings(options, pulled, document)):
             print(f"warning: {warning}", file=sys.stderr)
         if options.contract is not None:
             wallet.check_chain()
-            network: str = Web3.to_checksum_address(options.contract)
+            network = Web3.to_checksum_address(options.contract)
             trusted = find_trusted(Rpc(web3), network, chain, needs_revocation=bool(pulled))
         else:
             code = make_network_code(document, keeps_history=options.history)
@@ -143,6 +150,8 @@ def run(options: argparse.Namespace) -> int:
             _describe(pulled)
     except (ProblemError, *REMOTE_ERRORS) as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
+        if network and options.contract is None:
+            print(f"to deploy the remaining feeds, use --contract {network}", file=sys.stderr)
         return FAILED
     finally:
         close_wallet(web3, wallet)

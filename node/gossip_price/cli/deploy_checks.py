@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from typing import Final
 
@@ -22,6 +22,7 @@ from gossip_price.evm.decimals import (
     find_pull_fault,
 )
 from gossip_price.evm.node_reader import NodeReader, Wanted
+from gossip_price.evm.push_status import list_names
 from gossip_price.evm.rpc import Rpc
 from gossip_price.network.document import Document
 from gossip_price.network.durations import format_duration
@@ -30,24 +31,32 @@ from gossip_price.network.pyth_feeds import PythFeed, parse_pyth_feeds
 
 #: Pyth's price pusher exits after this long without a new price.
 _PUSHER_TIMEOUT_S: Final = 30
+#: A PullFeed with this many feeds fits the limit of 2^24 gas on a transaction.
+PULL_FEEDS_MAX: Final = 180
 
 
 def check_options(options: argparse.Namespace, document: Document) -> tuple[PythFeed, ...]:
     """Return the feeds of --pull-feed. Raises ValueError if any option is invalid."""
     for pair, _ in options.feed:
-        if pair not in document.pairs:
+        if pair not in document.listed_pairs:
+            cause = "no pusher updates the edge" if pair in document.pair_set else "unknown pair"
             known = ", ".join(document.listed_pairs)
-            raise ValueError(f"--feed: unknown pair {pair!r}; use one of {known}")
+            raise ValueError(f"--feed: {cause} {pair!r}; use one of {known}")
     try:
         pulled = parse_pyth_feeds(text.upper().replace("=0X", "=") for text in options.pull_feed)
     except ValueError as error:
         raise ValueError(f"--pull-feed: expected {error}") from None
-    for feed in pulled:
-        if feed.pair not in document.bands:
-            raise ValueError(
-                f"--pull-feed: {feed.pair} has no band in the active epoch; add the pair with"
-                " `band: true`, wait until that epoch starts, and use the new network file"
-            )
+    if len(pulled) > PULL_FEEDS_MAX:
+        raise ValueError(
+            f"--pull-feed: expected at most {PULL_FEEDS_MAX} feeds; deploy the others in a second"
+            " PullFeed, with --contract"
+        )
+    for pair, _, _ in pulled:
+        if pair not in document.bands:
+            fix = "set `band: true` on it, and wait until that epoch starts"
+            if pair not in document.listed_pairs and document.bands:
+                fix = f"use one of {list_names(document.bands)}"
+            raise ValueError(f"--pull-feed: {pair} has no band in the active epoch; {fix}")
     if options.grid is not None and not (options.grid and pulled):
         raise ValueError("--grid: expected at least 1s, together with --pull-feed")
     if options.contract is not None:
@@ -77,21 +86,26 @@ def find_trusted(rpc: Rpc, address: str, chain: EpochChain, *, needs_revocation:
     )
 
 
-def list_warnings(
+def list_interval_warnings(documents: Iterable[Document], grid_s: int) -> Iterator[str]:
+    """Yield a warning for each interval of the epochs that does not suit a PullFeed."""
+    for interval_s in sorted({document.interval for document in documents}):
+        interval = format_duration(interval_s)
+        if grid_s % interval_s:
+            yield (
+                f"the interval of {interval} does not divide the grid of {format_duration(grid_s)},"
+                f" so some times have no unique price; set --grid to a multiple of {interval}"
+            )
+        if 2 * interval_s > _PUSHER_TIMEOUT_S:
+            yield (
+                f"Pyth's pusher exits after {_PUSHER_TIMEOUT_S}s without a new price, and the"
+                f" interval is {interval}; at most {_PUSHER_TIMEOUT_S // 2}s outlasts a lost round"
+            )
+
+
+def list_price_warnings(
     options: argparse.Namespace, pulled: Sequence[PythFeed], document: Document
 ) -> Iterator[str]:
-    """Yield a warning for each unsuitable interval, grid or number of decimals."""
-    interval = format_duration(document.interval)
-    if options.grid and options.grid % document.interval:
-        yield (
-            f"the interval of {interval} does not divide --grid, so some times have no unique"
-            f" price; use a multiple of {interval}"
-        )
-    if pulled and 2 * document.interval > _PUSHER_TIMEOUT_S:
-        yield (
-            f"Pyth's pusher exits after {_PUSHER_TIMEOUT_S}s without a new price, and the interval"
-            f" is {interval}; to use it, choose an interval that lets it outlast a lost round"
-        )
+    """Yield a warning for each feed whose decimals may not suit its price."""
     # Each entry has a pair, its decimals, the check of a price, and advice if there is no price.
     checks: list[tuple[str, int, Callable[[str, int, int], str | None], str]] = [
         (pair, decimals, find_loss, describe_range(pair, decimals))

@@ -25,6 +25,7 @@ from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
 from gossip_price.evm.provider import BoundedProvider, check_url
 from gossip_price.evm.push_loop import PushLoop
 from gossip_price.evm.push_server import serve_status
+from gossip_price.evm.push_status import ProblemError
 from gossip_price.evm.pusher import IDLE_S, Pusher
 from gossip_price.evm.redaction import redact_url
 from gossip_price.evm.rpc_errors import RpcError
@@ -333,7 +334,7 @@ def _dry_run(pusher: Pusher) -> int:
 def format_error(error: Exception, chain: str) -> str:
     """Format an error for the user, redacting any credentials from the RPC URL `chain`."""
     message = redact_url(str(error), chain)
-    is_expected = isinstance(error, REMOTE_ERRORS)
+    is_expected = isinstance(error, (ProblemError, *REMOTE_ERRORS))
     return message if is_expected and message else f"{type(error).__name__}: {message}"
 
 

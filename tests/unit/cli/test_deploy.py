@@ -137,9 +137,15 @@ def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
 @pytest.mark.parametrize(
     ("options", "error"),
     [
-        ("--pull-feed BTC-USD", "--pull-feed: BTC-USD has no band"),
+        ("--pull-feed BTC-USD", "BTC-USD has no band in the active epoch; set `band: true`"),
         ("--pull-feed SOL-USD", "--pull-feed: SOL-USD has no band"),
-        (f"--pull-feed {name_edges(PAIR).low}", "has no band"),
+        (f"--pull-feed {name_edges(PAIR).low}", f"in the active epoch; use one of {PAIR}\n"),
+        (f"--feed {name_edges(PAIR).low}", "no pusher updates the edge"),
+        pytest.param(
+            " ".join(f"--pull-feed C{i}-USD" for i in range(deploy_checks.PULL_FEEDS_MAX + 1)),
+            "at most 180 feeds",
+            id="too many",
+        ),
         (f"--pull-feed {PAIR}:19", "--pull-feed: expected PAIR[:DECIMALS][=ID]"),
         (f"--pull-feed {PAIR} --pull-feed eth-usd:9", "each pair and each ID at most once"),
         (f"--pull-feed {PAIR} --grid 0", "--grid: expected at least 1s"),
@@ -156,7 +162,7 @@ def test_invalid_pull_feed_costs_nothing(run_deploy, capsys, options, error) -> 
 
 @pytest.mark.parametrize(
     ("interval", "grid", "warning"),
-    [(15, "1m", None), (15, "20s", "15s does not divide --grid"), (20, "1m", "exits after 30s")],
+    [(15, "1m", None), (15, "20s", "15s does not divide the grid"), (20, "1m", "exits after 30s")],
 )
 def test_unsuitable_interval_is_a_warning(run_deploy, capsys, interval, grid, warning) -> None:
     network = make_network(4, interval=interval, start=0, pairs=BANDED.document.pairs)
@@ -164,6 +170,22 @@ def test_unsuitable_interval_is_a_warning(run_deploy, capsys, interval, grid, wa
     *warnings, unchecked, _failure = capsys.readouterr().err.splitlines()
     assert [warning in line for line in warnings] == [True] * bool(warning)
     assert unchecked.endswith("8 decimals suit prices from 0.0001 to 92233720368.54775807")
+
+
+def test_grid_must_also_suit_an_announced_epoch(run_deploy, capsys) -> None:
+    first = make_network(4, interval=5, start=0, pairs=BANDED.document.pairs)
+    link = {"network_id": first.document.network_id, "previous": f"0x{first.document.hash.hex()}"}
+    second = make_network(4, interval=15, epoch=2, start=15 * 10**9, **link)
+    run_deploy(RefusingChain(), "--pull-feed", PAIR, networks=[first, second])
+    assert "interval of 15s does not divide the grid of 5s" in capsys.readouterr().err
+
+
+def test_failure_halfway_says_how_to_continue(run_deploy, capsys, monkeypatch) -> None:
+    monkeypatch.setattr(deploy, "make_pull_feed_code", lambda *_: bytes.fromhex("60006000fd"))
+    assert run_deploy(FailingChain(0), "--pull-feed", PAIR, networks=[BANDED]) == 1
+    output, errors = capsys.readouterr()
+    _name, address = output.split()
+    assert errors.endswith(f"use --contract {address}\n")
 
 
 @pytest.mark.parametrize(
@@ -196,7 +218,7 @@ def test_unsuitable_existing_contract_costs_nothing(run_deploy, capsys) -> None:
     for address, error in [
         (chain.chain.deploy_released_network(BANDED.document), "version 1 does not revoke keys"),
         (chain.chain.deploy_network(NETWORK.document), "not in the network file"),
-        (f"0x{40 * '1'}", "there is no PriceNetwork"),
+        (f"0x{40 * '1'}", "deploy: there is no PriceNetwork"),
     ]:
         assert run_deploy(chain, "--contract", address, "--pull-feed", PAIR, networks=[BANDED]) == 1
         assert error in capsys.readouterr().err

@@ -119,8 +119,7 @@ def observe(ctx: Context) -> Observed:
         database_volume=read_volume(gathered.get(k.VOLUME_CLAIM, names.postgres(name))),
         journal_volumes=read_journal_volumes(gathered),
         blockers=tuple(ctx.blockers),
-        image_wait=ctx.image_waits.get(None),
-        pusher_waits=ctx.image_waits,
+        image_waits=ctx.image_waits,
     )
 
 

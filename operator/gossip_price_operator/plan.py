@@ -487,7 +487,7 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
         if number in observed.nodes and _is_outdated(desired, observed, number)
     ]
     steady = [number for number in ours if number not in missing and number not in outdated]
-    if (outdated or missing) and (held := observed.image_wait):
+    if (outdated or missing) and (held := observed.image_waits.get(None)):
         # The settings are not omitted instead, because a source would then give a wrong price.
         message = f"{format_nodes([*outdated, *missing])}: not created or updated; {held.message}"
         return Plan(file, apply=tuple(steady), waits=(replace(held, message=message),))

@@ -54,7 +54,7 @@ def find_band_wait(inputs: Inputs, observed: Observed, pairs: Sequence[str]) -> 
     if wait := _find_nodes_wait(inputs, observed, LEVEL_BANDS, held):
         return wait
     for part in inputs.spec.pushers:
-        if not part.pairs and (wait := observed.pusher_waits.get(part.name)):
+        if not part.pairs and (wait := observed.image_waits.get(part.name)):
             return replace(wait, message=f"{held}; pusher {part.name}: {wait.message}")
     return None
 

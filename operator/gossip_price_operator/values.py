@@ -343,8 +343,8 @@ class Observed:
     holds the recorded epochs and peers, or None for a new network. `is_file_published` is true if
     the ConfigMap that nodes mount matches that record. `postgres` is the managed database's
     StatefulSet. `migration_problem` explains why the migration Job is not finishing. `blockers`
-    block all changes, for example because the epoch record is lost. `image_wait` is set unless the
-    nodes' image is known to support all their settings. `pusher_waits` has the same by pusher name.
+    block all changes, for example because the epoch record is lost. `image_waits` is the result of
+    `find_image_waits`.
     """
 
     nodes: Mapping[int, Workload] = field(default_factory=lambda: MappingProxyType({}))
@@ -359,8 +359,7 @@ class Observed:
     database_volume: Volume | None = None
     journal_volumes: Mapping[int, Volume] = field(default_factory=lambda: MappingProxyType({}))
     blockers: tuple[Blocker, ...] = ()
-    image_wait: Wait | None = None
-    pusher_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
+    image_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
 
     def find_late(self, epoch: int) -> list[int]:
         """Return the responding nodes that do not report having loaded this epoch."""

@@ -169,7 +169,7 @@ def _find_pair_conflicts(document: Document, change: Change) -> Iterator[str]:
         elif pair not in document.bands:
             yield f"--remove-band: {pair} has no band in {name}; check the pair's name"
     for pair in sorted({*change.add_bands} - listed):
-        yield f"--add-band: the next epoch has no pair {pair}; add it too, with --add-pair"
+        yield f"--add-band: the next epoch has no pair {pair}; check its name, or pass --add-pair"
     for problem in find_band_problems(listed, sorted(banded), "pass --add-band"):
         yield f"pairs: {problem}"
 

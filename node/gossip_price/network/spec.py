@@ -46,6 +46,7 @@ from gossip_price.network.price_bounds import (
 from gossip_price.network.price_policy import Weights
 from gossip_price.network.problems import Problem, ProblemsError, collect_problems, show
 from gossip_price.network.protocols import compute_protocol
+from gossip_price.network.pyth_feeds import parse_pyth_feeds
 from gossip_price.network.source_mapping import format_sources, list_new_fields
 from gossip_price.network.spec_backup import NEEDS_MANAGED
 from gossip_price.network.spec_keys import KeysPart
@@ -119,7 +120,7 @@ def _check_bounds(spec: NetworkSpec) -> list[Problem]:
 
 
 def check_bands(spec: NetworkSpec) -> list[Problem]:
-    """Return the errors in the names of the bands, and each use of an edge as a pair."""
+    """Return the errors in the names of bands, of edges used as pairs, and of Pyth feeds."""
     banded, derived = dict.fromkeys(spec.banded_pairs), spec.price.derived
     found = {
         "spec.pairs": find_band_problems(spec.listed_pairs, banded, "set band: true in a manifest"),
@@ -127,6 +128,12 @@ def check_bands(spec: NetworkSpec) -> list[Problem]:
     }
     for index, pusher in enumerate(spec.pushers):
         found[f"spec.pushers[{index}].pairs"] = find_named_edges(pusher.pairs, banded)
+    if spec.api is not None and spec.document_ref is None:
+        found["spec.api.pythFeeds"] = (
+            f"{feed.pair} has no band, which a Pyth feed needs; set band: true, or remove the entry"
+            for feed in parse_pyth_feeds(spec.api.pyth_feeds or ())
+            if feed.pair not in banded
+        )
     return [Problem(path, None, one, is_sentence=True) for path in found for one in found[path]]
 
 
@@ -302,7 +309,7 @@ def _find_size_problems(count: int, pairs: int, bands: int) -> Iterable[Problem]
     if pairs <= MEMBER_PAIRS_MAX < count * (pairs + 2 * bands):
         yield Problem(
             "spec.pairs",
-            f"{pairs} pairs" + " and 2 more for each band" * (bands > 0),
+            f"{pairs + 2 * bands} pairs" + " (a band counts as two)" * (bands > 0),
             f"at most {MEMBER_PAIRS_MAX // count} for {count} nodes, because one message holds at"
             f" most {MEMBER_PAIRS_MAX} prices",
         )

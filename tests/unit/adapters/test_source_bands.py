@@ -23,6 +23,7 @@ from gossip_price.network.price_bounds import (
 )
 from gossip_price.network.price_policy import PriceBounds
 from gossip_price.network.sources import Source
+from gossip_price.network.spec_values import DERIVED_MAX
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import NOW_S, ONE, PAIR, at, make_observer, observe_all, priced
 
@@ -157,6 +158,21 @@ async def test_derived_band_spans_the_ranges_of_its_components(server, pair, lim
     sources = [serve(server, f"s{eth}", {PAIR: eth, "BTC-USD": btc}) for eth, btc in prices]
     derived = {"USD-ETH": [PAIR], "ETH-BTC": [PAIR, "BTC-USD"], "BTC-ETH": ["ETH-BTC"]}
     assert await observe_band(*sources, pair=pair, limits=limits, derived=derived) == expected
+
+
+async def test_band_follows_the_longest_chain_of_derived_pairs(server):
+    # Each pair is the one before it, converted at a rate of 1.
+    derived = {f"A{n}-USD": [f"A{n}-A{n - 1}", f"A{n - 1}-USD"] for n in range(1, DERIVED_MAX + 1)}
+    rates = {parts[0]: 1 for parts in derived.values()}
+    sources = [serve(server, f"s{one}", rates | {"A0-USD": one}) for one in (80, 100, 125)]
+    assert await observe_band(*sources, pair=[*derived][-1], derived=derived) == "80 100 125"
+
+
+async def test_component_without_a_price_takes_only_its_own_bands(server):
+    pairs = (*BANDED, "ETH-BTC", *name_edges("ETH-BTC"))
+    derived = {"ETH-BTC": [PAIR, "BTC-USD"]}
+    seen, _, _ = await observe_all(serve(server, "a", 100), pairs=pairs, derived=derived)
+    assert [bool(one.price) for one in seen.values()] == 3 * [True] + 3 * [False]
 
 
 async def test_edges_are_neither_requested_nor_reported(server, caplog):

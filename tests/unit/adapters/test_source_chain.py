@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from gossip_price.network.bands import name_edges
 from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.source_mapping import format_source, parse_source
 from support.sources.exchanges import Exchanges
@@ -106,6 +107,14 @@ def make_round_data(answer: int, updated_s: int) -> dict:
 async def test_call_selects_its_price_and_time(monkeypatch, reply, fields, price, reason) -> None:
     seen = await observe(monkeypatch, [*HEAD, reply], call=FEED, **fields)
     assert (seen.price, seen.reason) == (price, reason)
+
+
+async def test_band_of_a_contract_rate_is_its_floor(monkeypatch) -> None:
+    exchanges, replies = Exchanges(monkeypatch), iter([*HEAD, {"result": f"0x{10**18:064x}"}])
+    exchanges.reply = lambda _url: next(replies)
+    pairs = ("WSTETH-STETH", *name_edges("WSTETH-STETH"))
+    seen = await exchanges.start_node(make_source(), pairs=pairs).observe(pairs, 5)
+    assert [one.price // 10**14 for one in seen] == [10_000, 9_995, 10_005]
 
 
 async def test_outage_of_the_endpoint_is_retried(monkeypatch) -> None:

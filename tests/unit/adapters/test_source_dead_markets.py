@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from gossip_price.adapters.sources.response import ParsedResponse, SourceError
+from gossip_price.network.bands import name_edges
 from gossip_price.network.presets import PRESETS
 from gossip_price.network.price_bounds import parse_bounds
 from support.sources.exchanges import Exchanges
@@ -79,8 +80,9 @@ def test_every_book_bounds_the_last_trade(body: str, reading, unit: str) -> None
 
 async def test_recorded_old_trade_is_limited_to_the_ask(exchanges: Exchanges) -> None:
     row = ["tSXXUSD", 0.15047, 664071, 0.15159, 43700, 0, 0, 0.5285, 12.27, 0.5285, 0.5285]
-    (seen,) = await exchanges.observe("bitfinex", [row], "SXX-USD")
-    assert seen.price == 15159 * ONE // 100_000
+    seen = await exchanges.observe("bitfinex", [row], "SXX-USD", *name_edges("SXX-USD"))
+    # The band reaches from the bid to the trade.
+    assert [one.price * 100_000 / ONE for one in seen] == [15159, 15047, 52850]
 
 
 async def test_recorded_wide_book_gives_no_price(exchanges: Exchanges) -> None:

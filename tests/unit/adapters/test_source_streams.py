@@ -17,6 +17,7 @@ from websockets.asyncio.server import ServerConnection, serve
 from websockets.exceptions import ConnectionClosed
 
 from gossip_price.adapters.sources import stream
+from gossip_price.network.bands import name_edges
 from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.source_syntax import Credential
 from gossip_price.network.sources import Source, Stream
@@ -112,6 +113,20 @@ async def open_venue(tls: ssl.SSLContext | None = None) -> AsyncIterator[Venue]:
         finally:
             await venue.node.aclose()
         assert not list_streams()
+
+
+async def test_band_comes_from_the_streamed_book() -> None:
+    pairs = ("ETH-USD", *name_edges("ETH-USD"))
+    async with open_venue() as venue:
+        venue.stream = venue.stream._replace(bid_path=("b",), ask_path=("a",))
+        venue.start()
+        await venue.connect(pairs)
+        assert await venue.socket.recv() == '{"to": "ETH-USD"}'
+        now_s = venue.clock.wall_ms // 1_000
+        await venue.send(
+            json.dumps({"s": "ETH-USD", "p": STREAMED, "b": 2990, "a": 3020, "t": now_s})
+        )
+        assert await venue.observe(pairs) == [STREAMED, 2990, 3020]
 
 
 async def test_streamed_prices_are_not_requested() -> None:

@@ -277,7 +277,7 @@ def test_a_band_belongs_to_its_pair(banded, capsys, options, changes, pairs):
     ("options", "expected"),
     [
         ("--add-band=BTC-FLOW", "pass --url with a member's HTTP address to check them, or --all"),
-        ("--add-band=SOL-USD", "has no pair SOL-USD; add it too"),
+        ("--add-band=SOL-USD", "has no pair SOL-USD; check its name"),
         ("--add-band=ETH-USDLOW", "has no pair ETH-USDLOW"),
         ("--add-band=BTC-F", "BTC-FLOW is an edge of the band of BTC-F"),
         ("--add-band=ETH-USD --remove-pair=ETH-USD", "has no pair ETH-USD"),

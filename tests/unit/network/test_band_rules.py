@@ -62,6 +62,8 @@ def test_sources_are_not_asked_to_cover_edges():
             {"price": {"derived": {"USDHIGH-ETH": ["ETH-USDHIGH"]}}},
             "spec.price.derived: ETH-USDHIGH is an edge",
         ),
+        ({"api": {"pythFeeds": ["ETH-USDT:6"]}}, "spec.api.pythFeeds: ETH-USDT has no band"),
+        ({"pairs": ["ETH-USD"], "api": {"pythFeeds": ["ETH-USD"]}}, "ETH-USD has no band"),
         (
             {"pushers": [make_pusher(pairs=["ETH-USD", "ETH-USDLOW"])]},
             "spec.pushers[0].pairs: ETH-USDLOW is an edge",
@@ -75,8 +77,13 @@ def test_refuses(spec, expected):
     assert expected in str(problem)
 
 
+def test_pyth_feeds_of_a_supplied_file_are_not_checked():
+    spec = parse(documentRef={"name": "shared"}, api={"pythFeeds": ["BTC-USD:6"]})
+    assert spec.api.pyth_feeds == ("BTC-USD:6",)
+
+
 def test_bands_count_towards_the_limit_on_pairs():
     pairs, nodes = [ETH, *make_sample_pairs(300)[-248:]], {"count": 200}
     assert len(parse(pairs=pairs[:-1], nodes=nodes).pairs) == 250
-    with pytest.raises(SpecError, match=r"249 pairs and 2 more for each band.*at most 250"):
+    with pytest.raises(SpecError, match=r"251 pairs \(a band counts as two\).*at most 250"):
         parse(pairs=pairs, nodes=nodes)

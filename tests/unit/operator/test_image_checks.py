@@ -154,7 +154,8 @@ def plan_pairs(
 def test_added_pair_waits_until_every_node_has_the_settings() -> None:
     old = Wait("SettingsUnsupported", "", is_stalled=True)
     held, added = ("ETH-USD",), ("BTC-USD", "ETH-USD")
-    assert plan_pairs(PLAIN, SCALED | BOTH, image_wait=old) == (held, ["PairsPending", old.reason])
+    reasons = ["PairsPending", old.reason]
+    assert plan_pairs(PLAIN, SCALED | BOTH, image_waits={None: old}) == (held, reasons)
     assert plan_pairs(PLAIN, SCALED | BOTH, 3) == (held, ["PairsPending", "RollingOut"])
     assert plan_pairs(PLAIN, SCALED | BOTH, 4)[0] == added
     assert plan_pairs(PLAIN | {"nodes": {"count": 5}}, SCALED | BOTH, 4)[0] == held

@@ -18,21 +18,21 @@ def observe_edges(
     plan: Plan, outcomes: Mapping[str, Aggregate], bounds: Mapping[str, PriceBounds]
 ) -> dict[str, SourcePrice]:
     """Return the observation of each edge in `plan`. It fails if and as its pair does."""
-
-    def find_range(pair: str) -> tuple[Decimal, Decimal]:
-        if factors := plan.factors.get(pair):
-            lows, highs = {}, {}
-            for part, is_inverted in factors:
-                low, high = find_range(part)
-                lows[part], highs[part] = (high, low) if is_inverted else (low, high)
-            return multiply(factors, lows), multiply(factors, highs)
-        return _find_quartiles(outcomes[pair], bounds.get(pair, UNBOUNDED))
-
+    ranges = {
+        pair: _find_quartiles(outcomes[pair], bounds.get(pair, UNBOUNDED))
+        for pair in plan.band_parts
+        if outcomes[pair].seen.price
+    }
+    for pair, factors in plan.factors.items():
+        if all(part in ranges for part, _ in factors):
+            lows = {part: ranges[part][is_inverted] for part, is_inverted in factors}
+            highs = {part: ranges[part][not is_inverted] for part, is_inverted in factors}
+            ranges[pair] = multiply(factors, lows), multiply(factors, highs)
     edges = {}
     for pair, names in plan.bands.items():
         seen, prices = outcomes[pair].seen, (0, 0)
         if seen.price:
-            low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in find_range(pair))
+            low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in ranges[pair])
             floor_bp = bounds.get(pair, UNBOUNDED).band_floor or BAND_FLOOR_BP
             margin = -(-seen.price * floor_bp // 10_000)
             prices = (

@@ -20,6 +20,8 @@ def apply_rotating(cluster: Cluster, directory: Path) -> Network:
     network.make_namespace()
     backup = {"schedule": "* * * * *", "keep": 2}
     serving: dict[str, Any] = {"readReplicas": {"count": 2}, "ingress": {"host": "vault.example"}}
+    serving["pairs"] = [{"name": "ETH-USD", "band": True, "bandFloor": "1%"}]
+    serving["api"] = {"pythFeeds": ["ETH-USD:6"]}
     network.apply(
         make_network(
             "vault", deletionPolicy="Delete", backup=backup, transport="Builtin", **serving

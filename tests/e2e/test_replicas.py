@@ -6,6 +6,8 @@ import json
 import time
 from pathlib import Path
 
+import pytest
+
 from e2e import measured
 from e2e.connections import try_to_reach
 from e2e.network import Network, is_pod_ready
@@ -60,10 +62,13 @@ def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
     network.database.wait_for_price(after=newest.start)
     (latest,) = json.loads(get(network, _LATEST))["prices"]
     assert latest["report"]["epoch"] == "0x" + newest.hash.hex()
+    assert float(latest["band"]["confidence"]) == pytest.approx(float(latest["price"]) / 100, 0.1)
+    (feed,) = json.loads(get(network, "/hermes/v2/price_feeds"))
+    update = json.loads(get(network, f"/hermes/v2/updates/price/latest?ids[]={feed['id']}"))
+    assert update["parsed"][0]["price"]["expo"] == -6
     history = json.loads(get(network, "/api/v1/prices?limit=500"))["prices"]
-    stored = {
-        price.id for price in network.database.read() if price.round < latest["report"]["round"]
-    }
+    rows = (price for price in network.database.read() if price.pair == latest["pair"])
+    stored = {price.id for price in rows if price.round < latest["report"]["round"]}
     assert stored <= {price["id"] for price in history}
     (prices := tmp_path / "prices.json").write_text(json.dumps({"prices": [latest, *history]}))
     (document := tmp_path / "network.json").write_text(network.get_document())

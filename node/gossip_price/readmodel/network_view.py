@@ -29,6 +29,7 @@ from gossip_price.core.types import Now
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
+from gossip_price.network.protocols import LEVEL_BANDS, parse_advertised_protocol
 from gossip_price.network.status_response import Disagreement
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
@@ -134,6 +135,9 @@ def _find_member_problems(
         yield "is not receiving messages", "that other members receive"
     if obstacle := member.get("cannotSign"):
         yield "cannot sign", f"({_OBSTACLE_DETAILS.get(obstacle, obstacle)})"
+    version = member["version"]
+    if version and network.get("bands") and parse_advertised_protocol(version) < LEVEL_BANDS:
+        yield "does not support bands", "(it takes their edges for markets; upgrade it)"
     offset_s = (member["clockOffsetMs"] or 0) / 1000
     if abs(offset_s) > network["skew"]:
         yield "has a skewed clock", f"({offset_s:+.1f} s; limit: {network['skew']} s)"

@@ -59,7 +59,7 @@ async def read(board: StatusBoard) -> bytes:
 
 async def test_operator_reads_status_of_starting_node() -> None:
     health = parse_health(await read(make_board({"peers": "not connected to any peer"})))
-    assert (health.ready, health.protocol) == (False, 2)
+    assert (health.ready, health.protocol) == (False, 3)
     assert health.problems == {"peers": "not connected to any peer"}
     assert (health.known_epoch, health.proven_epoch) == (DOCUMENT.epoch, None)
     assert (health.prices, health.settled_round, health.store_up) == ((), None, None)

@@ -199,7 +199,7 @@ def test_network_new_options_override_the_file(tmp_path: Path) -> None:
     file = Path(__file__).parents[3] / "examples" / "everything.yaml"
     overrides = Overrides({"spec.nodes.count": 4, "spec.consensus.minimumSigners": 3})
     spec = overrides.apply_to(read_resource(file)).spec
-    assert (spec.nodes.count, spec.consensus.minimum_signers, len(spec.pairs)) == (4, 3, 3)
+    assert (spec.nodes.count, spec.consensus.minimum_signers, len(spec.listed_pairs)) == (4, 3, 3)
     network = make_network(tmp_path / "net", spec)
     assert network.file.peers.bootstrap == spec.access.peers.bootstrap
     assert read_network(tmp_path / "net" / "network.json") == network.file

@@ -195,12 +195,12 @@ async def use_every_protocol(node: RunningNode, number: int) -> None:
     host = make_host(number, {MESHSUB: listen(frames)})
     try:
         peer = await dial(host, node)
-        hello = PubsubFrame(
-            subscriptions=[{"subscribe": True, "topicid": TOPIC}],
-            control={"graft": [{"topicID": TOPIC}]},
-        )
-        (await host.open(peer, [MESHSUB])).write(encode_delimited(hello))
+        hello = PubsubFrame(subscriptions=[{"subscribe": True, "topicid": TOPIC}])
+        gossip = await host.open(peer, [MESHSUB])
+        gossip.write(encode_delimited(hello))
+        # py-libp2p does not graft a peer that has grafted it first.
         await until(lambda: any(frame.control.graft for frame in frames))
+        gossip.write(encode_delimited(PubsubFrame(control={"graft": [{"topicID": TOPIC}]})))
         await make_round_trip(host, peer)
         stream = await host.open(peer, [make_dht_protocol_id(NETWORK)])
         stream.write(encode_delimited(DhtMessage(type=DhtMessage.FIND_NODE, key=b"key")))

@@ -34,7 +34,7 @@ CONCURRENT_REQUESTS_MAX: Final = 64
 
 #: Allows several problems for each of 256 members.
 _DEGRADED_MAX: Final = 2048
-#: Member problems as release a0bdc29 words them. The Degraded condition counts nodes that report
+#: Member problems as an older release words them. The Degraded condition counts nodes that report
 #: identical text, so both wordings must count together during a rolling upgrade.
 _REWORDED: Final = {
     "was never heard": "has not been seen",

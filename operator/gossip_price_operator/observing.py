@@ -71,7 +71,7 @@ def read_file(
 
 
 def _is_format1(deployment: Manifest, file: NetworkFile | None) -> bool:
-    """Return whether release c496f34 wrote this Deployment: it set no address annotation."""
+    """Return whether the format 1 operator wrote this Deployment: it set no address annotation."""
     annotations = deployment["metadata"].get("annotations") or {}
     return bool(list_format1(file)) and names.ADDRESS not in annotations
 
@@ -89,7 +89,8 @@ def find_outdated_image(
         return None
     return Blocker(
         "ImageOutdated",
-        "the network is left unchanged because it is pinned to the image of release c496f34;"
+        "the network is left unchanged because it is pinned to the format 1 image"
+        " (see docs/compatibility.md);"
         f" remedy: remove {' and '.join(outdated)}, or set a current image with a different tag",
     )
 

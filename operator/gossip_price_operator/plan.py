@@ -507,9 +507,7 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
         # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
         is_migrated = observed.migration is JobState.DONE
         apply += format1 if is_migrated else []
-        message = (
-            f"{format_nodes(format1)}: upgrading from release c496f34 together, after the migration"
-        )
+        message = f"{format_nodes(format1)}: upgrading from format 1 together, after the migration"
         waits.append(Wait("RollingOut" if is_migrated else "Migrating", message))
         recheck = _RECHECK_S
     elif up and _find_gone(desired, observed, file, now).issuperset(not_up):

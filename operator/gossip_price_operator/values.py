@@ -110,7 +110,7 @@ class Database:
     roles_hash: str = ""
     #: The host and port of each server of an external database.
     hosts: tuple[tuple[str, int], ...] = ()
-    #: The managed database was created by release c496f34 and has a single role.
+    #: The managed database was created in format 1 and has a single role.
     is_format1: bool = False
     #: The Secret also holds the CA certificates that its URLs refer to.
     has_ca: bool = False
@@ -175,7 +175,7 @@ class Inputs:
     addresses: Mapping[str, tuple[str, ...]] = field(default_factory=lambda: MappingProxyType({}))
     #: The recorded epochs came from `documentRef` and may include externally managed members.
     has_supplied: bool = False
-    #: The network file carries price bounds from release c496f34, which the spec must override.
+    #: The network file carries format 1 price bounds, which the spec must override.
     has_format1_bounds: bool = False
     replicas: Replicas = Replicas()
     #: The component to which each existing route points, by the route's kind.
@@ -244,7 +244,7 @@ class Workload:
     #: The Kubernetes node of the newest pod, and an unreachable Kubernetes node that has a pod.
     machine: str | None = None
     lost_machine: str | None = None
-    #: The node runs release c496f34, which cannot sign together with later releases.
+    #: The node signs format 1 reports, so it shares no quorum with nodes of later releases.
     is_format1: bool = False
 
     @property

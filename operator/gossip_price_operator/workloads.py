@@ -20,7 +20,7 @@ _JOB_LABEL: Final = "batch.kubernetes.io/job-name"
 PROBE_FAILURE: Final = "probeFailure"
 #: Exit codes of a container that the kubelet stopped: a clean shutdown, SIGKILL and SIGTERM.
 _STOPPED_CODES: Final = (0, 137, 143)
-#: How releases c496f34 and a0bdc29 reject a newer setting. The end of that log is a list of names.
+#: How older releases reject a newer setting. The end of that log is a list of names.
 _UNKNOWN_SETTING: Final = re.compile(r"^(GP_\w+): an unknown name", re.MULTILINE)
 
 

@@ -1,7 +1,7 @@
 """An index of the newest round in which each pair had a price, kept in one row of `meta`.
 
-Without it, finding the newest price of a delisted pair would read the whole journal. Release
-a0bdc29 adds reports without updating the row. That is detected, and the index is then rebuilt from
+Without it, finding the newest price of a delisted pair would read the whole journal. An older
+release adds reports without updating the row. That is detected, and the index is then rebuilt from
 a bounded number of the newest reports.
 """
 

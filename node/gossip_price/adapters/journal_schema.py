@@ -25,7 +25,7 @@ _REPORT_TABLES: Final = (
     "CREATE TABLE handovers (epoch BLOB, member INTEGER, signature BLOB NOT NULL,"
     " PRIMARY KEY (epoch, member)) WITHOUT ROWID",
 )
-# Release a0bdc29 compares this text and its order literally, which matters for a rollback.
+# An older release compares this text and its order literally, which matters for a rollback.
 _VERSION_2: Final = (
     "CREATE TABLE meta (name TEXT PRIMARY KEY, value NOT NULL) WITHOUT ROWID",
     *_REPORT_TABLES,
@@ -72,7 +72,7 @@ def upgrade(connection: sqlite3.Connection) -> None:
 
 
 def _read_version(connection: sqlite3.Connection) -> int:
-    # Release a0bdc29 wrote version 2 without recording the number.
+    # An older release wrote version 2 without recording the number.
     return _read_pragma(connection, "user_version") or 2
 
 

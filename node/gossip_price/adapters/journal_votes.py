@@ -1,6 +1,6 @@
 """The journal's votes, and its record of the rounds whose votes it has deleted.
 
-The `meta` row `forgotten_before` is the lower bound that release a0bdc29 enforces and raises. It
+The `meta` row `forgotten_before` is the lower bound that an older release enforces and raises. It
 always covers the more exact row `pruned_votes`, so that a rollback is safe.
 """
 

@@ -186,7 +186,7 @@ async def _build_latest(
             rest["calldata"].append(call)
             await asyncio.sleep(0)
     elif len(pairs) == 1 and not options.is_brief:
-        # Clients of release c496f34 read the price at the top level.
+        # Format 1 clients read the price at the top level.
         rest |= describe_price(prices[0])
     body = await make_list_body(prices, rest, is_brief=options.is_brief)
     return Built(body, min(price.row.report.round for price in prices))

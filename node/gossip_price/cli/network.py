@@ -107,7 +107,7 @@ def run(options: argparse.Namespace) -> int:
     if document.protocol > PROTOCOL_VERSION:
         print(
             f"protocol   {document.protocol}, for one-character symbols; nodes and verifiers of"
-            " release a0bdc29 do not support it"
+            " protocol 1 do not support it (see docs/compatibility.md)"
         )
     if document.bands:
         print("bands      members and pushers of version 0.1.0 do not support them")

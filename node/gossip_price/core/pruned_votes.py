@@ -17,7 +17,7 @@ RANGES_MAX: Final = 16
 class PrunedVotes(msgspec.Struct, frozen=True, array_like=True):
     """All rounds before `before`, and the sorted and disjoint (first, last) `ranges`.
 
-    Only release a0bdc29 sets `before`, from its clock and not from the votes that it deletes.
+    Only an older release sets `before`, from its clock and not from the votes that it deletes.
     """
 
     before: int = 0

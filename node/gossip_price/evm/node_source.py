@@ -21,7 +21,7 @@ from gossip_price.formats.price_json import read_epochs
 _TIMEOUT_S: Final = 10.0
 #: A stream sends a keepalive every 15 s.
 _SILENCE_MAX_S: Final = 45.0
-#: Release a0bdc29 serves at most this many pairs per request.
+#: An older release serves at most this many pairs per request.
 PAIRS_MAX: Final = 100
 #: Limits on the extra requests per refresh that isolate failing pairs, and that retry them.
 _SEARCHES_MAX: Final = 32

@@ -1,4 +1,4 @@
-"""Read prices in JSON that may have been exported by release c496f34 (format 1)."""
+"""Read prices in JSON that may have been exported in format 1."""
 
 from __future__ import annotations
 

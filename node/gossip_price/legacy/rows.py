@@ -44,7 +44,7 @@ _LATE_SIGNATURES: Final = """
 ARRAY(SELECT ARRAY[left(signer, 80), left(signature, 140)] FROM signatures
       WHERE signatures.id = p.id LIMIT 256)
 """
-# A row holds a quorum by itself, and release c496f34 verified it without this privilege.
+# A row holds a quorum by itself, and the format 1 release verified it without this privilege.
 _MAY_READ_LATE: Final = "SELECT has_table_privilege(to_regclass('signatures'), 'SELECT')"
 _INSERT_EPOCH: Final = """
 INSERT INTO format1_epochs (hash, network_id, epoch, previous, start_time, document)

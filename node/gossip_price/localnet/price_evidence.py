@@ -1,6 +1,6 @@
 """Infers the kind of prices in a data directory that has no record of it.
 
-Release c496f34 stored the names of each price's sources. Later releases do not, but the simulated
+Format 1 rows have the names of each price's sources. Later rows do not, but the simulated
 feed is a pure function of time, so its prices can be recomputed. Any other price counts as real.
 """
 
@@ -26,7 +26,7 @@ from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.network.document import Document
 
 _COLUMNS: Final = "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1)"
-#: The tables that hold release c496f34's rows before and after `migrate`.
+#: The tables that hold format 1 rows before and after `migrate`.
 _TABLES_WITH_SOURCES: Final = ("prices", "format1_prices")
 #: One price for each round is enough, because all pairs of a round come from the same feed.
 _NEXT_ROUNDS: Final = """

@@ -1,6 +1,6 @@
 """Protocol versions: which one a list of pairs needs, and how nodes advertise their support.
 
-Protocol 2 is protocol 1 with one-character symbols, as in S-USD. Release a0bdc29 rejects a whole
+Protocol 2 is protocol 1 with one-character symbols, as in S-USD. A protocol 1 node rejects a whole
 network file that contains such a pair, so an epoch uses protocol 2 only if its pairs need it.
 
 A node advertises a support level, which includes all lower ones. Levels 1 and 2 are those

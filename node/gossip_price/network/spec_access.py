@@ -128,7 +128,7 @@ class AccessPart(Part):
         description="NetworkPolicy peers, such as Grafana, that may connect to the managed"
         " database. The operator does not restrict the clients of other databases.",
     )
-    # A default would be added to every resource, and an operator of release a0bdc29 rejects it.
+    # A default would be added to every resource, and an operator without this field rejects it.
     network_policies: StrictBool | None = Field(
         default=None,
         description="Set to `false` to remove all NetworkPolicies of the network and its pushers."

@@ -365,7 +365,7 @@ class NetworkSpec(Part):
         description="The database that stores prices. Set exactly one of `managed`, `external`"
         " and `cloudNativePG`. Defaults to `managed`.",
     )
-    # A default would be added to every resource, and an operator of release a0bdc29 rejects it.
+    # A default would be added to every resource, and an operator without this field rejects it.
     history: HistoryPart | None = Field(
         default=None,
         description="Compaction and retention of stored prices, which the nodes carry out in any"

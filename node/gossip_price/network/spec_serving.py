@@ -85,7 +85,7 @@ class ReadReplicasPart(SpreadPart):
     database_secret_name: Name | None = Field(
         default=None,
         description="Secret whose key `reader-url` has a read-only URL of the managed database."
-        " Only a database that release c496f34 created needs it.",
+        " Only a database created in format 1 needs it (see docs/compatibility.md).",
     )
     extra_egress: Annotated[tuple[EgressRule, ...], Listed, Field(max_length=32)] = Field(
         default=(),

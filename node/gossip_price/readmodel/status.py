@@ -159,7 +159,7 @@ class StatusBoard:
                     pair=pair,
                     price=format_price(price),
                     id="0x" + compute_price_id(settled.id, compute_leaf(pair, price)).hex(),
-                    # Clients of release c496f34 divide the price by 10^decimals.
+                    # Format 1 clients divide the price by 10^decimals.
                     decimals=0,
                     round=settled.round,
                     signers=settled.signers,

@@ -23,7 +23,7 @@ from gossip_price.recovery.kubectl import Kubectl, KubectlError, Write
 
 _LIVE: Final = "prices"
 _STAGING: Final = "prices_restoring_"
-#: The only role of a database that release c496f34 created.
+#: The only role of a database that was created in format 1.
 _FORMAT1_ROLE: Final = "gossip_price"
 _SWAP_ATTEMPTS: Final = 5
 _GRANT: Final = re.compile(r"^(?:GRANT|REVOKE) .* ON .*;$", re.MULTILINE)

@@ -1,4 +1,4 @@
-"""The managed Postgres of a network that release c496f34 created.
+"""The managed Postgres of a network that was created in format 1.
 
 Its volume has one role, `gossip_price`, and its immutable Secret has only that role's password.
 The database keeps both, so that URLs which users have copied from the Secret stay valid.

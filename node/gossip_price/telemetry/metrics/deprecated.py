@@ -1,4 +1,4 @@
-"""Metrics of release c496f34 that are derived from diagnostic events.
+"""Metrics of the format 1 release that are derived from diagnostic events.
 
 That release had one report and one row per pair. A report now covers all pairs of a round, so it
 counts once here for each pair that has a price in it.
@@ -17,7 +17,7 @@ from gossip_price.core.observations import select_listed
 from gossip_price.network.document import Document
 from gossip_price.telemetry.metrics.families import Family
 
-#: Release c496f34 allowed this many pairs. Further pairs get no deprecated series.
+#: Format 1 allowed this many pairs. Further pairs get no deprecated series.
 DEPRECATED_PAIRS_MAX: Final = 64
 
 _STORED = Family(

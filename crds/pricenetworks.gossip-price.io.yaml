@@ -4022,7 +4022,7 @@ spec:
                   databaseSecretName:
                     type: string
                     description: Secret whose key `reader-url` has a read-only URL of the managed database.
-                      Only a database that release c496f34 created needs it.
+                      Only a database created in format 1 needs it (see docs/compatibility.md).
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     minLength: 1
                     maxLength: 63

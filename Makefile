@@ -134,7 +134,7 @@ docs: .venv/.ready ## regenerate the reference pages from the code
 	.venv/bin/python scripts/cli_page.py docs/cli.md
 	.venv/bin/python scripts/settings_page.py docs/configuration.md
 	.venv/bin/python scripts/metrics_page.py docs/metrics.md
-	.venv/bin/python scripts/sizing_page.py docs/sizing.md
+	.venv/bin/python scripts/sizing_page.py docs/storage.md
 	.venv/bin/python scripts/chart_page.py charts/gossip-price/README.md
 
 test-js: .venv/.ready ## test the npm package's verifier and client, and the viem example (needs Node.js)

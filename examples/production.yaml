@@ -34,4 +34,4 @@ spec:
   postgres:
     managed:
       storage:
-        size: 10Gi # ample for this network; see docs/sizing.md before adding pairs or rounds
+        size: 10Gi # ample for this network; see docs/storage.md before adding pairs or rounds

@@ -10,8 +10,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from web3 import Web3
-
 from gossip_price.adapters.network_file import read_network
 from gossip_price.cli.deploy_checks import (
     check_options,
@@ -35,7 +33,7 @@ from gossip_price.evm.contracts import make_feed_code, make_network_code, make_p
 from gossip_price.evm.decimals import DECIMALS_MAX
 from gossip_price.evm.fees import ETHER
 from gossip_price.evm.push_status import ProblemError
-from gossip_price.evm.rpc import Rpc
+from gossip_price.evm.rpc import Rpc, normalize_address
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
 from gossip_price.network.document import DocumentError
@@ -124,7 +122,7 @@ def run(options: argparse.Namespace) -> int:
         # contract can adopt it later through a handover.
         document = chain.get_active(int(time.time())) or chain.documents[0]
         pulled = check_options(options, document)
-        web3, wallet = open_wallet(options)
+        provider, wallet = open_wallet(options)
     except (OSError, DocumentError, KeyFormatError, ValueError, SignerError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return choose_exit_code(error)
@@ -136,8 +134,8 @@ def run(options: argparse.Namespace) -> int:
             print(f"warning: {warning}", file=sys.stderr)
         if options.contract is not None:
             wallet.check_chain()
-            network = Web3.to_checksum_address(options.contract)
-            trusted = find_trusted(Rpc(web3), network, chain, needs_revocation=bool(pulled))
+            network = normalize_address(options.contract)
+            trusted = find_trusted(Rpc(provider), network, chain, needs_revocation=bool(pulled))
         else:
             code = make_network_code(document, keeps_history=options.history)
             network = _deploy(wallet, code, "PriceNetwork")
@@ -154,7 +152,7 @@ def run(options: argparse.Namespace) -> int:
             print(f"to deploy the remaining feeds, use --contract {network}", file=sys.stderr)
         return FAILED
     finally:
-        close_wallet(web3, wallet)
+        close_wallet(provider, wallet)
     print(f"the contract trusts epoch {trusted.epoch} (0x{trusted.hash.hex()})", file=sys.stderr)
     if trusted.epoch < document.epoch:
         advice = "run `gossip-price push` to submit the handover"

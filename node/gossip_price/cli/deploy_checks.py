@@ -8,10 +8,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from typing import Final
 
-from web3 import Web3
-
 from gossip_price.adapters.sources.fetch import make_client
-from gossip_price.cli.push import check_nodes
+from gossip_price.cli.push import check_contract, check_nodes
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.contract_reader import ContractReader
 from gossip_price.evm.decimals import (
@@ -60,8 +58,7 @@ def check_options(options: argparse.Namespace, document: Document) -> tuple[Pyth
     if options.grid is not None and not (options.grid and pulled):
         raise ValueError("--grid: expected at least 1s, together with --pull-feed")
     if options.contract is not None:
-        if not Web3.is_address(options.contract):
-            raise ValueError("--contract: expected an address: 0x and 40 hex digits")
+        check_contract(options.contract)
         if not (options.feed or pulled):
             raise ValueError("--contract: nothing to deploy; add --feed or --pull-feed")
     check_nodes(options.nodes)

@@ -13,8 +13,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from web3 import Web3
-
 from gossip_price.adapters.signer.remote import SignerSetupError, check_address
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.shared_options import add_pairs_option, add_scheme
@@ -27,7 +25,7 @@ from gossip_price.evm.push_loop import PushLoop
 from gossip_price.evm.push_server import serve_status
 from gossip_price.evm.push_status import ProblemError
 from gossip_price.evm.pusher import IDLE_S, Pusher
-from gossip_price.evm.redaction import redact_url
+from gossip_price.network.redaction import redact_url
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.signing import TransactionSigner
 from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
@@ -51,8 +49,6 @@ REMOTE_ERRORS: Final = (
     SignerError,
     OSError,
 )
-#: A dependency of web3 raises the limit so high that deeply nested JSON would crash the process.
-sys.setrecursionlimit(1_000)
 
 
 def add_wallet(parser: argparse.ArgumentParser) -> None:
@@ -100,7 +96,7 @@ def add_wallet(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def open_wallet(options: argparse.Namespace) -> tuple[Web3, Wallet]:
+def open_wallet(options: argparse.Namespace) -> tuple[BoundedProvider, Wallet]:
     """Create the chain client and the wallet, and set `options.chain` from --chain-file.
 
     Raises OSError, KeyFormatError, ValueError or SignerError.
@@ -109,21 +105,21 @@ def open_wallet(options: argparse.Namespace) -> tuple[Web3, Wallet]:
     if options.chain_file is not None:
         options.chain = _read_option(option, options.chain_file)
     try:
-        chain = Web3(BoundedProvider(options.chain.strip()))
+        chain = BoundedProvider(options.chain.strip())
     except ValueError as error:
         raise ValueError(f"{option}: {error}") from None
     try:
         signer = _open_signer(options)
     except BaseException:
-        _close_chain(chain)
+        chain.close()
         raise
     return chain, Wallet(chain, signer, options.fee_max, chain_id=options.chain_id)
 
 
-def close_wallet(chain: Web3, wallet: Wallet) -> None:
+def close_wallet(chain: BoundedProvider, wallet: Wallet) -> None:
     """Close the connections that `open_wallet` opened."""
     wallet.signer.close()
-    _close_chain(chain)
+    chain.close()
 
 
 def choose_exit_code(error: Exception) -> int:
@@ -142,11 +138,6 @@ def _open_signer(options: argparse.Namespace) -> TransactionSigner:
     signer = TransactionSigner(key)
     check_address(f"--key {options.key}", signer.address, options.signer_address)
     return signer
-
-
-def _close_chain(chain: Web3) -> None:
-    if isinstance(chain.provider, BoundedProvider):
-        chain.provider.close()
 
 
 def _read_option(option: str, path: Path) -> str:
@@ -247,7 +238,8 @@ def run(options: argparse.Namespace) -> int:
     nodes = options.nodes or [DEFAULT_URL]
     with ExitStack() as stack:
         try:
-            _check_options(options.contract, nodes)
+            check_contract(options.contract)
+            check_nodes(nodes)
             policy = _make_policy(options)
             chain, wallet = open_wallet(options)
         except (OSError, KeyFormatError, ValueError, SignerError) as error:
@@ -258,7 +250,7 @@ def run(options: argparse.Namespace) -> int:
         stack.callback(pusher.close)
         if options.dry_run:
             return _dry_run(pusher)
-        loop = PushLoop(pusher, options.every, partial(_redact, urls=[options.chain, *nodes]))
+        loop = PushLoop(pusher, options.every, lambda text: redact_url(text, options.chain, *nodes))
         try:
             if options.metrics is not None:
                 stack.enter_context(serve_status(loop, options.metrics))
@@ -282,11 +274,10 @@ def _interrupt(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def _check_options(contract: str, nodes: list[str]) -> None:
-    """Raise ValueError without quoting the value, which may be a misplaced secret."""
+def check_contract(contract: str) -> None:
+    """Raise ValueError unless --contract is an address. It is not quoted: it may be a secret."""
     if not re.fullmatch(r"(0[xX])?[0-9a-fA-F]{40}", contract):
         raise ValueError("--contract: expected an address: 0x and 40 hex digits")
-    check_nodes(nodes)
 
 
 def check_nodes(nodes: list[str]) -> None:
@@ -336,12 +327,6 @@ def format_error(error: Exception, chain: str) -> str:
     message = redact_url(str(error), chain)
     is_expected = isinstance(error, (ProblemError, *REMOTE_ERRORS))
     return message if is_expected and message else f"{type(error).__name__}: {message}"
-
-
-def _redact(text: str, urls: list[str]) -> str:
-    for url in urls:
-        text = redact_url(text, url)
-    return text
 
 
 def _parse_integer(name: str, least: int, most: int, text: str) -> int:

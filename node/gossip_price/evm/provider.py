@@ -1,24 +1,19 @@
-"""A web3 provider for JSON-RPC over HTTP with limits on time and size.
-
-web3's own HTTPProvider has no such limits, repeats failed requests, drops JSON-RPC errors that come
-with an HTTP error status, and puts the URL in its exceptions and logs.
-"""
+"""JSON-RPC over HTTP, with limits on time and size and with errors that never quote the URL."""
 
 from __future__ import annotations
 
+import itertools
 import os
 import ssl
 import time
-from typing import Any, Final, cast
+from typing import Any, Final
 
 import httpx
 import msgspec
-from web3.providers import JSONBaseProvider
-from web3.types import RPCEndpoint, RPCResponse
 
 from gossip_price.adapters.http_body import ACCEPT_ENCODING, Body, BodyError
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, USER_AGENT, explain_status
-from gossip_price.evm.redaction import redact_url
+from gossip_price.network.redaction import redact_url
 from gossip_price.evm.rpc_errors import Cause, RpcError
 
 _TIMEOUT_S: Final = 10
@@ -37,13 +32,12 @@ def check_url(url: str) -> None:
         raise ValueError("expected one URL that starts with http:// or https://")
 
 
-class BoundedProvider(JSONBaseProvider):
+class BoundedProvider:
     """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid."""
 
     def __init__(self, url: str) -> None:
-        super().__init__()
         check_url(url)
-        self.endpoint_uri = url
+        self.url, self._ids = url, itertools.count()
         try:
             bundle = os.environ.get("REQUESTS_CA_BUNDLE")
             self._client = httpx.Client(
@@ -68,20 +62,21 @@ class BoundedProvider(JSONBaseProvider):
         """Close the connections."""
         self._client.close()
 
-    def make_request(self, method: RPCEndpoint, params: Any) -> RPCResponse:
+    def make_request(self, method: str, params: list[object]) -> dict[str, Any]:
         """Return the decoded response. Raises RpcError if there is no JSON-RPC response."""
-        request = self.encode_rpc_request(method, params)
+        call = {"jsonrpc": "2.0", "method": method, "params": params, "id": next(self._ids)}
+        request = msgspec.json.encode(call)
         try:
             try:
                 response, body = self._post(request)
             except DISCONNECTS:
                 response, body = self._post(request)
         except BodyError as error:
-            raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.endpoint_uri)) from None
+            raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.url)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
             # Only the operating system's message is certain not to quote the peer.
             reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
-            detail = redact_url(f"{type(error).__name__}{reason}", self.endpoint_uri)
+            detail = redact_url(f"{type(error).__name__}{reason}", self.url)
             raise RpcError(Cause.UNAVAILABLE, detail) from None
         status = response.status_code
         if status == 429:
@@ -96,11 +91,11 @@ class BoundedProvider(JSONBaseProvider):
         if status in (401, 403) or not isinstance(decoded, dict):
             detail = "the response is not JSON-RPC" if status == 200 else f"status {status}"
             raise RpcError(Cause.UNAVAILABLE, detail)
-        return cast(RPCResponse, decoded)
+        return decoded
 
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
         deadline = time.monotonic() + _TIMEOUT_S
-        with self._client.stream("POST", self.endpoint_uri, content=request) as response:
+        with self._client.stream("POST", self.url, content=request) as response:
             body = Body(response, BODY_BYTES_MAX)
             for chunk in response.iter_raw():
                 body.add(chunk)

@@ -19,7 +19,6 @@ from dataclasses import dataclass
 from typing import Final
 
 import httpx
-from web3 import Web3
 
 from gossip_price.adapters.sources.fetch import make_client
 from gossip_price.evm.attempts import HANDOVER, Attempts, Rank, Step
@@ -45,7 +44,7 @@ from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
 from gossip_price.evm.lineage import Lineage, LineageTracker
 from gossip_price.evm.node_reader import NodeReader, Wanted
 from gossip_price.evm.push_status import ProblemError, Status, StatusLog, list_names
-from gossip_price.evm.rpc import Block, Head, Rpc
+from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address
 from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.evm.sender import UPDATE_GAS, Sender
 from gossip_price.evm.state import Answer, ContractState
@@ -82,7 +81,7 @@ class Pusher:
 
     def __init__(
         self,
-        chain: Web3,
+        chain: Provider,
         contract: str,
         wallet: Wallet,
         policy: UpdatePolicy,
@@ -93,7 +92,7 @@ class Pusher:
         mono_s: Callable[[], float] = time.monotonic,
         wall_s: Callable[[], float] = time.time,
     ) -> None:
-        address = Web3.to_checksum_address(contract)
+        address = normalize_address(contract)
         self._rpc, self.wallet, self._policy = Rpc(chain), wallet, policy
         self.pairs, self._mono_s, self.wall_s = tuple(dict.fromkeys(pairs)), mono_s, wall_s
         self.contract = ContractReader(self._rpc, address)

@@ -1,20 +1,14 @@
-"""Typed JSON-RPC requests to an EVM chain.
-
-Requests go straight to web3's provider. Its middleware would add requests of its own, and reject
-the long `extraData` of proof-of-authority blocks.
-"""
+"""Typed JSON-RPC requests to an EVM chain."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
-from web3 import Web3
-from web3.types import RPCEndpoint
-
-from gossip_price.evm.redaction import redact_url
+from gossip_price.network.redaction import redact_url
 from gossip_price.evm.rpc_errors import Cause, RpcError, classify, find_contract_error
+from gossip_price.network.keys import format_address, parse_address
 
 _MESSAGE_LENGTH_MAX: Final = 200
 _T = TypeVar("_T")
@@ -46,12 +40,20 @@ class Receipt:
     address: str | None
 
 
+class Provider(Protocol):
+    """Carries JSON-RPC requests to the endpoint at `url`."""
+
+    url: str
+
+    def make_request(self, method: str, params: list[object]) -> dict[str, Any]:
+        """Return the decoded response. Raises RpcError if there is none."""
+
+
 class Rpc:
     """One chain's endpoint. Every method makes one request and raises only RpcError."""
 
-    def __init__(self, chain: Web3) -> None:
-        self._provider = chain.provider
-        self._url = str(getattr(chain.provider, "endpoint_uri", ""))
+    def __init__(self, provider: Provider) -> None:
+        self._provider = provider
 
     def read_chain_id(self) -> int:
         """Return the chain's EIP-155 ID."""
@@ -97,10 +99,10 @@ class Rpc:
 
     def _request(self, method: str, parse: Callable[[Any], _T], *params: object) -> _T:
         try:
-            response: Any = self._provider.make_request(RPCEndpoint(method), list(params))
+            response = self._provider.make_request(method, list(params))
         except RpcError:
             raise
-        except Exception as error:  # noqa: BLE001  # other providers' errors quote the URL
+        except Exception as error:  # noqa: BLE001  # an unforeseen error may quote the URL
             raise RpcError(Cause.UNAVAILABLE, f"{method}: {type(error).__name__}") from None
         try:
             if response.get("error") is not None:
@@ -117,8 +119,13 @@ class Rpc:
         if cause is Cause.REVERTED and (name := find_contract_error(whole)):
             return RpcError(cause, f"the contract reverts with {name}", contract_error=name)
         printable = "".join(char if char.isprintable() else " " for char in message)
-        shown = redact_url(printable, self._url)[:_MESSAGE_LENGTH_MAX]
+        shown = redact_url(printable, self._provider.url)[:_MESSAGE_LENGTH_MAX]
         return RpcError(cause, f"{method}: {shown}")
+
+
+def normalize_address(text: str) -> str:
+    """Return the EIP-55 form of 40 hex digits in any case, with optional 0x. Raises ValueError."""
+    return format_address(parse_address("0x" + text.lower().removeprefix("0x")))
 
 
 def _make_call(to: str | None, data: bytes) -> dict[str, str]:
@@ -159,5 +166,5 @@ def _parse_receipt(receipt: Any) -> Receipt | None:
         gas=_parse_number(receipt["gasUsed"]),
         price=_parse_optional(receipt.get("effectiveGasPrice")),
         l1_fee=_parse_optional(receipt.get("l1Fee")) or 0,
-        address=Web3.to_checksum_address(address) if address else None,
+        address=normalize_address(address) if address else None,
     )

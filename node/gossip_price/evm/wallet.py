@@ -11,13 +11,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
-from web3 import Web3
-
 from gossip_price.crypto import keccak256
 from gossip_price.evm.fees import FeeLimitError, Limit, Offer, list_offers, make_offer, outbid
-from gossip_price.evm.rpc import Head, Rpc
+from gossip_price.evm.rpc import Head, Provider, Rpc
 from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.signing import Transaction, TransactionSigner
+from gossip_price.network.keys import format_address, parse_address
 
 #: A transaction that is still pending after this many seconds may be replaced.
 STUCK_S: Final = 60
@@ -88,7 +87,7 @@ class Wallet:
 
     def __init__(
         self,
-        chain: Web3,
+        chain: Provider,
         key: bytes | TransactionSigner,
         fee_max: int,
         mono_s: Callable[[], float] = time.monotonic,
@@ -99,7 +98,7 @@ class Wallet:
         self.signer = TransactionSigner(key) if isinstance(key, bytes) else key
         self.fee_max = fee_max
         self._mono_s = mono_s
-        self.address = Web3.to_checksum_address(self.signer.address)
+        self.address = format_address(self.signer.address)
         self._chain_id = chain_id
         #: The chain that the endpoint served when it was last asked.
         self.seen_chain_id: int | None = None
@@ -168,7 +167,7 @@ class Wallet:
             chain_id = self.check_chain()
         limit = limit or Limit(self.fee_max)
         market = market or self.find_offer(head, limit)
-        recipient = b"" if to is None else bytes.fromhex(Web3.to_checksum_address(to)[2:])
+        recipient = b"" if to is None else parse_address(to)
         transaction = Transaction(chain_id, self.read_nonce(head), gas, recipient, data)
         before = self.sent if self.sent and self.sent.nonce == transaction.nonce else None
         first, patience_s, block = market, STUCK_S, head.number if head else None

@@ -28,7 +28,7 @@ ENTRIES_MAX: Final = 5_000_000
 #: have more than 64 bytes of text for each, so they reach the size limit first.
 CONTAINERS_MAX: Final = 1 << 20
 #: Maximum nesting depth. Python's recursion limit does not protect the stack, because importing
-#: web3 raises it to 100,000.
+#: eth-account raises it to 100,000.
 DEPTH_MAX: Final = 64
 
 _DEPTH_STEPS: Final = dict(zip(b"[{]}", (1, 1, -1, -1), strict=True))

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from eth_account import Account
-from web3.providers import BaseProvider
 
 from gossip_price.crypto import keccak256
 from support.evm.evm_chain import RevertedError
@@ -38,11 +37,12 @@ class Block:
     mined: list[tuple[Transaction, dict[str, Any]]] = field(default_factory=list)
 
 
-class ModelChain(BaseProvider):
-    """A web3 provider. With `auto_mine`, each accepted transaction is mined at once."""
+class ModelChain:
+    """A JSON-RPC provider. With `auto_mine`, each accepted transaction is mined at once."""
+
+    url = ""
 
     def __init__(self, contract: ModelContract, now_s: Callable[[], int]) -> None:
-        super().__init__()
         self.now_s = now_s
         self.blocks = [Block(now_s(), contract, {})]
         self.pool: dict[tuple[str, int], Transaction] = {}

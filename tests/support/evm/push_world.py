@@ -7,7 +7,6 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 import httpx
-from web3 import Web3
 
 from gossip_price.core.handovers import Handover
 from gossip_price.evm.calldata import encode_update
@@ -73,10 +72,11 @@ class PushWorld:
         **policy: int,
     ) -> Pusher:
         """Return a new pusher with the wallet `number`."""
-        web3 = Web3(self.chain, middleware=[], modules={})
-        wallet = Wallet(web3, number.to_bytes(32), FEE_MAX, lambda: self.now, chain_id=chain_id)
+        wallet = Wallet(
+            self.chain, number.to_bytes(32), FEE_MAX, lambda: self.now, chain_id=chain_id
+        )
         pusher = Pusher(
-            web3,
+            self.chain,
             contract,
             wallet,
             UpdatePolicy(**{"deviation_bp": 50, "heartbeat_s": 600, **policy}),

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import pytest
-from web3 import Web3
-from web3.providers import BaseProvider
 
 from gossip_price.evm.calldata import encode_update, hash_terms
 from gossip_price.evm.contract_reader import ContractReader
@@ -17,9 +15,10 @@ NETWORK = make_network(4)
 TERMS = hash_terms(NETWORK.document)
 
 
-class Calls(BaseProvider):
+class Calls:
+    url = ""
+
     def __init__(self, *, needs_recipient: bool = False) -> None:
-        super().__init__()
         self.chain, self._needs_recipient = Chain(), needs_recipient
 
     def make_request(self, method: str, params: list) -> dict:
@@ -38,7 +37,7 @@ def test_reads_both_versions(version: int, needs_recipient: bool) -> None:
     deploy = calls.chain.deploy_network if version == 2 else calls.chain.deploy_released_network
     address, rows = deploy(NETWORK.document), NETWORK.rows(NETWORK.signed())
     calls.chain.send(address, encode_update(NETWORK.document, rows, dict(rows[0].signatures)))
-    reader = ContractReader(Rpc(Web3(calls)), address)
+    reader = ContractReader(Rpc(calls), address)
     state = reader.read([TERMS], [PAIR], "latest")
     assert (reader.version, state.newest, state.ends) == (version, TERMS, {TERMS: 2**256 - 1})
     assert state.answers[PAIR][:2] == (PRICE, NETWORK.round(0))
@@ -48,7 +47,7 @@ def test_a_feed_or_an_empty_account_is_not_a_contract_to_serve() -> None:
     calls = Calls()
     feed = calls.chain.deploy_feed(calls.chain.deploy_network(NETWORK.document), PAIR, 8)
     for address in (feed, "0x" + "12" * 20):
-        reader = ContractReader(Rpc(Web3(calls)), address)
+        reader = ContractReader(Rpc(calls), address)
         with pytest.raises(ProblemError, match="there is no PriceNetwork"):
             reader.read([], [], "latest")
         assert reader.version is None

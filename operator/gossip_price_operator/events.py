@@ -45,6 +45,9 @@ _HEALTHY_STATUS: Final[Mapping[str, str]] = {
 _PARTS: Final = (PUSHERS_READY, ROUTE_READY, REPLICAS_READY)
 #: Conditions that are healthy when False.
 _FALSE_IS_GOOD: Final = frozenset({"Stalled", "Degraded"})
+#: Conditions that also produce an event when only the reason for a failure changes, as the user
+#: must act.
+_REASON_MATTERS: Final = ("Stalled", PUSHERS_READY, REPLICAS_READY)
 #: Reasons that indicate normal progress and so produce no Warning event.
 _PROGRESS_REASONS: Final = frozenset({"Creating", "Starting", "Migrating"})
 #: Reasons of Reconciling for which a node is expected to be unready.
@@ -75,48 +78,68 @@ def make_events(
 def _find_events(
     resource: Manifest, before: Mapping[str, Any], after: Mapping[str, Any]
 ) -> Iterator[_EventData]:
-    known = {item["type"]: item for item in before.get("conditions") or ()}
-    conditions = after.get("conditions") or ()
-    for item in conditions:
-        good = _HEALTHY_STATUS.get(item["type"])
-        old = known.get(item["type"])
-        if good is None or item["status"] == "Unknown":
-            continue
-        is_good = item["status"] == good
-        is_first = old is None or (old["status"] == "Unknown" and item["type"] in _FALSE_IS_GOOD)
-        if is_first and is_good and item["type"] != "Ready":
-            continue  # a condition that starts out healthy needs no event
-        # These conditions also produce an event when only the reason changes, as the user must act.
-        has_transitioned = old is None or old["status"] != item["status"]
-        is_other = item["type"] in ("Stalled", PUSHERS_READY, REPLICAS_READY) and not is_good
-        if has_transitioned or (is_other and old is not None and old["reason"] != item["reason"]):
-            # Use the previous transition time, which stays the same if this write is retried.
-            since = f"{item['type']} {item['status']} {(old or {}).get('lastTransitionTime')}"
-            yield _EventData(
-                item["reason"],
-                f"{item['type']}: {item['message']}",
-                since,
-                item["lastTransitionTime"] if has_transitioned else None,
-                not (is_good or _is_expected(item, old, conditions)),
-            )
-    for item in conditions:
+    yield from _find_condition_events(
+        resource, before.get("conditions") or (), after.get("conditions") or ()
+    )
+    epoch = after.get("epoch") or {}
+    is_new_epoch = epoch.get("hash") != (before.get("epoch") or {}).get("hash")
+    if epoch and is_new_epoch:
+        yield _announce_epoch(resource, epoch, after.get("minimumSigners"))
+    # An operator upgrade leaves the generation unchanged but starts a new epoch.
+    if is_new_epoch or after.get("observedGeneration") != before.get("observedGeneration"):
+        yield from _warn_about_spec(resource)
+
+
+def _find_condition_events(
+    resource: Manifest, before: Sequence[Mapping[str, Any]], after: Sequence[Mapping[str, Any]]
+) -> Iterator[_EventData]:
+    known = {item["type"]: item for item in before}
+    for item in after:
+        old = known.get(item["type"], {})
+        if item["type"] in _HEALTHY_STATUS and _is_notable(item, old):
+            yield _describe_change(item, old, after)
+    for item in after:
         if item["type"] == STORAGE_SUFFICIENT and item["status"] == "False":
             yield from _warn_about_storage(resource, item, known.get(STORAGE_SUFFICIENT, {}))
         if item["type"] == "PostgresReady":
             yield from _warn_about_database(resource, item, known.get("PostgresReady", {}))
-    old_epoch, epoch = before.get("epoch") or {}, after.get("epoch") or {}
-    if epoch and epoch.get("hash") != old_epoch.get("hash"):
-        message = (
-            f"epoch {epoch['number']} is active with {epoch['members']} members and a quorum of"
-            f" {after.get('minimumSigners')}"
-        )
-        # The first epoch starts on a round boundary, which can precede the resource's creation.
-        at = max(epoch["start"], resource["metadata"].get("creationTimestamp") or "")
-        yield _EventData("EpochInForce", message, epoch["hash"], at)
-    # An operator upgrade leaves the generation unchanged but starts a new epoch.
-    generation = after.get("observedGeneration")
-    if generation != before.get("observedGeneration") or epoch.get("hash") != old_epoch.get("hash"):
-        yield from _warn_about_spec(resource)
+
+
+def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
+    """Return whether a condition's change from `old`, which may be empty, needs an event."""
+    name, status = item["type"], item["status"]
+    if status == "Unknown":
+        return False
+    is_good = status == _HEALTHY_STATUS[name]
+    if status == old.get("status"):
+        return not is_good and name in _REASON_MATTERS and item["reason"] != old["reason"]
+    # A condition that starts out healthy needs no event.
+    is_first = not old or (old["status"] == "Unknown" and name in _FALSE_IS_GOOD)
+    return not (is_first and is_good) or name == "Ready"
+
+
+def _describe_change(
+    item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
+) -> _EventData:
+    name, status = item["type"], item["status"]
+    return _EventData(
+        item["reason"],
+        f"{name}: {item['message']}",
+        # Use the previous transition time, which stays the same if this write is retried.
+        since=f"{name} {status} {old.get('lastTransitionTime')}",
+        at=None if status == old.get("status") else item["lastTransitionTime"],
+        is_warning=status != _HEALTHY_STATUS[name] and not _is_expected(item, old, conditions),
+    )
+
+
+def _announce_epoch(resource: Manifest, epoch: Mapping[str, Any], quorum: object) -> _EventData:
+    message = (
+        f"epoch {epoch['number']} is active with {epoch['members']} members and a quorum of"
+        f" {quorum}"
+    )
+    # The first epoch starts on a round boundary, which can precede the resource's creation.
+    at = max(epoch["start"], resource["metadata"].get("creationTimestamp") or "")
+    return _EventData("EpochInForce", message, epoch["hash"], at)
 
 
 def _warn_about_storage(
@@ -166,14 +189,14 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
 
 
 def _is_expected(
-    item: Mapping[str, Any], old: Mapping[str, Any] | None, conditions: Sequence[Mapping[str, Any]]
+    item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
 ) -> bool:
     """Return whether an unhealthy condition is normal for a new or updating network."""
     if item["type"] in _FALSE_IS_GOOD:
         return False
     if item["type"] in _PARTS:
         return item["reason"] in (*_PROGRESS_REASONS, AWAITING_REPLICAS)
-    if old is None or item["reason"] in _PROGRESS_REASONS:
+    if not old or item["reason"] in _PROGRESS_REASONS:
         return True
     # If only Ready is False, the operator is still carrying out a requested change.
     ignored = {"Ready", "Reconciling", STORAGE_SUFFICIENT, *_PARTS}

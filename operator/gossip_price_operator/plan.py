@@ -478,15 +478,7 @@ def _is_drained(observed: Observed, file: NetworkFile, last: Document, now: int)
 
 def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> Plan:
     """Plan which node Deployments to apply now, and report why the others must wait."""
-    known = [number for number in desired.numbers if number in desired.inputs.nodes]
-    ours = [number for number in known if number not in desired.lost]
-    missing = [number for number in ours if number not in observed.nodes]
-    outdated = [
-        number
-        for number in ours
-        if number in observed.nodes and _is_outdated(desired, observed, number)
-    ]
-    steady = [number for number in ours if number not in missing and number not in outdated]
+    missing, outdated, steady = _group_nodes(desired, observed)
     if (outdated or missing) and (held := observed.image_waits.get(None)):
         # The settings are not omitted instead, because a source would then give a wrong price.
         message = f"{format_nodes([*outdated, *missing])}: not created or updated; {held.message}"
@@ -495,36 +487,53 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
         held := find_settings_wait(desired.inputs, observed) or _find_swap_wait(desired, file)
     ):
         return Plan(file, apply=(*missing, *steady), waits=(held,))
-    down = [number for number in outdated if not _is_up(observed, number)]
-    up = [number for number in outdated if number not in down]
-    apply = [*missing, *down, *steady]
-    waits: list[Wait] = []
-    not_up = [number for number in known if not _is_up(observed, number)]
-    if not_up:
-        waits.append(Wait("NodesNotReady", _describe_unready(observed, not_up)))
-    recheck = None
-    if format1 := [number for number in up if observed.nodes[number].is_format1]:
+    down = _list_unready(desired, observed, outdated)
+    update = _plan_update(desired, observed, file, sorted({*outdated} - {*down}), now)
+    waits = update.waits
+    if unready := _list_unready(desired, observed, desired.numbers):
+        waits = (Wait("NodesNotReady", _describe_unready(observed, unready)), *waits)
+    return replace(update, apply=(*missing, *down, *steady, *update.apply), waits=waits)
+
+
+def _group_nodes(desired: Desired, observed: Observed) -> tuple[list[int], list[int], list[int]]:
+    """Return the missing, the outdated and the up-to-date nodes among those that have keys."""
+    missing: list[int] = []
+    outdated: list[int] = []
+    steady: list[int] = []
+    for number in sorted((desired.inputs.nodes.keys() & desired.numbers) - desired.lost):
+        if (workload := observed.nodes.get(number)) is None:
+            missing.append(number)
+        elif workload.is_drifted or workload.template_hash != desired.templates[number]:
+            outdated.append(number)
+        else:
+            steady.append(number)
+    return missing, outdated, steady
+
+
+def _list_unready(desired: Desired, observed: Observed, numbers: Iterable[int]) -> list[int]:
+    """Return those of the nodes that have an identity but are not up."""
+    return [n for n in numbers if n in desired.inputs.nodes and not _is_up(observed, n)]
+
+
+def _plan_update(
+    desired: Desired, observed: Observed, file: NetworkFile, up: Sequence[int], now: int
+) -> Plan:
+    """Plan which of the ready but outdated nodes in `up` to update now."""
+    if not up:
+        return Plan(file)
+    unready = _list_unready(desired, observed, desired.numbers)
+    if format1 := tuple(number for number in up if observed.nodes[number].is_format1):
         # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
-        is_migrated = observed.migration is JobState.DONE
-        apply += format1 if is_migrated else []
+        apply = format1 if observed.migration is JobState.DONE else ()
         message = f"{format_nodes(format1)}: upgrading from format 1 together, after the migration"
-        waits.append(Wait("RollingOut" if is_migrated else "Migrating", message))
-        recheck = _RECHECK_S
-    elif up and _find_gone(desired, observed, file, now).issuperset(not_up):
+        wait = Wait("RollingOut" if apply else "Migrating", message)
+    elif _find_gone(desired, observed, file, now).issuperset(unready):
         chosen, wait = _choose_next(desired, observed, file, up, now)
-        if wait is not None:
-            waits.append(wait)
-            recheck = _RECHECK_S
-        if chosen is not None:
-            apply.append(chosen)
-    elif up:
-        waits.append(
-            Wait(
-                "RolloutWaiting",
-                f"{format_nodes(up)}: will be updated one at a time once all other nodes are ready",
-            )
-        )
-    return Plan(file, apply=tuple(apply), waits=tuple(waits), recheck_s=recheck)
+        apply = () if chosen is None else (chosen,)
+    else:
+        when = "will be updated one at a time once all other nodes are ready"
+        return Plan(file, waits=(Wait("RolloutWaiting", f"{format_nodes(up)}: {when}"),))
+    return Plan(file, apply=apply, waits=(wait,), recheck_s=_RECHECK_S)
 
 
 def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
@@ -556,7 +565,7 @@ def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int
 
 def _choose_next(
     desired: Desired, observed: Observed, file: NetworkFile, up: Sequence[int], now: int
-) -> tuple[int | None, Wait | None]:
+) -> tuple[int | None, Wait]:
     """Choose the next of the ready but outdated nodes in `up` to update, or None to wait."""
     gate = _find_migration_wait(desired, observed, up)
     if gate is not None:
@@ -629,11 +638,6 @@ def _find_migration_wait(
     if observed.migration is JobState.DONE:
         return None
     return Wait("Migrating", f"waiting for the schema migration of {image} before updating nodes")
-
-
-def _is_outdated(desired: Desired, observed: Observed, number: int) -> bool:
-    workload = observed.nodes[number]
-    return workload.is_drifted or workload.template_hash != desired.templates[number]
 
 
 def _is_up(observed: Observed, number: int) -> bool:

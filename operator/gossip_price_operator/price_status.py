@@ -36,6 +36,7 @@ _COMPARE_SOURCES: Final = (
 )
 _DISAGREE: Final = "ObservationsDisagree"
 FIRST_PRICE_DUE: Final = "FirstPriceDue"
+_condition: Final = make_condition_factory("PricesFlowing")
 
 
 def check_prices(
@@ -46,76 +47,105 @@ def check_prices(
     now: int,
 ) -> Condition:
     """Return PricesFlowing. `document` is the active epoch, if there is one."""
-    condition = make_condition_factory("PricesFlowing")
     if document is None:
-        return condition(Truth.UNKNOWN, "Creating", "the network is being created")
+        return _condition(Truth.UNKNOWN, "Creating", "the network is being created")
+    # A price may be this old: the permitted delay, plus the time that a round may take to settle.
+    age_max = LATE_INTERVALS * document.interval + document.settle_cap
+    is_due = now >= max(document.start, view.created) + age_max
+    has_begun = _has_begun(view, document, last_price)
+    if (has_begun or is_due) and (lost := find_lost_quorum(view, document)):
+        return _condition(Truth.FALSE, QUORUM_LOST, lost)
+    late = _find_late(view, document, responses, now - age_max)
+    failing = _find_failing_sources(view, document, responses)
+    if not late:
+        return _check_current(responses, failing)
+    # A pair that has never had a price counts as late only once the first price is due.
+    if is_due:
+        cause = _check_agreement(responses, late, failing) or _check_sources(failing)
+    else:
+        cause = _check_sources(failing) or _check_start(view, document, responses, has_begun)
+    return cause or _report_unexplained(view, document, responses, late)
+
+
+def _has_begun(view: View, document: Document, last_price: Mapping[str, Any] | None) -> bool:
     # A price left by a deleted network of the same name does not count as the first price.
     since = view.created - document.interval
-    has_begun = view.observed.proven_epoch > 0 or (last_price or {}).get("round", 0) >= since
-    lost = find_lost_quorum(view, document)
-    late_s = LATE_INTERVALS * document.interval
-    is_due = now >= max(document.start, view.created) + late_s + document.settle_cap
-    if lost is not None and (has_begun or is_due):
-        return condition(Truth.FALSE, QUORUM_LOST, lost)
-    newest = _find_newest(responses.values())
-    # The oldest acceptable round started `late_s` ago, plus the time that it may take to settle.
-    bound = now - late_s - document.settle_cap
-    late = _find_late(view, document, responses, bound)
-    stores = [health.store_up for health in responses.values() if health.store_up is not None]
-    if responses and not late and stores and not any(stores):
-        return condition(
+    return view.observed.proven_epoch > 0 or (last_price or {}).get("round", 0) >= since
+
+
+def _find_failing_sources(
+    view: View, document: Document, responses: Mapping[int, NodeHealth]
+) -> dict[int, str]:
+    """Return the members' source problems, unless the other members still form a quorum."""
+    members = list_members(view, document)
+    problems = {
+        number: shorten(health.source_problem)
+        for number, health in responses.items()
+        if number in members and health.priced is not None and health.source_problem
+    }
+    # Externally managed members are not polled, so their sources are assumed to work.
+    return problems if len(document.members) - len(problems) < document.minimum_signers else {}
+
+
+def _check_current(responses: Mapping[int, NodeHealth], failing: Mapping[int, str]) -> Condition:
+    """Return PricesFlowing when no pair is late."""
+    if {health.store_up for health in responses.values()} - {None} == {False}:
+        return _condition(
             Truth.FALSE,
             "NotStored",
             "prices are signed but not stored because no node can reach the database; nodes keep"
             " them for 7 days and store them when it recovers",
         )
-    members = list_members(view, document)
-    source_problems = {
-        number: shorten(health.source_problem or "no price")
-        for number, health in responses.items()
-        if number in members and health.priced is not None and health.source_problem
-    }
-    # Externally managed members are not polled, so their sources are assumed to work.
-    lacks_source_quorum = len(document.members) - len(source_problems) < document.minimum_signers
-    failing = source_problems if lacks_source_quorum else {}
-    # A pair that has never had a price counts as late only once the first price is due.
-    if (is_due or not late) and (disagreeing := _check_agreement(responses, late, failing)):
+    if disagreeing := _check_agreement(responses, (), failing):
         return disagreeing
-    if responses and not late and lacks_source_quorum:
-        return condition(
-            Truth.TRUE,
-            "SourcesFailing",
-            f"prices are still current; {format_node_problems(source_problems)}",
-        )
-    if responses and not late:
-        return condition(
-            Truth.TRUE, "Flowing", f"every price is at most {LATE_INTERVALS} rounds old"
-        )
-    if lacks_source_quorum:
-        return condition(
-            Truth.FALSE,
-            "SourcesFailing",
-            "too few members can fetch prices from their sources;"
-            f" {format_node_problems(source_problems, 1)}; remedy: check spec.pairs,"
-            " spec.price.sources and the pods' access to the sources",
-        )
-    if not is_due:
-        pricing = [number for number in members if number in responses and responses[number].priced]
-        has_source_quorum = len(pricing) >= min(document.minimum_signers, max(len(members), 1))
-        if has_begun or (has_source_quorum and document.interval > AWAITED_S):
-            detail = f"the first prices are due within {LATE_INTERVALS} rounds of"
-            return condition(Truth.UNKNOWN, FIRST_PRICE_DUE, f"{detail} {document.interval} s")
-        if responses or not any(workload.ready for workload in view.observed.nodes.values()):
-            return condition(Truth.UNKNOWN, "Starting", "waiting for the first price")
+    if failing:
+        detail = f"prices are still current; {format_node_problems(failing)}"
+        return _condition(Truth.TRUE, "SourcesFailing", detail)
+    return _condition(Truth.TRUE, "Flowing", f"every price is at most {LATE_INTERVALS} rounds old")
+
+
+def _check_sources(failing: Mapping[int, str]) -> Condition | None:
+    """Return PricesFlowing if failing sources explain the late pairs."""
+    if not failing:
+        return None
+    return _condition(
+        Truth.FALSE,
+        "SourcesFailing",
+        "too few members can fetch prices from their sources;"
+        f" {format_node_problems(failing, 1)}; remedy: check spec.pairs,"
+        " spec.price.sources and the pods' access to the sources",
+    )
+
+
+def _check_start(
+    view: View, document: Document, responses: Mapping[int, NodeHealth], has_begun: bool
+) -> Condition | None:
+    """Return PricesFlowing before the first price is due, unless ready nodes do not respond."""
+    members = list_members(view, document)
+    pricing = sum(bool(responses[number].priced) for number in responses.keys() & members)
+    has_source_quorum = pricing >= min(document.minimum_signers, max(len(members), 1))
+    if has_begun or (has_source_quorum and document.interval > AWAITED_S):
+        detail = f"the first prices are due within {LATE_INTERVALS} rounds of {document.interval} s"
+        return _condition(Truth.UNKNOWN, FIRST_PRICE_DUE, detail)
+    if responses or not any(workload.ready for workload in view.observed.nodes.values()):
+        return _condition(Truth.UNKNOWN, "Starting", "waiting for the first price")
+    return None
+
+
+def _report_unexplained(
+    view: View, document: Document, responses: Mapping[int, NodeHealth], late: Sequence[str]
+) -> Condition:
+    """Return PricesFlowing for late pairs without a known cause."""
+    has_price = any(health.prices for health in responses.values())
     # The responding nodes have no price, but the unreachable ones might.
-    if len(responses) < max(1, len(members)) and not newest:
-        return condition(
+    if not has_price and len(responses) < max(1, len(list_members(view, document))):
+        return _condition(
             Truth.UNKNOWN,
             "NodesNotAsked",
             "too few nodes responded to the status request; remedy: allow the operator to reach"
             " the pods on port 8080",
         )
-    return condition(
+    return _condition(
         Truth.FALSE,
         "NoPrices",
         f"no price for {LATE_INTERVALS} rounds: {format_pairs(late)}; {document.minimum_signers} of"
@@ -149,11 +179,10 @@ def _check_agreement(
     detail = f"{format_disagreement(disagreement)}; {_COMPARE_SOURCES}"
     if source_problems:
         detail += f"; sources also fail: {format_node_problems(source_problems, 1)}"
-    condition = make_condition_factory("PricesFlowing")
     if not late:
-        return condition(Truth.TRUE, _DISAGREE, f"prices are still current, but {detail}")
+        return _condition(Truth.TRUE, _DISAGREE, f"prices are still current, but {detail}")
     unpriced = f"no price for {LATE_INTERVALS} rounds: {format_pairs(late)}"
-    return condition(Truth.FALSE, _DISAGREE, f"{unpriced}; {detail}")
+    return _condition(Truth.FALSE, _DISAGREE, f"{unpriced}; {detail}")
 
 
 # --- Last price ---

@@ -58,6 +58,7 @@ from gossip_price_operator.storage_status import STORAGE_SUFFICIENT, check_stora
 from gossip_price_operator.values import (
     Observed,
     Plan,
+    Wait,
 )
 
 __all__ = ["PROGRESS_DEADLINE_S", "View", "compute_status"]
@@ -74,6 +75,8 @@ _DOMAIN: Final = (
     "Degraded",
 )
 _OVERDUE: Final = "ProgressDeadlineExceeded"
+_BLOCKED: Final = "blocked; see the Stalled condition"
+_NOT_STALLED: Final = Condition("Stalled", Truth.FALSE, "NotStalled", "no action is required")
 
 
 def compute_status(
@@ -144,7 +147,7 @@ def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -
     message = f"{detail}; running workloads are left unchanged"
     conditions = [
         Condition("Ready", Truth.FALSE, reason, message),
-        Condition("Reconciling", Truth.FALSE, reason, "blocked; see the Stalled condition"),
+        Condition("Reconciling", Truth.FALSE, reason, _BLOCKED),
         Condition("Stalled", Truth.TRUE, reason, message),
         *(
             Condition(name, Truth.UNKNOWN, reason, "not checked")
@@ -207,78 +210,79 @@ def _find_overdue(
 
 
 def _summarize(
-    plan: Plan, domain: Iterable[Condition], overdue: Sequence[Condition]
+    plan: Plan, domain: Sequence[Condition], overdue: Sequence[Condition]
 ) -> list[Condition]:
     """Return Ready, Reconciling and Stalled, of which exactly one is True."""
-    stalls = [wait for wait in plan.waits if wait.is_stalled]
-    if stalls:
-        entries = [(wait.reason, wait.message) for wait in stalls]
-        detail = _format_first(entries)
-        idle = "blocked; see the Stalled condition"
-        # A lost quorum stops all prices, so it is reported first.
-        lost = [(one.reason, one.message) for one in domain if one.reason == QUORUM_LOST]
-        first = [*lost, *entries]
-        return [
-            Condition("Ready", Truth.FALSE, first[0][0], _format_first(first)),
-            Condition("Reconciling", Truth.FALSE, stalls[0].reason, idle),
-            Condition("Stalled", Truth.TRUE, stalls[0].reason, detail),
-        ]
-    stalled = Condition("Stalled", Truth.FALSE, "NotStalled", "no action is required")
-    (degraded,) = (one for one in domain if one.type == "Degraded")
-    rest = [one for one in domain if one is not degraded and one.reason != FIRST_PRICE_DUE]
-    # A lost quorum stops all prices, so it is reported first.
-    false = sorted(
-        (one for one in rest if one.truth is Truth.FALSE),
-        key=lambda one: one.reason != QUORUM_LOST,
-    )
-    unknown = [one for one in rest if one.truth is Truth.UNKNOWN]
-    leaving = f"{format_nodes(plan.remove)}: being removed" if plan.remove else ""
-    waits = [("NodesLeaving", leaving)] if leaving else []
-    waits += [(wait.reason, wait.message) for wait in plan.waits]
-    if not (false or waits or unknown):
-        due = (one.message for one in domain if one.reason == FIRST_PRICE_DUE)
-        ready_message = next(due, "prices are being signed and stored")
-        is_degraded = degraded.truth is Truth.TRUE
-        ready = (
-            Condition("Ready", Truth.TRUE, "Degraded", f"{ready_message}, but {degraded.message}")
-            if is_degraded
-            else Condition("Ready", Truth.TRUE, "Ready", ready_message)
-        )
-        done = "the network matches its spec"
-        return [ready, Condition("Reconciling", Truth.FALSE, "Reconciled", done), stalled]
-    wrong = [(one.reason, one.message) for one in false]
-    undetermined = [(one.reason, one.message) for one in unknown]
-    truth = Truth.FALSE if false or waits else Truth.UNKNOWN
-    reason, message = (
-        [*wrong, *waits, *undetermined][0][0],
-        _format_first(wrong or waits or undetermined),
-    )
+    if stalls := [wait for wait in plan.waits if wait.is_stalled]:
+        return _summarize_stalled(stalls, domain)
+    false, unknown = _select(domain, Truth.FALSE), _select(domain, Truth.UNKNOWN)
+    waits = list(plan.waits)
+    if plan.remove:
+        waits.insert(0, Wait("NodesLeaving", f"{format_nodes(plan.remove)}: being removed"))
+    if false or waits:
+        ready = _quote("Ready", Truth.FALSE, false, waits)
+    elif unknown:
+        ready = _quote("Ready", Truth.UNKNOWN, unknown)
+    else:
+        return _summarize_ready(domain)
     if overdue:
-        detail = _format_first([(one.reason, one.message) for one in false if one in overdue])
-        remedy = (
-            "" if "remedy:" in detail else "; remedy: run kubectl describe on the affected pods"
-        )
-        since = f"failing for at least {PROGRESS_DEADLINE_S // 60} minutes"
-        return [
-            Condition("Ready", truth, reason, message),
-            Condition("Reconciling", Truth.FALSE, _OVERDUE, "still retrying, without progress"),
-            Condition("Stalled", Truth.TRUE, _OVERDUE, f"{since}: {detail}{remedy}"),
-        ]
-    progress_reason, progress_message = (
-        [*waits, *wrong, *undetermined][0][0],
-        _format_first(waits or wrong or undetermined),
+        return [ready, *_summarize_overdue(overdue)]
+    return [ready, _quote("Reconciling", Truth.TRUE, waits, false, unknown), _NOT_STALLED]
+
+
+def _select(domain: Iterable[Condition], truth: Truth) -> list[Condition]:
+    """Return the conditions with this status that affect Ready, the most important first."""
+    relevant = (one for one in domain if one.type != "Degraded" and one.reason != FIRST_PRICE_DUE)
+    # A lost quorum stops all prices, so it is reported first.
+    return sorted(
+        (one for one in relevant if one.truth is truth), key=lambda one: one.reason != QUORUM_LOST
     )
+
+
+def _summarize_stalled(stalls: Sequence[Wait], domain: Iterable[Condition]) -> list[Condition]:
+    lost = [one for one in domain if one.reason == QUORUM_LOST]
     return [
-        Condition("Ready", truth, reason, message),
-        Condition("Reconciling", Truth.TRUE, progress_reason, progress_message),
-        stalled,
+        _quote("Ready", Truth.FALSE, [*lost, *stalls]),
+        Condition("Reconciling", Truth.FALSE, stalls[0].reason, _BLOCKED),
+        _quote("Stalled", Truth.TRUE, stalls),
     ]
 
 
-def _format_first(entries: Sequence[tuple[str, str]]) -> str:
+def _summarize_ready(domain: Sequence[Condition]) -> list[Condition]:
+    due = (one.message for one in domain if one.reason == FIRST_PRICE_DUE)
+    reason, message = "Ready", next(due, "prices are being signed and stored")
+    (degraded,) = (one for one in domain if one.type == "Degraded")
+    if degraded.truth is Truth.TRUE:
+        reason, message = "Degraded", f"{message}, but {degraded.message}"
+    return [
+        Condition("Ready", Truth.TRUE, reason, message),
+        Condition("Reconciling", Truth.FALSE, "Reconciled", "the network matches its spec"),
+        _NOT_STALLED,
+    ]
+
+
+def _summarize_overdue(overdue: Iterable[Condition]) -> list[Condition]:
+    """Return Reconciling and Stalled."""
+    failing = _select(overdue, Truth.FALSE)
+    message = f"failing for at least {PROGRESS_DEADLINE_S // 60} minutes: {_format_first(failing)}"
+    if "remedy:" not in message:
+        message += "; remedy: run kubectl describe on the affected pods"
+    return [
+        Condition("Reconciling", Truth.FALSE, _OVERDUE, "still retrying, without progress"),
+        Condition("Stalled", Truth.TRUE, _OVERDUE, message),
+    ]
+
+
+def _quote(name: str, truth: Truth, *groups: Sequence[Condition | Wait]) -> Condition:
+    """Return a condition that reports the first of the groups that is not empty."""
+    entries = next(filter(None, groups))
+    return Condition(name, truth, entries[0].reason, _format_first(entries))
+
+
+def _format_first(entries: Sequence[Condition | Wait]) -> str:
     """Return the first message in full, followed by only the reasons of the others."""
-    others = dict.fromkeys(reason for reason, _ in entries[1:])
-    return entries[0][1] + (f" (and {', '.join(others)})" if others else "")
+    others = dict.fromkeys(one.reason for one in entries[1:])
+    return entries[0].message + (f" (and {', '.join(others)})" if others else "")
 
 
 # --- Detailed conditions ---

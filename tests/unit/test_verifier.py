@@ -69,7 +69,7 @@ def test_later_epoch_is_trusted_only_with_a_handover() -> None:
 
 def test_verifier_works_without_package_extras() -> None:
     """Blocks the imports that a plain `pip install .` would not provide."""
-    blocked = ("libp2p", "asyncpg", "httpx", "starlette", "uvicorn", "sqlalchemy", "web3", "rich",
+    blocked = ("libp2p", "asyncpg", "httpx", "starlette", "uvicorn", "sqlalchemy", "rlp", "rich",
                "prometheus_client", "cryptography", "kopf", "kubernetes", "aiohttp")  # fmt: skip
     program = (
         f"import sys; sys.modules.update(dict.fromkeys({blocked!r}))\n"

@@ -122,7 +122,7 @@ def test_each_image_gets_only_its_own_requirements(extra: str, absent: str) -> N
         [sys.executable, script, extra], cwd=ROOT, check=True, capture_output=True, text=True
     ).stdout.splitlines()
     assert listed == [*PROJECT["dependencies"], *PROJECT["optional-dependencies"][extra]]
-    assert not any(line.startswith((absent, "psutil", "web3")) for line in listed)
+    assert not any(line.startswith((absent, "psutil", "eth-abi")) for line in listed)
 
 
 def test_unknown_extra_is_rejected_with_the_valid_names() -> None:

@@ -20,6 +20,7 @@ from datetime import UTC, datetime
 from typing import Any, Final, Literal, TextIO
 
 from gossip_price.network.keys import format_address
+from gossip_price.network.redaction import hide_passwords
 
 _LEVELS: Final = ("debug", "info", "warning", "error", "critical")
 #: Libraries whose routine messages are noise. Only their warnings and errors are logged.
@@ -29,12 +30,6 @@ _OURS: Final = ("gossip_price", "gossip_price_operator")
 #: Standard LogRecord attributes. Any other attribute was passed through `extra`.
 _RECORD: Final = frozenset(vars(logging.makeLogRecord({}))) | {"message", "asctime", "taskName"}
 
-#: Matches up to the last @ before whitespace, to cover a password with an unescaped @.
-_URL_PASSWORD = re.compile(r"(postgres(?:ql)?(?:\+\w+)?://[^\s:/@]*):\S*@", re.IGNORECASE)
-_PROXY_PASSWORD = re.compile(r"(https?://[^\s:/@]*):[^\s/@]*@", re.IGNORECASE)
-_PASSWORD_FIELD = re.compile(
-    r"""((?:ssl)?password["']?\s*[=:]\s*)("[^"]*"|'[^']*'|[^\s&,;'")}]+)""", re.IGNORECASE
-)
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
 _PLAIN = re.compile(r"[^\s\"'=]+")
 
@@ -73,13 +68,6 @@ def configure_logs(
         logger.propagate = True
 
 
-def redact(text: str) -> str:
-    """Replace the passwords in Postgres URLs, HTTP URLs and `password=` settings with `***`."""
-    for pattern in (_URL_PASSWORD, _PROXY_PASSWORD):
-        text = pattern.sub(r"\1:***@", text)
-    return _PASSWORD_FIELD.sub(r"\1***", text)
-
-
 class _Formatter(logging.Formatter):
     """Formats a log record, including the `extra` fields of this project's loggers."""
 
@@ -103,7 +91,7 @@ class _Formatter(logging.Formatter):
         fields: Fields = {
             "ts": moment.isoformat(timespec="milliseconds").replace("+00:00", "Z"),
             "level": record.levelname.lower(),
-            "event": redact(record.getMessage()),
+            "event": hide_passwords(record.getMessage()),
         }
         is_ours = record.name.partition(".")[0] in _OURS
         if is_ours:  # the `extra` values of libraries are not fields
@@ -114,7 +102,7 @@ class _Formatter(logging.Formatter):
         if self._always_name_logger or not is_ours:
             fields["logger"] = record.name
         if record.exc_info:
-            fields["exception"] = redact(self.formatException(record.exc_info))
+            fields["exception"] = hide_passwords(self.formatException(record.exc_info))
         return self._render(fields)
 
 
@@ -127,7 +115,7 @@ def _redact_value(value: object) -> object:
         return {str(key): _redact_value(item) for key, item in value.items()}
     if isinstance(value, list | tuple | set | frozenset):
         return [_redact_value(item) for item in value]
-    return redact(str(value))
+    return hide_passwords(str(value))
 
 
 def _render_json(fields: Fields) -> str:

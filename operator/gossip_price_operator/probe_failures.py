@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
+from gossip_price.network.redaction import hide_passwords
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.conditions import format_time, make_printable, shorten
@@ -31,7 +32,6 @@ _STILL_STARTING: Final = re.compile(
 #: A liveness probe fails for up to two minutes before its container stops being ready.
 _LEAD_S: Final = 120
 _PROBE: Final = re.compile(r"(Startup|Liveness|Readiness) probe (?:failed|errored)")
-_PASSWORD: Final = re.compile(r"(?i)\bPASSWORD\s+'[^']*'?")
 
 
 async def add_probe_failures(
@@ -119,6 +119,6 @@ def _get_time(event: Manifest) -> str:
 
 def _clean(message: str, address: str | None) -> str:
     """Remove passwords, and the addresses that differ between pods and between attempts."""
-    message = _PASSWORD.sub("PASSWORD '***'", make_printable(message))
+    message = hide_passwords(make_printable(message))
     message = re.sub(r"\b(dial|read) tcp \S+ ", "", message)
     return message.replace(address, "POD") if address else message

@@ -28,6 +28,7 @@ from gossip_price.network.protocols import (
     has_short_symbol,
     parse_advertised_protocol,
 )
+from gossip_price.network.redaction import show_url
 from gossip_price.network.review import (
     compute_fingerprint,
     format_start,
@@ -201,7 +202,9 @@ def _check_support(plan: Plan, newest: Document, document: Document, url: str | 
     except UnreachableError as error:
         raise DocumentError(f"--url: {error}") from error
     if network.network_id != document.network_id or network.role == "bootstrap":
-        raise DocumentError(f"--url: {url} is not a member of this network; use a member's address")
+        raise DocumentError(
+            f"--url: {show_url(url)} is not a member of this network; use a member's address"
+        )
     # A silent member may have been rolled back since its last heartbeat.
     protocols = {
         member.address: parse_advertised_protocol(member.version)

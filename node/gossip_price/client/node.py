@@ -11,12 +11,12 @@ from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import cache
 from typing import Final
-from urllib.parse import unquote
 
 import httpx
 import msgspec
 
 from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.network.redaction import redact_url
 from gossip_price.user_files import format_size
 from gossip_price.verifier import UnprovenError
 
@@ -55,12 +55,10 @@ class Node:
         self._prefix = parsed.raw_path.decode().partition("?")[0].rstrip("/")
         # A compressed response could expand beyond the size limit in a single step.
         self._headers = {"Accept-Encoding": "identity", "User-Agent": "gossip-price-client"}
-        parts = re.split("[:/?&=]", f"{parsed.userinfo.decode()}/{parsed.raw_path.decode()}")
         if parsed.userinfo:
-            parts.append(base64.b64encode(f"{parsed.username}:{parsed.password}".encode()).decode())
-            self._headers["Authorization"] = f"Basic {parts[-1]}"
-        secrets = {form for part in parts for form in (part, unquote(part)) if len(form) > 3}
-        self._secrets = sorted(secrets, key=len, reverse=True)
+            basic = base64.b64encode(f"{parsed.username}:{parsed.password}".encode()).decode()
+            self._headers["Authorization"] = f"Basic {basic}"
+        self._given = url
         is_direct = urllib.request.proxy_bypass(parsed.host)
         proxy = None if is_direct else urllib.request.getproxies().get(parsed.scheme)
         self._transport = httpx.AsyncHTTPTransport(verify=_get_ssl_context(), proxy=proxy)
@@ -72,8 +70,7 @@ class Node:
     def describe(self, error: UnprovenError) -> str:
         """Return an error, which may quote the node, as one short line without credentials."""
         text = error.detail if isinstance(error, NodeError) else str(error)
-        for secret in self._secrets:
-            text = text.replace(secret, "***")
+        text = redact_url(text[: 10 * _CAUSE_CHARS_MAX], self._given)
         return "".join(one if one.isprintable() else " " for one in text[:_CAUSE_CHARS_MAX])
 
     async def get(

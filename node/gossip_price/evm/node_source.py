@@ -15,8 +15,8 @@ from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch
 from gossip_price.adapters.sources.response import SourceError
 from gossip_price.evm.lineage import NodeEpochs
 from gossip_price.evm.provider import DISCONNECTS
-from gossip_price.evm.redaction import redact_url
 from gossip_price.formats.price_json import read_epochs
+from gossip_price.network.redaction import redact_url
 
 _TIMEOUT_S: Final = 10.0
 #: A stream sends a keepalive every 15 s.

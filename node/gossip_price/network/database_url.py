@@ -13,6 +13,8 @@ from dataclasses import dataclass, field
 from typing import Final, Self
 from urllib.parse import parse_qsl, unquote, urlencode
 
+from gossip_price.network.redaction import hide_passwords
+
 DEFAULT_PORT: Final = 5432
 #: The oldest Postgres major version that the schema and all statements were tested with.
 VERSION_MIN: Final = 13
@@ -115,8 +117,8 @@ def find_identity_option(options: Mapping[str, str]) -> str | None:
 
 def hide_password(url: str) -> str:
     """Replace the passwords in a URL with `***`. The URL must be valid for `DatabaseUrl`."""
-    shown = re.sub(r"(?<=://)([^:/?@]*):[^/?@]*@", r"\1:***@", url)
-    return re.sub(r"(?i)([?&][^=&]*password)=[^&]*", r"\1=***", shown)
+    # An @ in the query must not be taken for the end of a password.
+    return "".join(map(hide_passwords, re.split(r"(?=\?)", url, maxsplit=1)))
 
 
 def set_options(url: str, options: Mapping[str, str]) -> str:

@@ -13,8 +13,9 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.sources.credentials import Secrets
+from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.response import show
+from gossip_price.network.presets import PRESETS
 from gossip_price.network.source_syntax import Credential
 from gossip_price.network.sources import Source
 from support.sources.canned_server import CannedServer, make_response
@@ -99,30 +100,42 @@ async def test_key_echoed_in_an_error_response_is_redacted(
     ],
 )
 def test_key_is_redacted_in_every_escaped_form(key: str, write: Callable[[str], str]) -> None:
-    assert "***" in Secrets([key]).hide(f"bad key {write(key)}!")
-    hidden = Secrets([key]).hide(f"bad key {write(key)}!").replace('"', "")
+    hidden = hide_keys(f"bad key {write(key)}!", [], [key]).replace('"', "")
     assert hidden == "bad key ***!"
 
 
 def test_backslashes_cause_no_catastrophic_backtracking() -> None:
     """If the regex could match each backslash in two ways, sixty would never finish."""
     text = "ab" + "\\" * 60 + "x"
-    assert Secrets([r"ab\cdefg1"]).hide(text) == text
+    assert hide_keys(text, [], [r"ab\cdefg1"]) == text
 
 
 @pytest.mark.parametrize(
     ("path", "key"),
     [
         ("/price?type=MINI&key=s3cr3tkey", "s3cr3tkey"),
+        ("/v1/zqxj/price", "zqxj"),
+        ("/price?key=zqxjzqxjzqxj", "xjzqxjzq"),
         ("/v1/0a1b2c3d4e5f6a7b8c9d/price", "0a1b2c3d4e5f6a7b8c9d"),
     ],
 )
 async def test_key_embedded_in_the_url_is_redacted(
     server: CannedServer, path: str, key: str
 ) -> None:
-    refusal = make_response(f"MINI: bad key {key}", status="403 Forbidden")
+    refusal = make_response(f"unknown: {key}", status="403 Forbidden")
     price, _, _ = await observe(Source("paid", server.serve(path, refusal), ("price",)))
-    assert "MINI: bad key ***" in price.detail
+    assert "unknown: ***" in price.detail
+
+
+async def test_quoted_response_is_redacted_but_the_explanation_is_not(server: CannedServer) -> None:
+    url = server.serve("/price?key=zqxj", make_response('{"error": "zqxj"}'))
+    price, _, _ = await observe(Source("paid", url, ("price",)))
+    assert "price" in price.detail
+    assert '"error": "***"' in price.detail
+
+
+def test_words_of_a_presets_url_are_not_secret() -> None:
+    assert hide_keys("Invalid ticker", [PRESETS["binance"].url], []) == "Invalid ticker"
 
 
 async def test_changed_key_file_is_used_in_the_next_round(
@@ -152,5 +165,5 @@ async def test_changed_key_file_is_used_in_the_next_round(
 )
 @example("000000\\\\", 0)
 def test_truncated_text_leaks_no_prefix_of_a_secret(secret: str, before: int) -> None:
-    shown = Secrets([secret]).hide(show(" " * before + secret))
+    shown = hide_keys(show(" " * before + secret), [], [secret])
     assert secret[:4] not in shown

@@ -1,15 +1,9 @@
-"""Classification of the clients' error messages, and redaction of the endpoint's URL."""
+"""Classification of the clients' error messages."""
 
 from __future__ import annotations
 
-import json
-from base64 import b64encode
-from urllib.parse import quote
-
 import pytest
 
-from gossip_price.adapters.sources.credentials import find_keys
-from gossip_price.evm.redaction import redact_url
 from gossip_price.evm.rpc_errors import Cause, classify
 
 #: Messages of geth and its forks, Nethermind, Besu, Erigon, Reth and anvil.
@@ -58,25 +52,3 @@ MESSAGES = {
 def test_messages_of_the_major_clients_are_classified(cause: Cause) -> None:
     messages = MESSAGES[cause].split("|")
     assert {one: classify(-32000, one) for one in messages} == dict.fromkeys(messages, cause)
-
-
-@pytest.mark.parametrize("key", ["zqxj", "zqxjKey-withoutDigs", "zqxj+é/ \\'<key"])
-@pytest.mark.parametrize(
-    "template",
-    ["h/v2/{}", "h/{}/rpc", "h?key={}", "h?{}", "me:{}@h", "{}@h", "h/a;{}"],
-)
-def test_no_form_of_a_key_survives(template: str, key: str) -> None:
-    url = "https://" + template.format(quote(key, safe=""))
-    echoes = (url, repr(url), key, key.upper(), ascii(key), json.dumps(key), quote(key), key[:9])
-    for echo in echoes:
-        assert "zqxj" not in redact_url(f"bad key {echo} at eth_call", url).lower(), echo
-
-
-def test_subdomains_basic_credentials_and_other_urls_are_redacted() -> None:
-    url = "https://me:pw@zqxjzqxj.eth.example.com/eth"
-    text = f"zqxjzqxj.eth.example.com {b64encode(b'me:pw').decode()} http://b/other eth_call"
-    assert redact_url(text, url) == "***.***.example.com *** <URL> eth_call"
-
-
-def test_price_sources_key_needs_no_digit() -> None:
-    assert find_keys("https://h/v2/madeUpKey-withoutDigs") == ["madeUpKey-withoutDigs"]

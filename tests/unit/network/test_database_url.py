@@ -99,6 +99,7 @@ def test_invalid_url_error_has_the_fix_but_not_the_password(url: str, message: s
             f"postgresql://h/d?user=u&sslpassword={SECRET}",
             "postgresql://h/d?user=u&sslpassword=***",
         ),
+        ("postgresql://h:5/d?user=u@site", "postgresql://h:5/d?user=u@site"),
         ("postgresql://postgres@/d?host=/s", "postgresql://postgres@/d?host=/s"),
     ],
 )

@@ -12,7 +12,8 @@ from pathlib import Path
 import pytest
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.log_format import configure_logs, redact
+from gossip_price.log_format import configure_logs
+from gossip_price.network.redaction import hide_passwords
 from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from support.protocol.networks import PRICE, make_network
 from support.protocol.world import World
@@ -230,13 +231,16 @@ def test_traceback_is_logged_with_password_redacted(stream: io.StringIO, format_
         ("{'password': 'p', 'user': 'u'}", "{'password': ***, 'user': 'u'}"),
         ("postgresql://u@h/d", "postgresql://u@h/d"),
         ("password authentication failed", "password authentication failed"),
-        ("by http://me:p@proxy:3128", "by http://me:***@proxy:3128"),
+        ("by http://me:p@proxy:3128", "by http://***@proxy:3128"),
+        ("by wss://key@h/a", "by wss://***@h/a"),
+        ("postgresql://u:p@h/d?password=a,b@c", "postgresql://u:***@h/d?password=***"),
+        ("LINE 1: PASSWORD 'p q' x", "LINE 1: PASSWORD '***' x"),
         ("http://example/a@b", "http://example/a@b"),
         ("http://example:80/a@b", "http://example:80/a@b"),
     ],
 )
 def test_redacts_only_passwords(text: str, shown: str) -> None:
-    assert redact(text) == shown
+    assert hide_passwords(text) == shown
 
 
 def test_redacts_passwords_in_nested_fields(stream: io.StringIO) -> None:

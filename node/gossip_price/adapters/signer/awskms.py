@@ -21,6 +21,7 @@ from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 from gossip_price.adapters.signer.remote import TIMEOUT_S, CheckedSigner, SignerSetupError
 from gossip_price.crypto import compute_address, keccak256
+from gossip_price.network.redaction import show_url
 from gossip_price.network.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from gossip_price.user_files import UserFileError, read_secret
@@ -148,7 +149,7 @@ class KmsSigner(CheckedSigner):
             raise SignerSetupError(f"{error}; check the AWS credentials file") from None
         except (exceptions.ConnectionError, exceptions.HTTPClientError) as error:
             # Its message may quote the proxy's URL or a request header.
-            where = self._uri.options.get("endpoint", "AWS")
+            where = show_url(self._uri.options.get("endpoint", "AWS"))
             raise SignerError(
                 f"cannot reach {where} ({type(error).__name__}); check the region, the endpoint and"
                 " any proxy or network policy"

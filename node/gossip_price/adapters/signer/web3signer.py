@@ -16,6 +16,7 @@ from gossip_price.adapters.sources.response import SourceError
 from gossip_price.authorities import load_authorities
 from gossip_price.crypto import compute_address
 from gossip_price.network.keys import format_address
+from gossip_price.network.redaction import redact_url, show_url
 from gossip_price.network.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from gossip_price.user_files import UserFileError
@@ -37,7 +38,7 @@ class Web3Signer(CheckedSigner):
     """
 
     def __init__(self, uri: SignerUri) -> None:
-        super().__init__(f"Web3Signer at {uri.target}")
+        super().__init__(f"Web3Signer at {show_url(uri.target)}")
         self._uri, self._identifier = uri, ""
         # A named CA replaces the public ones, because the service is private.
         is_private = "ca-file" in uri.options
@@ -90,13 +91,12 @@ class Web3Signer(CheckedSigner):
         return fetched.body
 
     def _explain(self, error: SourceError) -> SignerError:
-        detail = error.detail
-        status = re.match(r"status (\d+)", detail)
-        if status and int(status[1]) in _FIXES:
-            return SignerSetupError(f"{detail}; {_FIXES[int(status[1])]}")
+        detail = redact_url(error.detail, self._uri.target)
+        if error.status in _FIXES:
+            return SignerSetupError(f"{detail}; {_FIXES[error.status]}")
         if error.reason == "redirect":
             return SignerSetupError(f"{detail}; use the final URL")
-        if "CERTIFICATE_VERIFY_FAILED" in detail:
+        if _is_untrusted(error):
             return SignerSetupError(f"{detail}; check the URL's host name and ca-file")
         if error.reason not in ("connection", "protocol"):
             return SignerError(f"{detail}; see its log")
@@ -136,6 +136,13 @@ class Web3Signer(CheckedSigner):
                 f"cannot load the client certificate {options['cert-file']} and its key"
                 f" ({error.strerror or error}); cert-file and key-file must be a matching PEM pair"
             ) from None
+
+
+def _is_untrusted(error: BaseException | None) -> bool:
+    """Return whether the server's certificate caused `error`."""
+    while error is not None and not isinstance(error, ssl.SSLCertVerificationError):
+        error = error.__cause__ or error.__context__
+    return error is not None
 
 
 def _no_password() -> NoReturn:

@@ -17,7 +17,7 @@ from typing import Final
 import httpx
 
 from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
-from gossip_price.adapters.sources.credentials import Secrets, find_keys, read_credentials
+from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.response import (
     ParsedResponse,
@@ -254,10 +254,9 @@ class ChainClient:
                 outcome = GOOD
             except SourceError as error:
                 outcome = error.reason
-                secrets = Secrets([*headers.values(), *query.values(), *find_keys(self.source.url)])
-                hidden = SourceError(
-                    outcome, secrets.hide(error.detail), retry_after_s=error.retry_after_s
-                )
+                keys = [*headers.values(), *query.values()]
+                detail = hide_keys(error.detail, [self.source.url], keys)
+                hidden = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
                 raise self._throttle.record_failure(hidden) from None
             finally:
                 self.requests[outcome] += 1

@@ -16,7 +16,7 @@ from typing import Final
 
 import httpx
 
-from gossip_price.adapters.sources.credentials import Secrets, find_keys, read_credentials
+from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.frozen import FROZEN_MS, LastChanges
 from gossip_price.adapters.sources.response import (
@@ -132,8 +132,7 @@ class SourceClient:
         except SourceError as error:
             results.update({pair: error for pair in pairs if pair not in self._unlisted})
             return
-        secrets = Secrets([*headers.values(), *query.values(), *find_keys(self.source.url)])
-        context = _QueryContext(headers, query, secrets, results, retries)
+        context = _QueryContext(self.source.url, headers, query, results, retries)
         self._record_streamed(pairs, context)
         self.streamed = context.streamed
         if not self.source.is_narrowed(pairs):
@@ -287,8 +286,9 @@ class SourceClient:
             outcome = GOOD
         except SourceError as error:
             outcome = self._classify(error, request)
-            failure = SourceError(outcome, error.detail, retry_after_s=error.retry_after_s)
-            shown = self._throttle.record_failure(context.hide_secrets(failure))
+            detail = context.hide(error.detail)
+            failure = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
+            shown = self._throttle.record_failure(failure)
             refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
             return refused, "busy" if outcome == "invalid_json" else outcome
         finally:
@@ -348,7 +348,7 @@ class SourceClient:
                 results[pair] = quote = parsed.read_quote(reading, time_unit, bounds)
                 self._check(pair, quote, cached_ms, now)
             except SourceError as error:
-                results[pair] = self._recheck(pair, context.hide_secrets(error), cached_ms, now)
+                results[pair] = self._recheck(pair, context.hide_quoted(error), cached_ms, now)
         return results
 
     def _find_frozen(
@@ -416,18 +416,22 @@ class SourceClient:
 class _QueryContext:
     """State shared by all requests to one source during one observation."""
 
+    url: str = field(repr=False)
     headers: Mapping[str, str] = field(repr=False)
     query: Mapping[str, str] = field(repr=False)
-    secrets: Secrets
     results: dict[str, QuoteResult]
     retries: Retries
     #: The pairs for which the stream supplied a quote.
     streamed: set[str] = field(default_factory=set)
     slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_MAX))
 
-    def hide_secrets(self, error: SourceError) -> SourceError:
-        """Return the error with credentials redacted, since servers may echo them in errors."""
-        hidden = self.secrets.hide(error.detail)
+    def hide(self, text: str) -> str:
+        """Return `text` with credentials redacted, since servers may echo them in errors."""
+        return hide_keys(text, [self.url], [*self.headers.values(), *self.query.values()])
+
+    def hide_quoted(self, error: SourceError) -> SourceError:
+        """Redact a quoted response, but not the words before it, which the URL may also contain."""
+        hidden = re.sub(r"""(?s)(?<!\w)['"].*""", lambda found: self.hide(found[0]), error.detail)
         return SourceError(
             error.reason, hidden, retry_after_s=error.retry_after_s, quote=error.quote
         )

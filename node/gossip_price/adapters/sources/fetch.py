@@ -166,11 +166,14 @@ def _explain(error: httpx.TransportError) -> str:
 def explain_status(status: int, body: bytes, retry_after: str) -> SourceError:
     """Return the error for an HTTP status, with a body excerpt and the Retry-After delay."""
     if 300 <= status < 400:
-        return SourceError("redirect", f"status {status}, redirects are not followed")
+        return SourceError(
+            "redirect", f"status {status}, redirects are not followed", status=status
+        )
     # Group statuses by class to keep metric cardinality low. The detail has the exact code.
     reason = "http_429" if status in (418, 429) else f"http_{status // 100}xx"
     detail = f"status {status}" + (f": {show(body)}" if body else "")
-    return SourceError(reason, detail, retry_after_s=_parse_retry_after_s(retry_after.strip()))
+    retry_after_s = _parse_retry_after_s(retry_after.strip())
+    return SourceError(reason, detail, retry_after_s=retry_after_s, status=status)
 
 
 def _read_age_s(response: httpx.Response) -> int:

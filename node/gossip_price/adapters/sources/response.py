@@ -19,6 +19,7 @@ from gossip_price.adapters.sources.table import Table
 from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX
 from gossip_price.network.conversions import ARITHMETIC
 from gossip_price.network.price_policy import SPREAD_MAX_BP, UNBOUNDED, PriceBounds
+from gossip_price.network.redaction import CUT
 from gossip_price.network.sources import ONLY, Reading
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
@@ -37,8 +38,6 @@ _PER_SECOND: Final = {"s": 1, "ms": 1_000, "us": 1_000_000, "ns": 1_000_000_000}
 _SHOWN_MAX: Final = 100
 #: An object or list with at least this many entries is taken for a market list, not an error body.
 _MANY: Final = 16
-#: Marks truncated text.
-CUT: Final = "…"
 
 #: With 13 digits, an inverted rate has a relative error below 10^-12. More digits would only expose
 #: the rate's rounding: 0.0003407122231277 inverts to exactly 2935.02825.
@@ -63,16 +62,24 @@ class SourceError(Exception):
     """A source did not provide a usable price.
 
     `reason` is a metric label and `detail` is a readable explanation. `retry_after_s` is the
-    source's Retry-After delay. `quote` is the rejected quote, if the source sent one.
+    source's Retry-After delay. `quote` is the rejected quote, if the source sent one. `status` is
+    the HTTP status of a refused request, and otherwise 0.
     """
 
     def __init__(
-        self, reason: str, detail: str, *, retry_after_s: int = 0, quote: Quote | None = None
+        self,
+        reason: str,
+        detail: str,
+        *,
+        retry_after_s: int = 0,
+        status: int = 0,
+        quote: Quote | None = None,
     ) -> None:
         super().__init__(f"{reason}: {detail}")
         self.reason = reason
         self.detail = detail
         self.retry_after_s = retry_after_s
+        self.status = status
         self.quote = quote
 
 

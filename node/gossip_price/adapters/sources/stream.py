@@ -20,7 +20,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidProxy, InvalidStatus, InvalidURI, WebSocketException
 from websockets.protocol import Event
 
-from gossip_price.adapters.sources.credentials import Secrets, find_keys
+from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.fetch import USER_AGENT, explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, show
 from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
@@ -345,9 +345,9 @@ class StreamClient:
         # a Retry-After delay.
         if (self._pause_ms or error.retry_after_s) and error.reason != self._logged_reason:
             self._logged_reason = error.reason
-            keys = [*wanted.headers.values(), *wanted.query.values(), *find_keys(self._stream.url)]
-            keys += find_keys(self._source.url)
-            detail = f"{Secrets(keys).hide(error.detail)}; falling back to HTTP requests"
+            keys = [*wanted.headers.values(), *wanted.query.values()]
+            cause = hide_keys(error.detail, [self._stream.url, self._source.url], keys)
+            detail = f"{cause}; falling back to HTTP requests"
             fields = {"source": self._source.name, "reason": error.reason, "detail": detail}
             log.warning("stream_failing", extra=fields)
         self._pause_ms = min(max(PAUSE_MS_MIN, 2 * self._pause_ms), PAUSE_MS_MAX)

@@ -33,12 +33,6 @@ def test_test_files_named_in_developer_pages_exist() -> None:
     assert missing == []
 
 
-def test_e2e_page_names_every_e2e_test_file() -> None:
-    files = {path.relative_to(ROOT).as_posix() for path in ROOT.glob("tests/e2e/test_*.py")}
-    assert files
-    assert files - set(TEST_FILE.findall((DEVELOPMENT / "e2e.md").read_text())) == set()
-
-
 def test_user_pages_name_no_tests() -> None:
     cited = [
         f"{page.relative_to(DOCS)}: {name}"

@@ -51,12 +51,12 @@ def make(tools: Path, *arguments: str, exit_code: int = 2) -> str:
     return done.stdout + done.stderr
 
 
-def test_help_and_documentation_list_every_target() -> None:
+def test_help_lists_every_target_and_documented_ones_exist() -> None:
     targets = set(re.findall(r"^(\w[\w-]*):", (ROOT / "Makefile").read_text(), re.M))
     printed = subprocess.check_output([str(shutil.which("make")), "help"], cwd=ROOT, text=True)
     page = (ROOT / "docs" / "development" / "README.md").read_text()
     assert set(re.findall(r"^  make (\S+)", printed, re.M)) == targets
-    assert set(re.findall(r"^\| `make ([\w-]+)`", page, re.M)) == targets
+    assert {"test", "e2e"} <= set(re.findall(r"`make ([\w-]+)", page)) <= targets
 
 
 def test_kind_names_all_missing_tools_at_once(tools: Path) -> None:

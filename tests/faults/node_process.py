@@ -20,7 +20,12 @@ from gossip_price.localnet import tether
 
 _CONTEXT: Final = multiprocessing.get_context("forkserver")
 _CONTEXT.set_forkserver_preload(
-    ["pytest", "faults.island_node", "faults.watched_node", "gossip_price.adapters.pylibp2p"]
+    [
+        "pytest",
+        "faults.island_node",
+        "faults.watched_node",
+        "gossip_price.adapters.pylibp2p.transport",
+    ]
 )
 _PR_SET_PDEATHSIG: Final = 1
 

@@ -19,7 +19,7 @@ from faults import watched_node
 from faults.watched import WatchedSending, WatchedStore
 from gossip_price import crypto
 from gossip_price.adapters.keyfiles import read_key
-from gossip_price.adapters.libp2p import LibP2pTransport
+from gossip_price.adapters.libp2p.builtin_transport import BuiltinTransport
 from gossip_price.core import outbox, write_queue
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.observations import compute_report
@@ -72,7 +72,7 @@ def split() -> None:
     PARTS["load_transport"] = lambda _name: EquivocatingTransport
 
 
-class EquivocatingTransport(WatchedSending, LibP2pTransport):
+class EquivocatingTransport(WatchedSending, BuiltinTransport):
     """Adds a conflicting vote to each vote, and sends different proposals to different peers."""
 
     def __init__(self, *arguments: Any, **named: Any) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from gossip_price.adapters.libp2p.channel import NON_MEMBER_CPU_BURST_S
+from gossip_price.adapters.libp2p.limits import NON_MEMBER_CPU_BURST_S
 from support.p2p.p2p_network import peer_id, run_node, until
 from support.p2p.p2p_plugin import BOTH
 

@@ -15,8 +15,8 @@ from libp2p.pubsub.pb import rpc_pb2
 from gossip_price.adapters.libp2p import connector
 from gossip_price.adapters.libp2p.announcement import make_message_topic
 from gossip_price.adapters.libp2p.channel import Channel
-from gossip_price.adapters.libp2p.dht import make_dht_protocol_id
 from gossip_price.adapters.libp2p.identity import Identity
+from gossip_price.adapters.libp2p.limits import make_dht_protocol_id
 from gossip_price.adapters.libp2p.negotiation import propose
 from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
 from gossip_price.adapters.libp2p.noise import Noise
@@ -287,8 +287,8 @@ async def test_reconnecting_does_not_reset_processing_time_limit() -> None:
 async def test_handshake_rate_limit_applies_per_ip_address(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("gossip_price.adapters.libp2p.host.HANDSHAKES_BURST", 8)
-    monkeypatch.setattr("gossip_price.adapters.libp2p.host.HANDSHAKES_RATE", 0.001)
+    monkeypatch.setattr("gossip_price.adapters.libp2p.base_host.HANDSHAKES_BURST", 8)
+    monkeypatch.setattr("gossip_price.adapters.libp2p.base_host.HANDSHAKES_RATE", 0.001)
     async with run_node(1, listen=("/ip4/0.0.0.0/tcp/0",)) as node:
         with ExitStack() as stack:
             for source, is_refused in (*[("127.0.0.2", False)] * 8, ("127.0.0.2", True)):

@@ -22,7 +22,7 @@ from libp2p.tools.anyio_service import background_trio_service
 from multiaddr import Multiaddr
 
 from gossip_price.adapters.libp2p.announcement import make_message_topic
-from gossip_price.adapters.libp2p.dht import make_dht_protocol_id
+from gossip_price.adapters.libp2p.limits import make_dht_protocol_id
 from support.p2p.p2p_hostile import Sockets, build, build_with
 from support.p2p.p2p_network import NETWORK, RunningNode, peer_id, run_node, run_star, until
 

@@ -19,6 +19,7 @@ from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport
+from gossip_price.adapters.libp2p.builtin_transport import BuiltinTransport
 from gossip_price.adapters.network_file import NetworkWatch, read_network
 from gossip_price.api import Health, HttpServer
 from gossip_price.api.pacer import KEYLESS_SHARE, TOTAL_SHARE
@@ -132,9 +133,9 @@ def load_transport(name: TransportName) -> type[LibP2pTransport]:
     Raises ModuleNotFoundError if a package is missing, and SettingsError if one cannot be loaded.
     """
     if name is TransportName.BUILTIN:
-        return LibP2pTransport
+        return BuiltinTransport
     try:
-        from gossip_price.adapters.pylibp2p import PyLibp2pTransport  # noqa: PLC0415  # see above
+        from gossip_price.adapters.pylibp2p import transport  # noqa: PLC0415  # see above
     except ModuleNotFoundError:
         raise  # the command line prints how to install it
     except ImportError as error:
@@ -143,7 +144,7 @@ def load_transport(name: TransportName) -> type[LibP2pTransport]:
             " GMP (libgmp10 on Debian), or unset the variable to use the built-in transport"
         )
         raise SettingsError([Problem("GP_TRANSPORT", None, message, is_sentence=True)]) from None
-    return PyLibp2pTransport
+    return transport.PyLibp2pTransport
 
 
 def configure_transport(

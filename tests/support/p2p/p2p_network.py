@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport, Tuning
+from gossip_price.adapters.libp2p.builtin_transport import BuiltinTransport
 from gossip_price.adapters.libp2p.transport import Learned
 from gossip_price.network.keys import compute_peer_id
 from gossip_price.ports import Respond
@@ -32,16 +33,17 @@ QUICK = Tuning(
 
 
 #: The transports of nodes with even and odd numbers. The `transport` fixture replaces them.
-TRANSPORTS: list[type[LibP2pTransport]] = [LibP2pTransport, LibP2pTransport]
+TRANSPORTS: list[type[LibP2pTransport]] = [BuiltinTransport, BuiltinTransport]
 
 
 def select_transports(name: str) -> list[type[LibP2pTransport]]:
     """Return `TRANSPORTS` for `builtin`, `py-libp2p`, or `mixed` (py-libp2p on odd numbers)."""
     if name == "builtin":
-        return [LibP2pTransport, LibP2pTransport]
-    from gossip_price.adapters.pylibp2p import PyLibp2pTransport  # noqa: PLC0415  # slow to import
+        return [BuiltinTransport, BuiltinTransport]
+    from gossip_price.adapters.pylibp2p import transport  # noqa: PLC0415  # slow to import
 
-    return [LibP2pTransport if name == "mixed" else PyLibp2pTransport, PyLibp2pTransport]
+    library = transport.PyLibp2pTransport
+    return [BuiltinTransport if name == "mixed" else library, library]
 
 
 def make_transport(

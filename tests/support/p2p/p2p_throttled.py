@@ -13,7 +13,7 @@ import signal
 import sys
 import time
 
-from gossip_price.adapters.libp2p.channel import NON_MEMBER_CPU_BURST_S, NON_MEMBER_CPU_SHARE
+from gossip_price.adapters.libp2p.limits import NON_MEMBER_CPU_BURST_S, NON_MEMBER_CPU_SHARE
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from support.p2p.p2p_network import TRANSPORTS, run_node, select_transports
 

@@ -8,12 +8,8 @@ from typing import Any
 import pytest
 from noise.connection import NoiseConnection
 
-from gossip_price.adapters.libp2p.channel import (
-    PLAINTEXT_MAX,
-    UNAUTHENTICATED_BYTES_MAX,
-    Channel,
-    ProtocolError,
-)
+from gossip_price.adapters.libp2p.channel import PLAINTEXT_MAX, Channel
+from gossip_price.adapters.libp2p.limits import UNAUTHENTICATED_BYTES_MAX, ProtocolError
 
 
 class Socket(asyncio.Transport):

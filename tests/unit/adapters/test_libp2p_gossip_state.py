@@ -10,9 +10,9 @@ import pytest
 
 from gossip_price.adapters.libp2p import advertising, message_cache
 from gossip_price.adapters.libp2p.advertising import IHAVE_LINGER_S, IHAVE_PEERS, Advertiser
-from gossip_price.adapters.libp2p.channel import ProtocolError
 from gossip_price.adapters.libp2p.delimited import MessageSplitter, encode_delimited
 from gossip_price.adapters.libp2p.forwarding import Plan
+from gossip_price.adapters.libp2p.limits import ProtocolError
 from gossip_price.adapters.libp2p.mesh import BACKOFF_MAX_S, MESH_LOW, PRUNED_MAX, Mesh
 from gossip_price.adapters.libp2p.message_cache import MessageCache
 from gossip_price.adapters.libp2p.schemas import PubsubFrame, PubsubMessage

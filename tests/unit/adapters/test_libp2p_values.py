@@ -21,10 +21,10 @@ from gossip_price.adapters.libp2p.announcement import (
     encode_announcement,
     parse_announcement,
 )
+from gossip_price.adapters.libp2p.base_host import PendingHandshakes
 from gossip_price.adapters.libp2p.channel import Channel
 from gossip_price.adapters.libp2p.config import LibP2pConfig
 from gossip_price.adapters.libp2p.gater import BANS_MAX, Gater
-from gossip_price.adapters.libp2p.host import PendingHandshakes
 from gossip_price.adapters.libp2p.peerstore import ADDRESSES_MAX, PEERS_MAX, PeerStore
 from gossip_price.network.keys import compute_peer_id
 from gossip_price.network.multiaddrs import Address, parse_multiaddr

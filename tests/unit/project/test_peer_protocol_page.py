@@ -11,20 +11,19 @@ from gossip_price.adapters.libp2p import (
     Tuning,
     advertising,
     announcement,
-    channel,
-    dht,
     exchange,
     forwarding,
     gossip_rules,
     host,
     identify,
+    limits,
     mesh,
     message_cache,
     noise,
     peerstore,
     yamux,
 )
-from gossip_price.core import limits
+from gossip_price.core.limits import MESSAGE_BYTES_MAX, SYNC_REQUEST_BYTES_MAX
 
 DOCS = Path(__file__).parents[3] / "docs"
 PAGE = " ".join((DOCS / "peer-protocol.md").read_text().split())
@@ -38,7 +37,7 @@ def test_the_example_names_follow_from_their_form_and_match_the_code() -> None:
     makers = (
         announcement.make_message_topic,
         announcement.make_announce_topic,
-        dht.make_dht_protocol_id,
+        limits.make_dht_protocol_id,
         exchange.make_sync_protocol_id,
     )
     for (form, example), make in zip(rows, makers, strict=True):
@@ -65,9 +64,9 @@ def test_every_cited_rule_is_defined_once() -> None:
         *(f"`{name}`" for name in (identify.IDENTIFY, identify.IDENTIFY_PUSH, host.PING)),
         f"protocol version `{identify.PROTOCOL_VERSION}`",
         f"has been idle for {TUNING.ping_interval_s:g} s",
-        f"stays open {yamux.HALF_CLOSE_TIMEOUT_S:g} s longer",
-        f"stream that is idle for {host.IDLE_S:g} s",
-        f"lists up to {dht.K_CLOSEST} of",
+        f"stays open {limits.HALF_CLOSE_TIMEOUT_S:g} s longer",
+        f"stream that is idle for {limits.IDLE_S:g} s",
+        f"lists up to {limits.K_CLOSEST} of",
         f"until it has {TUNING.connections_wanted},",
         f"from {TUNING.lookup_interval_s:g} s to {TUNING.lookup_interval_max_s:g} s",
         f"1 to {peerstore.ADDRESSES_MAX} of the author's addresses",
@@ -84,24 +83,24 @@ def test_every_cited_rule_is_defined_once() -> None:
         f"at most {mesh.BACKOFF_MAX_S} s and by default {mesh.BACKOFF_S} s",
         f"fewer than {mesh.MESH_LOW} peers",
         f"| Handshake | {TUNING.upgrade_timeout_s:g} s |",
-        f"burst {host.HANDSHAKES_BURST}, then {host.HANDSHAKES_RATE} per second",
+        f"burst {limits.HANDSHAKES_BURST}, then {limits.HANDSHAKES_RATE} per second",
         f"; {TUNING.pending_per_ip} pending",
         f"{TUNING.non_members_max}, and none once it has {TUNING.connections_max} peers",
-        f"{yamux.STREAMS_MAX}, with {host.NEGOTIATION_S:g} s to negotiate",
-        f"burst {channel.MEMBER_CPU_BURST_S:g} s, then {channel.MEMBER_CPU_SHARE:.0%}",
-        f"burst {channel.NON_MEMBER_CPU_BURST_S:g} s, then {channel.NON_MEMBER_CPU_SHARE:.0%}",
-        f"has not read | {yamux.SEND_QUEUE_MAX / MIB:g} MiB",
-        f"| Message data | {limits.MESSAGE_BYTES_MAX / KIB:g} KiB",
+        f"{limits.STREAMS_MAX}, with {limits.NEGOTIATION_S:g} s to negotiate",
+        f"burst {limits.MEMBER_CPU_BURST_S:g} s, then {limits.MEMBER_CPU_SHARE:.0%}",
+        f"burst {limits.NON_MEMBER_CPU_BURST_S:g} s, then {limits.NON_MEMBER_CPU_SHARE:.0%}",
+        f"has not read | {limits.SEND_QUEUE_MAX / MIB:g} MiB",
+        f"| Message data | {MESSAGE_BYTES_MAX / KIB:g} KiB",
         f"{gossip_rules.METADATA_BYTES_MAX / KIB:g} KiB for the other fields",
         f"| Announcement | {announcement.ANNOUNCEMENT_BYTES_MAX / KIB:g} KiB",
         f"burst {gossip_rules.AUTHOR_BURST}, then {gossip_rules.AUTHOR_RATE} per second",
         f"| Messages per RPC | {message_cache.IDS_MAX} |",
         f"| Ids per RPC | {message_cache.IDS_READ_MAX} in",
-        f"| DHT request | {dht.MESSAGE_BYTES_MAX / KIB:g} KiB",
+        f"| DHT request | {limits.DHT_REQUEST_BYTES_MAX / KIB:g} KiB",
         f"| Identify message | {identify.IDENTIFY_BYTES_MAX / KIB:g} KiB",
         f"RPCs of at most {gossip_rules.FRAME_BYTES_MAX / MIB:g} MiB",
         f"A ban lasts {TUNING.ban_s:g} s",
-        f"sync request over {limits.SYNC_REQUEST_BYTES_MAX / KIB:g} KiB",
+        f"sync request over {SYNC_REQUEST_BYTES_MAX / KIB:g} KiB",
     ],
 )
 def test_the_page_states_the_value_of_the_code(statement: str) -> None:

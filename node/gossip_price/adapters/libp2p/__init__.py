@@ -1,11 +1,8 @@
-"""An asyncio implementation of the libp2p protocols behind `ports.Transport`.
+"""The libp2p transport behind `ports.Transport`, and the rules that its two stacks share.
 
-    transport.py     the port, connection gating, and the background loops
-    host.py          authenticated connections and stream protocol handlers
-      channel.py       encrypted TCP connection     noise.py         Noise handshake
-      yamux.py         stream multiplexer           negotiation.py   multistream-select
-    gossip.py        pubsub with signed messages    forwarding.py    choice of forwarders
-    exchange.py      request/response protocol      dht.py           Kademlia peer discovery
+    transport.py     the port and its loops         stack.py         what a stack implements
+    base_host.py     sessions, tasks and identify   limits.py        limits and errors
+    exchange.py      request/response protocol      forwarding.py    choice of forwarders
     connector.py     dialing with backoff           peerstore.py     known peer addresses
 
 See `docs/development/libp2p.md` for interoperability and resource limits.

@@ -19,33 +19,23 @@ from typing import Any, Final
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
+from gossip_price.adapters.libp2p.limits import (
+    NON_MEMBER_CPU_BURST_S,
+    NON_MEMBER_CPU_SHARE,
+    PAUSE_MAX_S,
+    UNAUTHENTICATED_BYTES_MAX,
+    UNSENT_MAX,
+    ProtocolError,
+)
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
 
-#: Before the multiplexer is attached, the size of one socket read and the buffered amount at which
-#: reading pauses. A multistream-select message takes at most 1 KiB, and a handshake message a few
-#: hundred bytes.
-UNAUTHENTICATED_BYTES_MAX: Final = 8 * 1024
-#: The size of one socket read afterwards.
+#: The size of one socket read once the multiplexer is attached.
 READ_BYTES_MAX: Final = 256 * 1024
-#: Limit of the socket's write buffer. It holds several of the largest messages.
-UNSENT_MAX: Final = 8 * 1024 * 1024
 #: A Noise message has at most 65,535 bytes, including a 16-byte authentication tag.
 PLAINTEXT_MAX: Final = 65_535 - 16
 #: A nonce is the number of earlier messages in its direction. Packing fails instead of wrapping.
 _NONCE: Final = struct.Struct("<4xQ")
-#: CPU time limit per member, across its connections: a burst in seconds and a sustained
-#: fraction of one core. An honest member of a busy network uses about 0.1%.
-MEMBER_CPU_BURST_S: Final = 1.0
-MEMBER_CPU_SHARE: Final = 0.05
-#: The same limit per non-member connection. A hundred of them together can use one core.
-NON_MEMBER_CPU_BURST_S: Final = 0.25
-NON_MEMBER_CPU_SHARE: Final = 0.01
-PAUSE_MAX_S: Final = 5.0
-
-
-class ProtocolError(ConnectionError):
-    """The remote peer violated a wire protocol."""
 
 
 class _Scratch(threading.local):

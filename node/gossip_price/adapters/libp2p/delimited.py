@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from google.protobuf.message import DecodeError
 
-from gossip_price.adapters.libp2p.channel import ProtocolError
+from gossip_price.adapters.libp2p.limits import ProtocolError
 from gossip_price.adapters.libp2p.stack import Stream
 
 #: Maximum size of a length prefix, from the multiformats specification of unsigned varints.

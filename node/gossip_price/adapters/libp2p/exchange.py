@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from gossip_price.adapters.libp2p.counters import Counters
-from gossip_price.adapters.libp2p.negotiation import UnsupportedProtocolError
+from gossip_price.adapters.libp2p.limits import UnsupportedProtocolError
 from gossip_price.adapters.libp2p.running_time import wait_running_time
 from gossip_price.adapters.libp2p.stack import Host, Stream
 from gossip_price.core.limits import SYNC_REQUEST_BYTES_MAX, SYNC_RESPONSE_BYTES_MAX

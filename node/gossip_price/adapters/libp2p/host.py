@@ -10,12 +10,12 @@ idle sockets cannot lock out other peers.
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from functools import partial
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 from weakref import WeakSet
 
+from gossip_price.adapters.libp2p.base_host import BaseHost
 from gossip_price.adapters.libp2p.channel import Channel
 from gossip_price.adapters.libp2p.config import Tuning
 from gossip_price.adapters.libp2p.counters import Counters
@@ -23,74 +23,24 @@ from gossip_price.adapters.libp2p.identify import (
     IDENTIFY,
     IDENTIFY_PUSH,
     encode_identify,
-    read_identify,
 )
 from gossip_price.adapters.libp2p.identity import Identity
+from gossip_price.adapters.libp2p.limits import CLOSE_TIMEOUT_S, IDLE_S, NEGOTIATION_S
 from gossip_price.adapters.libp2p.listeners import close_servers, open_server
 from gossip_price.adapters.libp2p.negotiation import accept, propose
 from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
 from gossip_price.adapters.libp2p.noise import Noise
 from gossip_price.adapters.libp2p.yamux import PROTOCOL as YAMUX
 from gossip_price.adapters.libp2p.yamux import Session, Stream
-from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.network.multiaddrs import Address
-
-log = logging.getLogger(__name__)
 
 PING: Final = "/ipfs/ping/1.0.0"
 _PING_BYTES: Final = 32
-#: Timeouts for negotiating a stream's protocol, and for an idle ping or DHT stream.
-NEGOTIATION_S: Final = 5.0
-IDLE_S: Final = 60.0
-#: Time allowed at shutdown for connections to flush their write buffers.
-CLOSE_TIMEOUT_S: Final = 0.5
-#: Two peers that dial each other simultaneously get two connections. Beyond that the oldest is
-#: closed, because a peer that reconnects may leave dead connections behind.
-CONNECTIONS_PER_PEER_MAX: Final = 2
-
-#: Rate limit for inbound handshakes per IP address. The burst lets a whole network start behind one
-#: address, and the rate is per second. A handshake costs about 3 ms, even if the peer is refused.
-HANDSHAKES_BURST: Final = 512
-HANDSHAKES_RATE: Final = 4
 
 Handler = Callable[[Stream], Awaitable[None]]
-Handshake = TypeVar("Handshake")
 
 
-class PendingHandshakes(Generic[Handshake]):
-    """Tracks and limits the inbound handshakes in progress, per IP address and in total."""
-
-    def __init__(self, per_ip: int, total: int) -> None:
-        self._per_ip = per_ip
-        self._total = total
-        self._by_ip: dict[str, dict[Handshake, None]] = {}
-
-    def enter(self, ip: str, handshake: Handshake) -> Handshake | None:
-        """Register a new handshake and return the one that it evicts, if any.
-
-        If the IP address is at its limit, its oldest handshake is evicted. Otherwise, if the total
-        is at its limit, the oldest handshake of the address with the most is evicted. A responsive
-        peer finishes in milliseconds, so it is rarely the oldest.
-        """
-        full = len(self._by_ip.get(ip, ())) >= self._per_ip
-        crowded = sum(map(len, self._by_ip.values())) >= self._total
-        victim = None
-        if full or crowded:
-            most = max(self._by_ip, key=lambda each: len(self._by_ip[each]))
-            victim = next(iter(self._by_ip[ip if full else most]))
-            self.leave(ip if full else most, victim)
-        self._by_ip.setdefault(ip, {})[handshake] = None
-        return victim
-
-    def leave(self, ip: str, handshake: Handshake) -> None:
-        """Remove a finished handshake. Does nothing if it was already removed."""
-        handshakes = self._by_ip.get(ip, {})
-        handshakes.pop(handshake, None)
-        if not handshakes:
-            self._by_ip.pop(ip, None)
-
-
-class Host:
+class Host(BaseHost[Session, Channel]):
     """Listens, dials, upgrades connections and dispatches streams, all on one event loop."""
 
     def __init__(
@@ -103,26 +53,16 @@ class Host:
         on_connection: Callable[[Session], None],
         on_addresses: Callable[[str, list[str]], None] = lambda _peer, _addresses: None,
     ) -> None:
-        """Create a host that calls `on_connection(session)` when a connection opens or closes.
-
-        It calls `on_addresses(peer, addresses)` when a peer pushes new listen addresses.
-        """
-        self.identity = identity
-        self.sessions: dict[str, list[Session]] = {}
-        self._tuning = tuning
-        self._counters = counters
-        self._may_connect = may_connect
-        self._on_connection = on_connection
-        self._on_addresses = on_addresses
-        self._announced: Sequence[Address] = ()
-        #: For each identified peer, the protocols of this host that it does not serve.
-        self._lacking: dict[str, frozenset[str]] = {}
+        super().__init__(
+            identity,
+            tuning=tuning,
+            counters=counters,
+            may_connect=may_connect,
+            on_connection=on_connection,
+            on_addresses=on_addresses,
+        )
         self._noise = Noise(identity)
-        self._handshakes = KeyedBuckets(HANDSHAKES_RATE, HANDSHAKES_BURST)
-        self._pending = PendingHandshakes[Channel](tuning.pending_per_ip, tuning.pending_total)
         self._channels: WeakSet[Channel] = WeakSet()
-        self._servers: list[asyncio.Server] = []
-        self._tasks: set[asyncio.Task[None]] = set()
         self._handlers: dict[str, Handler] = {
             PING: _serve_pings,
             IDENTIFY: self._send_identify,
@@ -201,28 +141,9 @@ class Host:
         self, channel: Channel, peer: str, process: bytes, *, is_inbound: bool
     ) -> None:
         # Check again: since the handshake, the peer may have been banned or a limit reached.
-        if not self._may_connect(peer):
-            raise ConnectionError(f"connection gating refused {peer}")
+        self._check_gate(peer)
         session = Session(channel, peer, process, is_inbound=is_inbound, accept=self._accept_stream)
-        self.sessions.setdefault(peer, []).append(session)
-        session.on_closed = partial(self._forget, session)
-        session.start()
-        if not session.is_closed:
-            self._on_connection(session)
-        for old in self.sessions.get(peer, [])[:-CONNECTIONS_PER_PEER_MAX]:
-            old.abort("replaced by a newer connection")
-
-    def _forget(self, session: Session) -> None:
-        sessions = self.sessions[session.peer]
-        sessions.remove(session)
-        if not sessions:
-            del self.sessions[session.peer]
-            self._lacking.pop(session.peer, None)
-        self._on_connection(session)
-
-    def list_sessions(self) -> list[Session]:
-        """Return all open connections. A peer can have two after simultaneous dials."""
-        return [session for sessions in self.sessions.values() for session in sessions]
+        self._add_session(session, session.start)
 
     # --- streams --------------------------------------------------------------------------------
 
@@ -234,11 +155,7 @@ class Host:
         If `process` is given, only connections with that remote Noise key are used. Raises
         ConnectionError or TimeoutError.
         """
-        sessions = [s for s in self.sessions.get(peer, ()) if process in (None, s.process)]
-        if not sessions:
-            raise ConnectionError(f"{peer} is not connected")
-        # Use the newest connection, because an older one may be dead after a reconnect.
-        stream = sessions[-1].open()
+        stream = self.get_session(peer, process).open()
         try:
             async with asyncio.timeout(NEGOTIATION_S):
                 await propose(stream, protocols)
@@ -261,61 +178,18 @@ class Host:
             finally:
                 stream.on_closed = _do_nothing
 
-    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Run peer-related work in a task whose failure is logged and affects no other peer."""
-        task = asyncio.create_task(self._guard(work))
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
-        # The task may be cancelled before it starts.
-        task.add_done_callback(lambda _: work.close())
-        return task
-
-    async def _guard(self, work: Coroutine[Any, Any, None]) -> None:
-        try:
-            await work
-        except (OSError, ValueError, TimeoutError) as error:
-            log.debug("peer task failed: %r", error)
-        except Exception:  # A bug triggered by a peer's input must not stop the node.
-            self._counters.bugs += 1
-            log.exception("peer_handler_failed")
-
-    # --- identify -------------------------------------------------------------------------------
-
-    @property
-    def announced(self) -> Sequence[Address]:
-        """The addresses that identify reports. A change is pushed to the connected peers."""
-        return self._announced
-
-    @announced.setter
-    def announced(self, addresses: Sequence[Address]) -> None:
-        if addresses != self._announced:
-            self._announced = addresses
-            for peer in self.sessions:
-                if self.may_serve(peer, IDENTIFY_PUSH):
-                    self.start(self._push(peer))
-
-    def may_serve(self, peer: str, protocol: str) -> bool:
-        """Return False if identify showed that a peer does not serve a protocol of this host.
-
-        Listing protocols is optional, so a peer that lists none may serve any.
-        """
-        return protocol not in self._lacking.get(peer, ())
+    # --- identify ---------------------------------------------------------------------------------
 
     async def request_addresses(self, peer: str) -> list[str]:
         """Identify a peer, record its protocols and return its addresses. Raises OSError."""
         with await self.open(peer, [IDENTIFY]) as stream:
             return await self._receive_identify(stream)
 
-    async def _receive_push(self, stream: Stream) -> None:
-        addresses = await self._receive_identify(stream)
-        if addresses:
-            self._on_addresses(stream.session.peer, addresses)
+    def _list_protocols(self) -> Iterable[str]:
+        return self._handlers
 
-    async def _receive_identify(self, stream: Stream) -> list[str]:
-        found, peer = await read_identify(stream), stream.session.peer
-        if found.protocols and peer in self.sessions:
-            self._lacking[peer] = frozenset(self._handlers) - found.protocols
-        return found.addresses
+    def _start_push(self, peer: str) -> None:
+        self.start(self._push(peer))
 
     async def _push(self, peer: str) -> None:
         with await self.open(peer, [IDENTIFY_PUSH]) as stream:
@@ -332,9 +206,7 @@ class Host:
         await close_servers(self._servers)
         for session in self.list_sessions():
             session.close("shutting down")
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await self._cancel_tasks()
         closing: list[asyncio.Task[Any]] = [
             asyncio.create_task(channel.closed.wait()) for channel in self._channels
         ]

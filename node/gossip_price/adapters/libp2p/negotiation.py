@@ -8,15 +8,15 @@ from __future__ import annotations
 from collections.abc import Container, Sequence
 from typing import Final, Protocol
 
-from gossip_price.adapters.libp2p.channel import ProtocolError
+from gossip_price.adapters.libp2p.limits import (
+    LINE_BYTES_MAX,
+    PROPOSALS_MAX,
+    ProtocolError,
+    UnsupportedProtocolError,
+)
 
 _HEADER: Final = "/multistream/1.0.0"
 _NOT_AVAILABLE: Final = "na"
-#: Maximum message length. The longest protocol id that this node uses has 41 characters.
-LINE_BYTES_MAX: Final = 1024
-#: Maximum number of protocols that a peer may propose before the negotiation fails. The
-#: specification sets no limit, and other implementations propose up to about six.
-PROPOSALS_MAX: Final = 32
 
 
 class Duplex(Protocol):
@@ -27,10 +27,6 @@ class Duplex(Protocol):
 
     def write(self, data: bytes) -> object:
         """Send bytes."""
-
-
-class UnsupportedProtocolError(ConnectionError):
-    """The peer supports none of the proposed protocols."""
 
 
 async def propose(duplex: Duplex, protocols: Sequence[str]) -> str:

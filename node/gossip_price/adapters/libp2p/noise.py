@@ -10,9 +10,10 @@ from typing import Any, Final
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 from noise.connection import Keypair, NoiseConnection
 
-from gossip_price.adapters.libp2p.channel import Channel, ProtocolError
+from gossip_price.adapters.libp2p.channel import Channel
 from gossip_price.adapters.libp2p.delimited import decode
 from gossip_price.adapters.libp2p.identity import Identity, format_peer_id, verify_signature
+from gossip_price.adapters.libp2p.limits import ProtocolError
 from gossip_price.adapters.libp2p.schemas import NoisePayload
 
 PROTOCOL: Final = "/noise"

@@ -1,7 +1,7 @@
 """The interface between the transport and an implementation of the libp2p protocols.
 
-The transport, the dial loop and the sync protocol use only these types. The modules of this package
-implement them on asyncio, and `adapters.pylibp2p` implements them on py-libp2p.
+The transport, the dial loop and the sync protocol use only these types. The built-in stack
+implements them on asyncio, and the other on py-libp2p.
 """
 
 from __future__ import annotations
@@ -14,9 +14,15 @@ from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
 
+#: Receives a peer id and addresses at which that peer may be listening.
+Hint = Callable[[str, Iterable[str]], None]
+
 
 class Session(Protocol):
     """An authenticated, multiplexed connection."""
+
+    #: Called once when the connection closes.
+    on_closed: Callable[[], None]
 
     @property
     def peer(self) -> str:
@@ -157,7 +163,7 @@ class Router(Protocol):
 class Discovery(Protocol):
     """Finds peers in the DHT."""
 
-    async def find_neighbours(self, hint: Callable[[str, Iterable[str]], None]) -> None:
+    async def find_neighbours(self, hint: Hint) -> None:
         """Look up this node's own id, and call `hint(peer, addresses)` for each result."""
 
 

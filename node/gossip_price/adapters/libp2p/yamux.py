@@ -13,7 +13,16 @@ import time
 from collections.abc import Callable
 from typing import Final, Self
 
-from gossip_price.adapters.libp2p.channel import Channel, ProtocolError, ReadBuffer
+from gossip_price.adapters.libp2p.channel import Channel, ReadBuffer
+from gossip_price.adapters.libp2p.limits import (
+    ACTIVE_PING_CHECKS,
+    HALF_CLOSE_TIMEOUT_S,
+    SEND_QUEUE_MAX,
+    STREAMS_MAX,
+    UNREAD_BYTES_MAX,
+    WINDOW_BYTES,
+    ProtocolError,
+)
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
 
@@ -22,8 +31,6 @@ _HEADER: Final = struct.Struct("!BBHII")  # version, type, flags, stream id, len
 _DATA, _WINDOW, _PING, _GO_AWAY = range(4)
 _SYN, _ACK, _FIN, _RST = 1, 2, 4, 8
 _NORMAL, _PROTOCOL_ERROR = 0, 1  # Go Away codes
-#: Initial window: the bytes that either side may send on a stream before a window update.
-WINDOW_BYTES: Final = 256 * 1024
 #: A busy piped stream, whose input is never buffered here, gets this window, so that a large gossip
 #: message does not wait a round trip for each window update.
 PIPED_WINDOW_BYTES: Final = 1024 * 1024
@@ -31,20 +38,9 @@ PIPED_WINDOW_BYTES: Final = 1024 * 1024
 _FRAME_BYTES: Final = 65_519 - _HEADER.size
 #: Large reads proceed in steps, so that window updates are sent before the window is exhausted.
 _STEP_BYTES: Final = WINDOW_BYTES // 4
-#: Maximum unread bytes across a connection's streams. Two windows suffice, because every protocol
-#: here either reads immediately or has one request in flight.
-UNREAD_BYTES_MAX: Final = 2 * WINDOW_BYTES
-#: Maximum concurrent inbound streams. A peer needs one for gossip and a few short-lived ones.
-STREAMS_MAX: Final = 64
 #: Maximum frames in one socket read (up to 256 KiB). More indicates an attempt to exhaust the CPU
 #: with tiny frames.
 FRAMES_MAX: Final = 8192
-#: An active connection is pinged once in this many liveness checks, to update its round-trip time.
-ACTIVE_PING_CHECKS: Final = 12
-#: Time for the peer to close its side of a half-closed stream before the stream is reset.
-HALF_CLOSE_TIMEOUT_S: Final = 5.0
-#: Maximum bytes queued for one stream's send window. Further messages are dropped.
-SEND_QUEUE_MAX: Final = 8 * 1024 * 1024
 #: CPU time charged to the peer per inbound stream, for its task and protocol negotiation.
 STREAM_COST_S: Final = 0.002
 #: CPU time charged per read, for waking the reader task and sending its response.

@@ -1,4 +1,4 @@
-"""The libp2p transport on the `libp2p` package (py-libp2p). Importing it loads the library.
+"""The libp2p transport on the `libp2p` package (py-libp2p). Import `transport` first.
 
     transport.py     selects this stack         library_import.py  isolates the library's logging
     host.py          Noise, swarm, identify     guest.py           trio on asyncio, CPU limits
@@ -9,8 +9,3 @@
 
 See `docs/development/py-libp2p.md` for the design and the resource limits.
 """
-
-from gossip_price.adapters.pylibp2p import library_import  # noqa: F401  # It must come first.
-from gossip_price.adapters.pylibp2p.transport import PyLibp2pTransport
-
-__all__ = ["PyLibp2pTransport"]

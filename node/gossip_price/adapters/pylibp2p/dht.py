@@ -24,20 +24,20 @@ from libp2p.utils.varint import decode_varint_with_size, read_varint_prefixed_by
 from multiaddr import Multiaddr
 
 from gossip_price.adapters.libp2p.addresses import decode_multiaddrs, encode_multiaddr
-from gossip_price.adapters.libp2p.channel import ProtocolError
 from gossip_price.adapters.libp2p.delimited import decode, encode_delimited
-from gossip_price.adapters.libp2p.dht import (
+from gossip_price.adapters.libp2p.identity import format_peer_id
+from gossip_price.adapters.libp2p.limits import (
     ALPHA,
-    ENTRIES_MAX,
-    MESSAGE_BYTES_MAX,
-    REQUEST_TIMEOUT_S,
-    RESPONSE_BYTES_MAX,
-    Hint,
+    DHT_ENTRIES_MAX,
+    DHT_REQUEST_BYTES_MAX,
+    DHT_RESPONSE_BYTES_MAX,
+    DHT_TIMEOUT_S,
+    IDLE_S,
+    ProtocolError,
     make_dht_protocol_id,
 )
-from gossip_price.adapters.libp2p.host import IDLE_S
-from gossip_price.adapters.libp2p.identity import format_peer_id
 from gossip_price.adapters.libp2p.schemas import DhtMessage
+from gossip_price.adapters.libp2p.stack import Hint
 from gossip_price.adapters.pylibp2p.host import Host
 from gossip_price.adapters.pylibp2p.stream import TrioStream
 from gossip_price.network.multiaddrs import parse_multiaddr
@@ -68,7 +68,7 @@ class Dht:
         view = _View(self._host, self._protocol, self._peerstore, hint=hint)
 
         async def look_up() -> None:
-            with trio.move_on_after(REQUEST_TIMEOUT_S):
+            with trio.move_on_after(DHT_TIMEOUT_S):
                 routing = PeerRouting(view, view)
                 await routing.find_closest_peers_network(self._host.identity.id, ALPHA)
 
@@ -80,7 +80,7 @@ class Dht:
         while True:
             with trio.fail_after(IDLE_S):
                 try:
-                    request = await _read_message(stream, MESSAGE_BYTES_MAX)
+                    request = await _read_message(stream, DHT_REQUEST_BYTES_MAX)
                 except StreamEOF:
                     return
                 if request.type == DhtMessage.PUT_VALUE:  # A response would say that it was stored.
@@ -203,9 +203,9 @@ class _Query:
     async def read(self, count: int) -> bytes:
         if self._response is None:
             await self._stream.write(encode_delimited(_parse_own(self._request)))
-            response = await _read_message(self._stream, RESPONSE_BYTES_MAX)
+            response = await _read_message(self._stream, DHT_RESPONSE_BYTES_MAX)
             ids = DhtMessage(type=response.type)
-            for each in response.closerPeers[:ENTRIES_MAX]:
+            for each in response.closerPeers[:DHT_ENTRIES_MAX]:
                 with suppress(ValueError):  # The peer may have an RSA key, which is not supported.
                     if addresses := decode_multiaddrs(each.addrs):
                         self._hint(format_peer_id(each.id), addresses)

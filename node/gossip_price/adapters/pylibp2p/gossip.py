@@ -18,7 +18,6 @@ from libp2p.network.stream.exceptions import StreamEOF
 from libp2p.pubsub.pubsub import Pubsub
 
 from gossip_price.adapters.libp2p import stack
-from gossip_price.adapters.libp2p.channel import ProtocolError
 from gossip_price.adapters.libp2p.counters import Counters
 from gossip_price.adapters.libp2p.delimited import MessageSplitter, decode
 from gossip_price.adapters.libp2p.gossip_rules import (
@@ -29,13 +28,13 @@ from gossip_price.adapters.libp2p.gossip_rules import (
     compute_message_id,
 )
 from gossip_price.adapters.libp2p.gossip_streams import GossipStreams, Peer
+from gossip_price.adapters.libp2p.limits import ProtocolError
 from gossip_price.adapters.libp2p.message_cache import IDS_MAX
 from gossip_price.adapters.libp2p.schemas import PubsubFrame
 from gossip_price.adapters.pylibp2p.guest import Service
 from gossip_price.adapters.pylibp2p.host import Host
 from gossip_price.adapters.pylibp2p.router import ProcessId, Router
-from gossip_price.adapters.pylibp2p.session import Session
-from gossip_price.adapters.pylibp2p.stream import Stream, TrioStream
+from gossip_price.adapters.pylibp2p.stream import Session, Stream, TrioStream
 
 
 class _Pubsub(Service, Pubsub):  # type: ignore[misc]  # The library is untyped.

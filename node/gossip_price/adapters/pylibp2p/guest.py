@@ -15,7 +15,7 @@ from typing import Any, Final, TypeVar
 
 import trio
 
-from gossip_price.adapters.libp2p.channel import PAUSE_MAX_S
+from gossip_price.adapters.libp2p.limits import PAUSE_MAX_S
 from gossip_price.adapters.rate_limiter import LeakyBucket
 
 T = TypeVar("T")

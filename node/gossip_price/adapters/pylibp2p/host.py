@@ -9,8 +9,7 @@ peer ids and no limits. The swarm has no transports and none of its background s
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final
@@ -33,25 +32,20 @@ from libp2p.security.noise.transport import Transport as Noise
 from libp2p.stream_muxer.yamux.yamux import PROTOCOL_ID as YAMUX
 from multiaddr import Multiaddr
 
-from gossip_price.adapters.libp2p import host as limits
-from gossip_price.adapters.libp2p.channel import ProtocolError
+from gossip_price.adapters.libp2p.base_host import BaseHost
 from gossip_price.adapters.libp2p.config import Tuning
 from gossip_price.adapters.libp2p.counters import Counters
-from gossip_price.adapters.libp2p.identify import IDENTIFY, IDENTIFY_PUSH, read_identify
+from gossip_price.adapters.libp2p.identify import IDENTIFY, IDENTIFY_PUSH
 from gossip_price.adapters.libp2p.identity import Identity, format_peer_id
+from gossip_price.adapters.libp2p.limits import CLOSE_TIMEOUT_S, ProtocolError
 from gossip_price.adapters.libp2p.listeners import close_servers, open_server
 from gossip_price.adapters.pylibp2p.guest import GUEST, Service, Tasks
 from gossip_price.adapters.pylibp2p.negotiation import accept, propose
 from gossip_price.adapters.pylibp2p.session import Session
 from gossip_price.adapters.pylibp2p.stream import Stream, TrioStream
 from gossip_price.adapters.pylibp2p.tcp import READ_BYTES, Socket
-from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.network.multiaddrs import Address
 
-log = logging.getLogger(__name__)
-
-#: The errors that a peer can cause. Any other is a bug.
-_PEER_ERRORS: Final = (OSError, ValueError, BaseLibp2pError, trio.TooSlowError)
 #: The swarm's own connection limits are never reached, because they would not favour members.
 _UNLIMITED: Final = 2**31
 
@@ -60,8 +54,10 @@ class _Swarm(Service, Swarm):  # type: ignore[misc]  # The library is untyped.
     pass
 
 
-class Host:
+class Host(BaseHost[Session, Socket]):
     """Listens, dials, upgrades connections and dispatches streams. See `stack.Host`."""
+
+    _peer_errors = (*BaseHost._peer_errors, BaseLibp2pError, trio.TooSlowError)
 
     def __init__(
         self,
@@ -74,30 +70,18 @@ class Host:
         on_connection: Callable[[Session], None],
         on_addresses: Callable[[str, list[str]], None],
     ) -> None:
-        """Create a host for `identity`, whose private key is `secret`.
-
-        It calls `on_connection(session)` when a connection opens or closes, and
-        `on_addresses(peer, addresses)` when a peer pushes new listen addresses.
-        """
-        self.identity = identity
-        self.sessions: dict[str, list[Session]] = {}
+        """Create a host for `identity`, whose private key is `secret`."""
+        super().__init__(
+            identity,
+            tuning=tuning,
+            counters=counters,
+            may_connect=may_connect,
+            on_connection=on_connection,
+            on_addresses=on_addresses,
+        )
         #: The trio tasks that belong to no connection.
         self.tasks = Tasks(self._report)
-        self._tuning = tuning
-        self._counters = counters
-        self._may_connect = may_connect
-        self._on_connection = on_connection
-        self._on_addresses = on_addresses
-        self._announced: Sequence[Address] = ()
-        #: For each identified peer, the protocols of this host that it does not serve.
-        self._lacking: dict[str, frozenset[str]] = {}
-        self._handshakes = KeyedBuckets(limits.HANDSHAKES_RATE, limits.HANDSHAKES_BURST)
-        self._pending = limits.PendingHandshakes[Socket](
-            tuning.pending_per_ip, tuning.pending_total
-        )
         self._sockets: WeakSet[Socket] = WeakSet()
-        self._servers: list[asyncio.Server] = []
-        self._tasks: set[asyncio.Task[None]] = set()
         self._is_running = False
         keys = secp256k1.create_new_key_pair(secret)
         self._noise = Noise(keys, noise_privkey=x25519.create_new_key_pair().private_key)
@@ -169,17 +153,12 @@ class Host:
             async with asyncio.timeout(self._tuning.upgrade_timeout_s):
                 secured = await self.tasks.call(self._shake_hands, socket, dialed)
             # Check again: since the handshake, the peer may have been banned or a limit reached.
-            self._check_gate(secured)
+            self._check_gate(_get_peer(secured))
         except BaseException:
             socket.abort()
             raise
         session = Session(socket, secured, self._report)
-        self.sessions.setdefault(session.peer, []).append(session)
-        session.on_closed = partial(self._forget, session)
-        session.tasks.spawn(self._run_session, session)
-        self._on_connection(session)
-        for old in self.sessions.get(session.peer, [])[: -limits.CONNECTIONS_PER_PEER_MAX]:
-            old.abort("replaced by a newer connection")
+        self._add_session(session, partial(session.tasks.spawn, self._run_session, session))
 
     async def _shake_hands(self, socket: Socket, dialed: str | None) -> Any:
         """Negotiate and perform the Noise handshake, then negotiate Yamux."""
@@ -191,18 +170,13 @@ class Host:
                 secured = await self._noise.secure_outbound(socket, ID.from_base58(dialed))
         except Exception as error:  # The handshake raises the exceptions of several libraries.
             raise ProtocolError(f"Noise handshake failed: {error!r}") from error
-        self._check_gate(secured)
+        self._check_gate(_get_peer(secured))
         socket.read_max = READ_BYTES
         try:
             await _agree(secured, YAMUX)
         except Exception as error:  # So does decryption.
             raise ProtocolError(f"multiplexer negotiation failed: {error!r}") from error
         return secured
-
-    def _check_gate(self, secured: Any) -> None:
-        peer = format_peer_id(secured.get_remote_peer().to_bytes())
-        if not self._may_connect(peer):
-            raise ConnectionError(f"connection gating refused {peer}")
 
     async def _run_session(self, session: Session) -> None:
         swarm = self.library.get_network()
@@ -215,18 +189,6 @@ class Host:
                 if connection.muxed_conn is session.muxer:
                     swarm.remove_conn(connection)
 
-    def _forget(self, session: Session) -> None:
-        sessions = self.sessions[session.peer]
-        sessions.remove(session)
-        if not sessions:
-            del self.sessions[session.peer]
-            self._lacking.pop(session.peer, None)
-        self._on_connection(session)
-
-    def list_sessions(self) -> list[Session]:
-        """Return all open connections. A peer can have two after simultaneous dials."""
-        return [session for sessions in self.sessions.values() for session in sessions]
-
     # --- streams --------------------------------------------------------------------------------
 
     async def open(
@@ -235,13 +197,6 @@ class Host:
         """Open a stream to a connected peer, or to one of its processes. Raises OSError."""
         session = self.get_session(peer, process)
         return await session.tasks.call(session.open, protocols, discard=Stream.reset)
-
-    def get_session(self, peer: str, process: bytes | None = None) -> Session:
-        """Return the newest connection, since an older one may be dead. Raises ConnectionError."""
-        for session in reversed(self.sessions.get(peer, ())):
-            if process in (None, session.process):
-                return session
-        raise ConnectionError(f"{peer} is not connected")
 
     def serve(self, protocol: str, handler: Callable[[Stream], Awaitable[None]]) -> None:
         """Register an asyncio handler for inbound streams. A stream closes when it returns."""
@@ -282,46 +237,7 @@ class Host:
         finally:
             stream.reset()
 
-    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Run peer-related work in a task whose failure is logged and affects no other peer."""
-        task = asyncio.create_task(work)
-        self._tasks.add(task)
-        task.add_done_callback(self._end_task)
-        return task
-
-    def _end_task(self, task: asyncio.Task[None]) -> None:
-        self._tasks.discard(task)
-        if not task.cancelled() and (error := task.exception()) is not None:
-            self._report(error)
-
-    def _report(self, error: BaseException) -> None:
-        if isinstance(error, BaseExceptionGroup):
-            for each in error.exceptions:
-                self._report(each)
-        elif isinstance(error, _PEER_ERRORS):
-            log.debug("peer task failed: %r", error)
-        else:  # A bug triggered by a peer's input must not stop the node.
-            self._counters.bugs += 1
-            log.error("peer_handler_failed", exc_info=error)
-
     # --- identify -------------------------------------------------------------------------------
-
-    @property
-    def announced(self) -> Sequence[Address]:
-        """The addresses that identify reports. A change is pushed to the connected peers."""
-        return self._announced
-
-    @announced.setter
-    def announced(self, addresses: Sequence[Address]) -> None:
-        if addresses != self._announced:
-            self._announced = addresses
-            for session in self.list_sessions():
-                if self.may_serve(session.peer, IDENTIFY_PUSH):
-                    session.writers.spawn(self._push, session)
-
-    def may_serve(self, peer: str, protocol: str) -> bool:
-        """Return False if identify showed that a peer does not serve a protocol of this host."""
-        return protocol not in self._lacking.get(peer, ())
 
     async def request_addresses(self, peer: str) -> list[str]:
         """Identify a peer, record its protocols and return its addresses. Raises OSError."""
@@ -331,16 +247,12 @@ class Host:
         finally:
             stream.leave()
 
-    async def _receive_push(self, stream: Stream) -> None:
-        if addresses := await self._receive_identify(stream):
-            self._on_addresses(stream.session.peer, addresses)
+    def _list_protocols(self) -> Iterable[str]:
+        return tuple(self.library.get_mux().get_protocols())
 
-    async def _receive_identify(self, stream: Stream) -> list[str]:
-        found, peer = await read_identify(stream), stream.session.peer
-        if found.protocols and peer in self.sessions:
-            own = frozenset(self.library.get_mux().get_protocols())
-            self._lacking[peer] = own - found.protocols
-        return found.addresses
+    def _start_push(self, peer: str) -> None:
+        for session in self.sessions[peer]:
+            session.writers.spawn(self._push, session)
 
     async def _push(self, session: Session) -> None:
         await self._send_identify(TrioStream(await session.open([IDENTIFY_PUSH])))
@@ -356,18 +268,20 @@ class Host:
         self.tasks.cancel()
         for session in self.list_sessions():
             await session.close()
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await self._cancel_tasks()
         closing = [asyncio.create_task(socket.closed.wait()) for socket in self._sockets]
         if closing:
-            await asyncio.wait(closing, timeout=limits.CLOSE_TIMEOUT_S)
+            await asyncio.wait(closing, timeout=CLOSE_TIMEOUT_S)
         for socket in self._sockets:
             socket.abort()
         await asyncio.sleep(0)  # Let the event loop close the sockets.
         for waiter in closing:
             waiter.cancel()
         await GUEST.leave()
+
+
+def _get_peer(secured: Any) -> str:
+    return format_peer_id(secured.get_remote_peer().to_bytes())
 
 
 def _convert_addresses(addresses: Iterable[Address]) -> list[Multiaddr]:

@@ -10,11 +10,11 @@ from libp2p.protocol_muxer.multiselect_client import MultiselectClient
 from libp2p.protocol_muxer.multiselect_communicator import MultiselectCommunicator
 from libp2p.utils.varint import read_varint_prefixed_bytes_limited
 
-from gossip_price.adapters.libp2p.channel import ProtocolError
-from gossip_price.adapters.libp2p.host import NEGOTIATION_S
-from gossip_price.adapters.libp2p.negotiation import (
+from gossip_price.adapters.libp2p.limits import (
     LINE_BYTES_MAX,
+    NEGOTIATION_S,
     PROPOSALS_MAX,
+    ProtocolError,
     UnsupportedProtocolError,
 )
 

@@ -28,17 +28,15 @@ from libp2p.stream_muxer.yamux.yamux import (
     Yamux,
 )
 
-from gossip_price.adapters.libp2p.channel import (
+from gossip_price.adapters.libp2p.limits import (
+    ACTIVE_PING_CHECKS,
+    NEGOTIATION_S,
     NON_MEMBER_CPU_BURST_S,
     NON_MEMBER_CPU_SHARE,
-    ProtocolError,
-)
-from gossip_price.adapters.libp2p.host import NEGOTIATION_S
-from gossip_price.adapters.libp2p.yamux import (
-    ACTIVE_PING_CHECKS,
     STREAMS_MAX,
     UNREAD_BYTES_MAX,
     WINDOW_BYTES,
+    ProtocolError,
 )
 from gossip_price.adapters.pylibp2p.guest import Tasks
 from gossip_price.adapters.pylibp2p.negotiation import propose

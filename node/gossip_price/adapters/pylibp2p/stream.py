@@ -9,16 +9,28 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 import trio
 from libp2p.network.stream.exceptions import StreamEOF
 from libp2p.stream_muxer.exceptions import MuxedStreamError
 
-from gossip_price.adapters.libp2p.yamux import HALF_CLOSE_TIMEOUT_S, SEND_QUEUE_MAX, WINDOW_BYTES
+from gossip_price.adapters.libp2p import stack
+from gossip_price.adapters.libp2p.limits import HALF_CLOSE_TIMEOUT_S, SEND_QUEUE_MAX, WINDOW_BYTES
+from gossip_price.adapters.pylibp2p.guest import Tasks
+from gossip_price.adapters.pylibp2p.tcp import Socket
 
-if TYPE_CHECKING:
-    from gossip_price.adapters.pylibp2p.session import Session
+
+class Session(stack.Session, Protocol):
+    """What a stream and its readers need from the connection that carries it."""
+
+    socket: Socket
+    streams: dict[int, Stream]
+    tasks: Tasks
+    writers: Tasks
+
+    async def pause(self) -> None:
+        """Let other tasks run, and wait while the peer is over its CPU limit."""
 
 
 class Stream:

@@ -14,11 +14,7 @@ from typing import Any, Final
 
 import trio
 
-from gossip_price.adapters.libp2p.channel import (
-    UNAUTHENTICATED_BYTES_MAX,
-    UNSENT_MAX,
-    ProtocolError,
-)
+from gossip_price.adapters.libp2p.limits import UNAUTHENTICATED_BYTES_MAX, UNSENT_MAX, ProtocolError
 
 #: After the handshake, the size of one socket read and the buffered amount at which reading pauses.
 #: It holds the largest Noise message.

@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 
-from gossip_price.adapters.libp2p import LibP2pTransport
 from gossip_price.adapters.libp2p.gossip_rules import Topic
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.stack import Stack
+from gossip_price.adapters.libp2p.transport import LibP2pTransport
+from gossip_price.adapters.pylibp2p import library_import  # noqa: F401  # before the library
 from gossip_price.adapters.pylibp2p.dht import Dht
 from gossip_price.adapters.pylibp2p.gossip import Gossip
 from gossip_price.adapters.pylibp2p.host import Host

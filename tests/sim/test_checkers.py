@@ -15,6 +15,7 @@ from gossip_price.core.events import DiagnosticKind
 from gossip_price.simulator import run
 from gossip_price.simulator.changes import Announcer
 from gossip_price.simulator.checkers import Checker, Evidence, Setting, make_checkers
+from gossip_price.simulator.checkers.announcing import AnnouncingChecker
 from gossip_price.simulator.checkers.bounds import Attributes, measure
 from gossip_price.simulator.checkers.cost import CostChecker
 from gossip_price.simulator.checkers.derivation import hash_prices, list_row_ids
@@ -241,3 +242,22 @@ def test_byzantine_signature_proves_a_round_only_once_journaled(is_journaled: bo
     assert [one.text for one in checker.violations] == (
         [] if is_journaled else ["round was not proven"]
     )
+
+
+@pytest.mark.parametrize("last_byte", [b"\x00", b"\x90"])  # 0x90 also encodes an empty list.
+@pytest.mark.parametrize(("heartbeat_ms", "violations"), [(5_000, 0), (7_000, 1)])
+def test_only_the_first_heartbeat_after_a_vote_must_be_punctual(
+    last_byte: bytes, heartbeat_ms: int, violations: int
+) -> None:
+    evidence = Evidence(bytes(32), lambda _, signature: signature)
+    checker = AnnouncingChecker(Setting(evidence, (), frozenset(), (), ()))
+    vote = [list(ROW.claim), [0, bytes(20)]]
+    for ms, votes, heartbeats in (
+        (0, [vote], []),
+        (1_000, [], []),
+        (heartbeat_ms, [], [[bytes(64) + last_byte]]),
+        (60_000, [], [[bytes(65)]]),
+    ):
+        data = msgspec.msgpack.encode([1, [], [], votes, [], heartbeats])
+        checker.published(Moment(ms, ms, ms), 0, data)
+    assert [one.true_ms for one in checker.violations] == [heartbeat_ms] * violations

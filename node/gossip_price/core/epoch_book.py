@@ -66,11 +66,6 @@ class EpochBook:
         """The known epoch with the latest start, whether or not it is trusted."""
         return max(self._documents.values(), key=_order, default=None)
 
-    @property
-    def newest_trusted(self) -> Document | None:
-        """The trusted epoch with the latest start, which may be in the future."""
-        return max(self._trusted.values(), key=_order, default=None)
-
     def __contains__(self, epoch: object) -> bool:
         return epoch in self._documents
 

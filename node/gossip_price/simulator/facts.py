@@ -114,26 +114,21 @@ class EpochParams(NamedTuple):
 class Alarms:
     """The times from which watchers want to be notified of each node's next loop iteration.
 
-    Times are in milliseconds on the node's own clocks. Alarms let the world skip the notification
-    for most iterations. When an alarm fires, both of the node's alarms are cleared and each watcher
-    must set its own again.
+    Times are in milliseconds on the node's monotonic clock. Alarms let the world skip the
+    notification for most iterations. When a node's alarm fires, it is cleared and each watcher must
+    set it again.
     """
 
     def __init__(self) -> None:
-        self.wall_ms: dict[int, int] = {}
         self.mono_ms: dict[int, int] = {}
 
     def add_node(self, node: int) -> None:
-        """Register a node, with alarms that fire on its first loop iteration."""
-        self.wall_ms[node] = self.mono_ms[node] = 0
+        """Register a node, with an alarm that fires on its first loop iteration."""
+        self.mono_ms[node] = 0
 
     def clear(self, node: int) -> None:
-        """Clear both of a node's alarms."""
-        self.wall_ms[node] = self.mono_ms[node] = _NEVER_MS
-
-    def set_wall(self, node: int, wall_ms: int) -> None:
-        """Request the first loop iteration at or after this time on the node's wall clock."""
-        self.wall_ms[node] = min(self.wall_ms.get(node, 0), wall_ms)
+        """Clear a node's alarm."""
+        self.mono_ms[node] = _NEVER_MS
 
     def set_mono(self, node: int, mono_ms: int) -> None:
         """Request the first loop iteration at or after this time on the node's monotonic clock."""

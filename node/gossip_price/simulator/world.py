@@ -350,8 +350,7 @@ class World:
         moment = node.moment = Moment(self.true_ms, now.wall_ms, now.mono_ms)
         for hook in self._iteration_hooks:
             hook(moment, index)
-        alarms = self._alarms
-        if now.mono_ms >= alarms.mono_ms[index] or now.wall_ms >= alarms.wall_ms[index]:
+        if now.mono_ms >= self._alarms.mono_ms[index]:
             self._fire_alarms(moment, index)
         for event in events:
             if isinstance(event, ev.Received):

@@ -13,6 +13,7 @@ import msgspec
 
 from gossip_price.crypto import keccak256
 from gossip_price.simulator.checkers.checker import Checker, Setting
+from gossip_price.simulator.checkers.evidence import HEARTBEATS_AT, has_heartbeats
 from gossip_price.simulator.facts import Moment
 
 _DAY_S: Final = 86_400
@@ -25,8 +26,6 @@ _CLOCKS_S: Final = 3_600
 #: epoch, clock, store, version, connected, heard, open, days.
 _CLOCK_AT: Final = 4
 _DAYS_AT: Final = 10
-#: Position of the heartbeats, the last field of a message.
-_BEATS_AT: Final = 5
 _decode = msgspec.msgpack.Decoder().decode
 
 Known = dict[bytes, int]
@@ -54,8 +53,7 @@ class AgreementChecker(Checker):
         self._heartbeats.pop(node, None)
 
     def published(self, at: Moment, node: int, data: bytes) -> None:
-        # A message without heartbeats ends with an empty list.
-        if node not in self.byzantine and not data.endswith(b"\x90"):
+        if node not in self.byzantine and has_heartbeats(data):
             self._heartbeats[node] = data
 
     def inspected(self, at: Moment, node: int, machine: object, journal: Any) -> None:
@@ -136,7 +134,7 @@ def _compute_oldest(unix_s: int) -> int:
 
 def _read_newest_beat(message: bytes | None) -> tuple[int, bytes]:
     """Return the clock (milliseconds) and day hashes of a message's last heartbeat."""
-    beats = _decode(message)[_BEATS_AT] if message is not None else ()
+    beats = _decode(message)[HEARTBEATS_AT] if message is not None else ()
     return (beats[-1][_CLOCK_AT], beats[-1][_DAYS_AT]) if beats else (0, b"")
 
 

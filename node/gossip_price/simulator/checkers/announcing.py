@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
+from gossip_price.simulator.checkers.evidence import has_heartbeats
 from gossip_price.simulator.facts import EpochParams, Moment
 
 _BUSY_MIN_MS: Final = 5_000
@@ -41,10 +42,9 @@ class AnnouncingChecker(Checker):
     def published(self, at: Moment, node: int, data: bytes) -> None:
         if not self._is_quiet:
             return
-        if self.evidence.read(data)[1]:
+        if self.evidence.read(data).reports:
             self._voted_ms.setdefault(node, at.mono_ms)
-        # A message without heartbeats ends with an empty list.
-        if data.endswith(b"\x90") or node not in self._voted_ms:
+        if node not in self._voted_ms or not has_heartbeats(data):
             return
         waited_ms = at.mono_ms - self._voted_ms.pop(node)
         busy_ms = max(_BUSY_MIN_MS, _BUSY_PER_MEMBER_MS * len(self.setting.peers))

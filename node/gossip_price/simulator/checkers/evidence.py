@@ -15,6 +15,11 @@ _OBSERVATION: Final = StructType("Observation(bytes32 epoch,uint64 round,uint256
 _REPORT: Final = StructType("Report(bytes32 epoch,uint64 round,bytes32 prices)")
 _PRICE_BYTES: Final = 12
 _decode = msgspec.msgpack.Decoder().decode
+#: Splits a message into its fields without decoding them, which is faster.
+_split = msgspec.msgpack.Decoder(list[msgspec.Raw]).decode
+_EMPTY: Final = msgspec.Raw(msgspec.msgpack.encode([]))
+#: Position of the heartbeats among a message's fields.
+HEARTBEATS_AT: Final = 5
 #: MessagePack prefix of a message without observations, proposals or votes: a six-element array,
 #: the version and three empty lists. Most messages start this way.
 _BARE: Final = b"\x96\x01\x90\x90\x90"
@@ -68,6 +73,11 @@ def names_reports(data: bytes) -> bool:
     except (msgspec.MsgspecError, ValueError, TypeError, RecursionError):
         return True
     return bool(proposals or votes)
+
+
+def has_heartbeats(data: bytes) -> bool:
+    """Return whether a well-formed message contains a heartbeat."""
+    return _split(data)[HEARTBEATS_AT] != _EMPTY
 
 
 class Evidence:

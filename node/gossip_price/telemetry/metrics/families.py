@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple
 
-from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
+from prometheus_client import CollectorRegistry, Gauge, Histogram
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 
 Type = Literal["counter", "gauge", "histogram", "info"]
@@ -35,10 +35,6 @@ class Family(NamedTuple):
         if self.replacement:
             return f"(Deprecated: use {self.replacement}.) {self.description}"
         return self.description
-
-    def make_counter(self, registry: CollectorRegistry) -> Counter:
-        """Create this metric as a Counter in `registry`."""
-        return Counter(self.name, self.help, self.labels, registry=registry)
 
     def make_gauge(self, registry: CollectorRegistry) -> Gauge:
         """Create this metric as a Gauge in `registry`."""

@@ -25,12 +25,12 @@ from gossip_price.evm.push_loop import PushLoop
 from gossip_price.evm.push_server import serve_status
 from gossip_price.evm.push_status import ProblemError
 from gossip_price.evm.pusher import IDLE_S, Pusher
-from gossip_price.network.redaction import redact_url
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.signing import TransactionSigner
 from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
 from gossip_price.log_format import configure_logs
 from gossip_price.network.keys import KeyFormatError, parse_secret
+from gossip_price.network.redaction import redact_url
 from gossip_price.ports import SignerError
 from gossip_price.user_files import UserFileError, read_secret
 

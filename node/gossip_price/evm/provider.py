@@ -13,8 +13,8 @@ import msgspec
 
 from gossip_price.adapters.http_body import ACCEPT_ENCODING, Body, BodyError
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, USER_AGENT, explain_status
-from gossip_price.network.redaction import redact_url
 from gossip_price.evm.rpc_errors import Cause, RpcError
+from gossip_price.network.redaction import redact_url
 
 _TIMEOUT_S: Final = 10
 #: A server may close an idle connection just as it is reused, so these errors get one more attempt.

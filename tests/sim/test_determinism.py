@@ -9,8 +9,9 @@ from typing import Final
 
 import pytest
 
+from gossip_price.simulator.plan import make_plan
 from gossip_price.simulator.rng import Rng
-from gossip_price.simulator.run import run_seed
+from gossip_price.simulator.run import run_plan
 
 #: History hashes, identical on every host and Python version. Update them only after an intended
 #: change to the protocol or the simulator. `gossip-price simulate --seed N` prints them.
@@ -21,8 +22,9 @@ _GOLDEN: Final = {
 
 _PROGRAM = """
 import sys
-from gossip_price.simulator.run import run_seed
-print(run_seed(int(sys.argv[1])).history)
+from gossip_price.simulator.plan import make_plan
+from gossip_price.simulator.run import run_plan
+print(run_plan(make_plan(int(sys.argv[1]))).history)
 """
 
 
@@ -41,20 +43,20 @@ def run_in_subprocess(seed: int, hash_seed: str) -> str:
 
 @pytest.mark.parametrize("seed", [2, 20])
 def test_history_does_not_depend_on_string_hashing(seed: int) -> None:
-    here = run_seed(seed).history
+    here = run_plan(make_plan(seed)).history
     assert run_in_subprocess(seed, "1") == here
     assert run_in_subprocess(seed, "4294967295") == here
 
 
 @pytest.mark.parametrize("seed", _GOLDEN)
 def test_history_matches_the_golden_hash(seed: int) -> None:
-    assert run_seed(seed).history == _GOLDEN[seed], (
+    assert run_plan(make_plan(seed)).history == _GOLDEN[seed], (
         "the history changed; update _GOLDEN if the protocol or simulator change was intended"
     )
 
 
 def test_different_seeds_produce_different_histories() -> None:
-    assert run_seed(2).history != run_seed(3).history
+    assert run_plan(make_plan(2)).history != run_plan(make_plan(3)).history
 
 
 def test_rng_matches_golden_values() -> None:

@@ -7,7 +7,7 @@ import pytest
 from gossip_price.cli import run
 from gossip_price.cli.simulate import EXIT_OK
 from gossip_price.simulator.plan import Options, make_plan
-from gossip_price.simulator.run import Outcome, run_plan, run_seed
+from gossip_price.simulator.run import Outcome, run_plan
 from gossip_price.simulator.timeline import render_plan, render_violation
 from sim.seeds import ALWAYS, FAILED
 
@@ -19,7 +19,7 @@ def explain(outcome: Outcome) -> str:
 
 @pytest.mark.parametrize("seed", ALWAYS)
 def test_invariants_hold_in_fault_scenario(seed: int) -> None:
-    outcome = run_seed(seed)
+    outcome = run_plan(make_plan(seed))
     assert not outcome.violations, explain(outcome)
 
 
@@ -35,7 +35,7 @@ def test_regression_seed_passes(given: str, capsys: pytest.CaptureFixture[str]) 
 )
 def test_member_catches_up_after_hours_offline(seed: int, behaviours: tuple[str, ...]) -> None:
     fixed = Options(long=True, faults=("away", "partition", "loss"), behaviours=behaviours)
-    outcome = run_seed(seed, fixed)
+    outcome = run_plan(make_plan(seed, fixed))
     assert not outcome.violations, explain(outcome)
 
 
@@ -68,5 +68,5 @@ def test_no_round_is_lost_with_200_ms_of_signer_latency_and_5_percent_errors(mem
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("fault", ["jump", "jumpboot", "jumpvolume", "nosigner", "slowsigner"])
 def test_member_signs_again_after_a_clock_or_signer_fault(fault: str, seed: int) -> None:
-    outcome = run_seed(seed, Options(members=4, faults=(fault,), byzantine=False))
+    outcome = run_plan(make_plan(seed, Options(members=4, faults=(fault,), byzantine=False)))
     assert not outcome.violations, explain(outcome)

@@ -133,10 +133,6 @@ class Supervisor:
         task.add_done_callback(self._propagate_failure)
         self._tasks[child] = task
 
-    def get_pids(self) -> dict[str, int]:
-        """Return the process IDs of the running children, by name."""
-        return {child.name: process.pid for child, process in self._processes.items()}
-
     async def wait_for_configuration_error(self) -> ChildConfigurationError:
         """Wait until a child exits with a configuration error, and return that error."""
         return await asyncio.shield(self._configuration_error)

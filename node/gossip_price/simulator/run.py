@@ -35,7 +35,7 @@ from gossip_price.simulator.history import History
 from gossip_price.simulator.links import Links
 from gossip_price.simulator.market import Market
 from gossip_price.simulator.nodes import SignerService
-from gossip_price.simulator.plan import SETTLE_S, START_MS, Options, Plan, make_plan
+from gossip_price.simulator.plan import SETTLE_S, START_MS, Plan
 from gossip_price.simulator.rng import Rng
 from gossip_price.simulator.scheme import REAL, Scheme, installed
 from gossip_price.simulator.world import SpinError, World
@@ -73,11 +73,6 @@ class Outcome(NamedTuple):
 
 _C = TypeVar("_C", bound=Checker)
 MakeWorld = Callable[..., World]
-
-
-def run_seed(seed: int, options: Options = Options()) -> Outcome:  # noqa: B008  # immutable default
-    """Generate and run the scenario for a seed."""
-    return run_plan(make_plan(seed, options))
 
 
 def run_plan(

@@ -78,7 +78,7 @@ async def client(server: HttpServer) -> AsyncIterator[httpx.AsyncClient]:
 
 async def wait_for_subscribers(ring: EventRing, count: int) -> None:
     async with asyncio.timeout(20):
-        while ring.subscribers != count:  # noqa: ASYNC110  # no event signals this
+        while len(ring._subscribers) != count:  # noqa: ASYNC110  # no event signals this
             await asyncio.sleep(0.01)
 
 
@@ -194,7 +194,7 @@ async def test_slow_client_is_disconnected_without_blocking_others(
         await wait_for_subscribers(ring, 2)
         filler = "x" * 1_000_000  # Large enough to fill the kernel's buffers quickly.
         async with asyncio.timeout(20):
-            while ring.subscribers == 2:
+            while len(ring._subscribers) == 2:
                 publish(ring, "proven", filler=filler)
                 assert (await reader.read())[0] == "proven"
         publish(ring, "settled")
@@ -256,7 +256,7 @@ async def test_closing_the_buffer_flushes_and_ends_streams(
 
 async def test_head_request_does_not_subscribe(client: httpx.AsyncClient, ring: EventRing) -> None:
     response = await client.head(URL)
-    assert (response.status_code, ring.subscribers) == (200, 0)
+    assert (response.status_code, len(ring._subscribers)) == (200, 0)
     assert response.headers["content-type"] == "text/event-stream; charset=utf-8"
 
 

@@ -178,7 +178,7 @@ async def test_a_stream_starts_at_once_and_skips_only_the_feed_in_trouble(node):
         await asyncio.sleep(0.05)
         prove_next(node, 1)
         assert await read() == {ETH: NEXT.round(1)}
-        assert node.proven.subscribers == 3
+        assert len(node.proven._subscribers) == 3
         node.proven.close()
         assert await silent.aread() == b"retry: 2000\n\n"
         assert b"parsed" not in await bare.aread()

@@ -91,7 +91,7 @@ async def listen(app: Any, query: str = "") -> AsyncIterator[Listener]:
 def node(tmp_path: Path) -> Iterator[ApiNode]:
     node = ApiNode(NETWORK, tmp_path)
     yield node
-    assert node.proven.subscribers == 0
+    assert len(node.proven._subscribers) == 0
     node.journal.close()
 
 

@@ -111,7 +111,7 @@ def test_flood_of_reports_is_bounded(kind: str) -> None:
     node = world.nodes[honest[0]]
     assert len(node.get_diagnostics(DiagnosticKind.EQUIVOCATION)) == 1
     assert node.get_reasons(DiagnosticKind.IGNORED) == ["too_many_votes"] * (30 - VOTES_KEPT)
-    assert node.stepper.machine.count_reports() == VOTES_KEPT
+    assert len(node.stepper.machine._reports) == VOTES_KEPT
     assert len(get_signed_ids(node, START)) == (1 if kind == "proposals" else 0)
     assert node.penalized == []
 
@@ -233,4 +233,4 @@ def test_unproven_reports_are_discarded_after_their_round() -> None:
     node = world.nodes[0]
     assert len(node.get_diagnostics(DiagnosticKind.COSIGNED)) >= 20
     # Only the current round and those that ended within the skew plus the grace period remain.
-    assert node.stepper.machine.count_reports() <= 4
+    assert len(node.stepper.machine._reports) <= 4

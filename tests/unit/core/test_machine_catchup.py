@@ -152,7 +152,7 @@ def test_old_reports_are_served_from_the_journal() -> None:
     world = start_with_history(network, {0: past, 1: [], 2: past})
     world.run_until(NEXT_DAY + 150)
     assert_agreed(world, range(3))
-    assert world.nodes[0].stepper.machine.count_reports() < 20
+    assert len(world.nodes[0].stepper.machine._reports) < 20
 
 
 def test_caught_up_reports_that_are_already_stored_are_not_rewritten() -> None:

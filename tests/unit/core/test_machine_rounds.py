@@ -517,7 +517,7 @@ def test_report_stored_before_a_restart_is_not_reopened(kind: str) -> None:
     signed = network.signed(members=(late,))
     world.send(late, pack(signed if kind == "proposal" else network.vote(signed.report, late)))
     world.run_until(START + 210)
-    assert node.stepper.machine.count_reports() == 0
+    assert len(node.stepper.machine._reports) == 0
     assert node.sent_requests == []
 
 

@@ -21,7 +21,7 @@ def test_stored_reports_are_evicted_when_over_the_memory_budget(
     for node in world.nodes:
         assert len(node.journal.stored) > 14
         # Three stored reports, plus those of the last minute that are still in progress.
-        assert node.stepper.machine.count_reports() <= 3 + 5
+        assert len(node.stepper.machine._reports) <= 3 + 5
 
 
 @pytest.mark.parametrize(("members", "pairs"), [(4, 1), (4, 200), (100, 1), (100, 20)])

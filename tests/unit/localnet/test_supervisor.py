@@ -29,6 +29,10 @@ DEADLINE_S = 20.0
 NODE = Path(__file__).parents[3] / "node"
 
 
+def get_pids(supervisor: Supervisor) -> dict[str, int]:
+    return {child.name: process.pid for child, process in supervisor._processes.items()}
+
+
 class EventLog:
     """Records the supervisor's events and lets a test wait for them."""
 
@@ -130,10 +134,10 @@ async def test_splits_oversized_line(supervisor: Supervisor, log: EventLog) -> N
 async def test_restarts_killed_child_and_reports_it(supervisor: Supervisor, log: EventLog) -> None:
     supervisor.start(child("node-1", SLEEPER))
     await log.wait_line("ready")
-    first = supervisor.get_pids()["node-1"]
+    first = get_pids(supervisor)["node-1"]
     os.kill(first, signal.SIGKILL)
     await log.wait_line("ready", count=2)
-    second = supervisor.get_pids()["node-1"]
+    second = get_pids(supervisor)["node-1"]
     assert second != first
     exited, restarted = (one for one in log.events if not isinstance(one, Line))
     assert isinstance(exited, Exited)
@@ -150,7 +154,7 @@ async def test_does_not_restart_child_after_configuration_error(
     assert isinstance(error, ChildConfigurationError)
     assert str(error) == "node-1 rejected its configuration:\nGP_X: no"
     assert log.events == [Line("node-1", "GP_X: no")]
-    assert supervisor.get_pids() == {}
+    assert get_pids(supervisor) == {}
 
 
 async def test_error_names_missing_command(supervisor: Supervisor, log: EventLog) -> None:
@@ -165,7 +169,7 @@ async def test_stop_terminates_children_in_stage_order(
     supervisor.start(child("node-1", POLITE))
     supervisor.start(child("node-2", POLITE))
     await log.wait_line("ready", count=3)
-    pids = supervisor.get_pids().values()
+    pids = get_pids(supervisor).values()
     await supervisor.stop()
     assert all(map(is_gone, pids))
     leaving = [one.name for one in log.events if one == Line(one.name, "leaving")]
@@ -177,7 +181,7 @@ async def test_stop_terminates_children_in_stage_order(
 async def test_kills_child_after_grace_period(supervisor: Supervisor, log: EventLog) -> None:
     supervisor.start(child("stubborn", STUBBORN, grace_s=0.05))
     await log.wait_line("ready")
-    pid = supervisor.get_pids()["stubborn"]
+    pid = get_pids(supervisor)["stubborn"]
     await supervisor.stop()
     assert is_gone(pid)
 
@@ -206,7 +210,7 @@ async def test_grandchildren_do_not_outlive_child(supervisor: Supervisor, log: E
 async def test_children_run_in_their_own_session(supervisor: Supervisor, log: EventLog) -> None:
     supervisor.start(child("node-1", SLEEPER))
     await log.wait_line("ready")
-    pid = supervisor.get_pids()["node-1"]
+    pid = get_pids(supervisor)["node-1"]
     assert os.getsid(pid) == pid != os.getsid(0)
 
 
@@ -222,7 +226,7 @@ from gossip_price.localnet.supervisor import Child, Line, Supervisor, tether
 tether.__file__ = {str(tether)!r}
 async def main():
     def on_event(event):
-        print(supervisor.get_pids()["node-1"], flush=True)
+        print(*(one.pid for one in supervisor._processes.values()), flush=True)
     supervisor = Supervisor(on_event)
     supervisor.start(Child("node-1", (sys.executable, "-u", "-c", {SLEEPER!r}), {{}}))
     await asyncio.Event().wait()

@@ -8,7 +8,6 @@ request.
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Awaitable, Callable
 from typing import Final
 
@@ -18,8 +17,6 @@ from gossip_price.adapters.libp2p.running_time import wait_running_time
 from gossip_price.adapters.libp2p.stack import Host, Stream
 from gossip_price.core.limits import SYNC_REQUEST_BYTES_MAX, SYNC_RESPONSE_BYTES_MAX
 from gossip_price.ports import RequestError
-
-log = logging.getLogger(__name__)
 
 #: Maximum concurrent inbound requests, with at most one per peer. Each can hold a response of up to
 #: `SYNC_RESPONSE_BYTES_MAX` (960 KiB) in memory.

@@ -160,11 +160,6 @@ class ProvenPrices:
             self._add(record)
 
     @property
-    def subscribers(self) -> int:
-        """The number of subscribers."""
-        return len(self._subscribers)
-
-    @property
     def reports(self) -> Sequence[ProvenReport]:
         """The kept reports, newest first."""
         self.follow_clock()

@@ -83,11 +83,6 @@ class EventRing:
         self.is_closed = False
 
     @property
-    def subscribers(self) -> int:
-        """The number of subscribers."""
-        return len(self._subscribers)
-
-    @property
     def last_id(self) -> str:
         """The ID of the latest event. A client sends it as `Last-Event-ID` to resume after it."""
         return f"{self._boot_ms}-{self.last}"

@@ -14,29 +14,24 @@ from typing import Any, Final
 from gossip_price.evm.push_metrics import FAMILIES as PUSHER_FAMILIES
 from gossip_price.telemetry.metrics import BOOTSTRAP_FAMILIES, NODE_FAMILIES
 from gossip_price_operator.metrics import FAMILIES as OPERATOR_FAMILIES
-from gossip_price_operator.rule_files import ALERTS, PLAIN
+from gossip_price_operator.rule_files import ALERTS
 from settings_page import fill_page, format_table
-
-_COLUMNS: Final = ("Name", "Type", "Labels", "Description")
 
 
 def format_metrics(families: Iterable[Any]) -> str:
-    """Return a Markdown table of the metrics, sorted by name."""
-    return format_table(
-        _COLUMNS, [_make_row(one) for one in sorted(families, key=lambda one: one.name)]
+    """Return a Markdown table for each type of metric, sorted by name."""
+    tables: dict[str, list[tuple[str, str]]] = {}
+    for family in sorted(families, key=lambda one: (one[0], one.name)):
+        # Node and operator declarations are different tuples that begin with the same four fields.
+        kind, name, description, labels, *_ = family
+        description = description.replace(" (1) or not (0)", "")  # The page says it once.
+        if replacement := getattr(family, "replacement", None):
+            description += f" Use `{replacement}`."
+        series = f"{name}{{{','.join(labels)}}}" if labels else name
+        tables.setdefault(kind, []).append((f"`{series}`", description))
+    return "\n\n".join(
+        format_table((kind.capitalize(), "Description"), rows) for kind, rows in tables.items()
     )
-
-
-def format_deprecated() -> str:
-    """Return the table of deprecated metrics with their replacements."""
-    rows = [(*_make_row(one), f"`{one.replacement}`") for one in NODE_FAMILIES if one.replacement]
-    return format_table((*_COLUMNS, "Replacement"), rows)
-
-
-def _make_row(family: Any) -> tuple[str, ...]:
-    # Node and operator declarations are different tuples that begin with the same four fields.
-    kind, name, description, labels, *_ = family
-    return f"`{name}`", kind, ", ".join(f"`{label}`" for label in labels), description
 
 
 def format_bootstrap() -> str:
@@ -45,24 +40,18 @@ def format_bootstrap() -> str:
 
 
 def format_alerts() -> str:
-    """Return a Markdown table of all alerts, each linked to its runbook."""
-    rows = []
+    """Return a Markdown table of the alerts by severity, each linked to its runbook."""
+    links: dict[str, list[str]] = {}
     for alert in ALERTS:
-        rule = alert.render(PLAIN)
-        rows.append(
-            (
-                f"[{alert.name}](runbooks/{alert.name}.md)",
-                alert.severity,
-                rule["for"],
-                alert.meaning,
-            )
-        )
-    return format_table(("Alert", "Severity", "For", "Condition"), rows)
+        link = f"[{alert.name}](runbooks/{alert.name}.md) ({alert.after})"
+        links.setdefault(alert.severity, []).append(link)
+    rows = [(severity, ", ".join(alerts)) for severity, alerts in links.items()]
+    return format_table(("Severity", "Alerts"), rows)
 
 
 TABLES: Final[Mapping[str, Callable[[], str]]] = {
     "node": lambda: format_metrics(one for one in NODE_FAMILIES if not one.replacement),
-    "deprecated": format_deprecated,
+    "deprecated": lambda: format_metrics(one for one in NODE_FAMILIES if one.replacement),
     "bootstrap": format_bootstrap,
     "operator": lambda: format_metrics(OPERATOR_FAMILIES),
     "pusher": lambda: format_metrics(PUSHER_FAMILIES),

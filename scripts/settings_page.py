@@ -23,13 +23,25 @@ from gossip_price.network.sources import Source
 from gossip_price.network.spec_parts import NetworkSpec
 from gossip_price.settings import CONFIG_FILE, HostPort, Settings
 
+_REQUIRED: Final = "**required**"
+#: Variables that mean the same as a field of the spec, which has the description.
+_SPEC_FIELDS: Final = {
+    "GP_MINSOURCES": "price.minSources",
+    "GP_WEIGHTS": "price.weights",
+    "GP_STREAMS": "price.streams",
+    "GP_COMPACT_AFTER": "history.compactAfter",
+    "GP_RETENTION": "history.retention",
+    "GP_ACCESS": "access.mode",
+}
+
 
 def format_settings_table() -> str:
     """Return the table of GP_* settings."""
-    rows = [
-        (f"`{field.alias}`", _format_default(field, field.get_default()), field.description or "")
-        for field in Settings.model_fields.values()
-    ]
+    rows = []
+    for field in Settings.model_fields.values():
+        same = _SPEC_FIELDS.get(field.alias or "")
+        meaning = f"See `{same}`." if same else field.description or ""
+        rows.append((f"`{field.alias}`", _format_default(field, field.get_default()), meaning))
     rows.append(
         (
             f"`{CONFIG_FILE}`",
@@ -40,9 +52,23 @@ def format_settings_table() -> str:
     return format_table(("name", "default", "meaning"), rows)
 
 
-def format_spec_table() -> str:
-    """Return the table of the fields under a PriceNetwork's `spec`."""
-    return format_table(("field", "default", "meaning"), _list_fields(NetworkSpec, ""))
+def format_spec_tables() -> str:
+    """Return the fields under a PriceNetwork's `spec`. Those that recur get a second table."""
+    parents: dict[tuple[str, str], list[str]] = {}
+    for path, default, description in _list_fields(NetworkSpec, ""):
+        parent, _, name = path.rpartition(".")
+        suffix = {"none": "", _REQUIRED: " **Required.**"}.get(default, f" Default: {default}.")
+        parents.setdefault((name, description + suffix), []).append(parent)
+    single, shared = [], []
+    for (name, meaning), under in parents.items():
+        if len(under) == 1:
+            single.append((f"`{under[0]}.{name}`" if under[0] else f"`{name}`", meaning))
+        else:
+            shared.append((f"`{name}`", ", ".join(f"`{one}`" for one in under), meaning))
+    return (
+        f"{format_table(('field', 'meaning'), single)}\n\n### Shared fields\n\n"
+        f"{format_table(('field', 'under', 'meaning'), shared)}"
+    )
 
 
 def _list_fields(
@@ -57,7 +83,7 @@ def _list_fields(
         if inner is not None and get_origin(field.annotation) is None:
             yield from _list_fields(inner, field_path + ".", part)
             continue
-        yield f"`{field_path}`", _format_default(field, default), field.description or ""
+        yield field_path, _format_default(field, default), field.description or ""
         if inner is not None:
             listed = get_origin(field.annotation) is tuple
             yield from _list_fields(inner, field_path + ("[]." if listed else "."), part)
@@ -74,8 +100,8 @@ def _find_model(annotation: Any) -> type[BaseModel] | None:
 
 def _format_default(field: FieldInfo, default: Any) -> str:
     if field.is_required():
-        return "**required**"
-    if default is PydanticUndefined or default is None or default == ():
+        return _REQUIRED
+    if default is PydanticUndefined or default in (None, (), {}):
         return "none"
     if isinstance(default, tuple) and not isinstance(default, HostPort):
         return ", ".join(_format_value(item) for item in default)
@@ -110,7 +136,7 @@ def format_table(head: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:
 
 TABLES: Final[dict[str, Callable[[], str]]] = {
     "settings": format_settings_table,
-    "spec": format_spec_table,
+    "spec": format_spec_tables,
 }
 
 

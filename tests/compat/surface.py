@@ -141,8 +141,14 @@ def _describe_variables(root: Path) -> Iterator[str]:
 
 def _describe_metrics(page: str) -> Iterator[str]:
     """Read the generated tables: a scrape lacks the labels of series that have no sample yet."""
-    row = re.compile(r"^\| `(gossip_price_\w+)` \| (\w+) \|(.*?)\|", re.MULTILINE)
-    for name, kind, labels in row.findall(page):
+    # Releases have columns for the type and the labels. The current page has a table per type.
+    rows = re.findall(r"^\| `(gossip_price_\w+)` \| (\w+) \|(.*?)\|", page, re.MULTILINE)
+    for kind, table in re.findall(
+        r"^\| (\w+) \| Description \|\n((?:\|.*\n)+)", page, re.MULTILINE
+    ):
+        for name, labels in re.findall(r"^\| `(\w+)(.*?)`", table, re.MULTILINE):
+            rows.append((name, kind.lower(), labels))
+    for name, kind, labels in rows:
         yield f"metric {name} has type {kind}"
         yield from (f"metric {name} has label {label}" for label in re.findall(r"\w+", labels))
 

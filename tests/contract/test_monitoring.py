@@ -165,6 +165,11 @@ def test_runbook_queries_select_one_network(alert: str, exported: Mapping[str, s
             assert "[placeholders](README.md)" in page
 
 
+def test_runbooks_state_the_conditions_of_their_alerts() -> None:
+    for alert in ALERTS:
+        assert alert.meaning in " ".join((RUNBOOKS / f"{alert.name}.md").read_text().split())
+
+
 def test_rule_files_link_to_the_given_runbooks(tmp_path: Path) -> None:
     write_rule_files([str(tmp_path / "new"), "--runbooks", "https://docs.example/pages/"])
     texts = "".join(path.read_text() for path in (tmp_path / "new").glob("rules-*.yaml"))

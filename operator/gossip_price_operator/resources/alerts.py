@@ -109,7 +109,7 @@ class Scope:
 class Alert:
     """An alert rule that is independent of a Scope.
 
-    `meaning` describes the condition in the generated docs, and `after` is the rule's `for`
+    `meaning` states the condition, as the runbook must too, and `after` is the rule's `for`
     duration. In `expr`, `$m` is replaced by the scope's label matchers, `$free` by its
     `database_free`, and `$by`, `$node_id` and `$own` by those fields. In `summary` and
     `description`, `$node` is replaced by the node's name.

@@ -73,7 +73,10 @@ def test_every_list_and_string_has_a_size_limit() -> None:
 def test_configuration_page_lists_every_schema_field() -> None:
     page = (ROOT / "docs" / "configuration.md").read_text()
     table = page.partition("<!-- begin spec -->")[2].partition("<!-- end spec -->")[0]
-    listed = set(re.findall(r"^\| `([^`]+)` \|", table, re.MULTILINE))
+    single, _, shared = table.partition("### Shared fields")
+    listed = set(re.findall(r"^\| `([^`]+)` \|", single, re.MULTILINE))
+    for name, parents in re.findall(r"^\| `(\w+)` \| (.*?) \|", shared, re.MULTILINE):
+        listed |= {f"{parent}.{name}" for parent in parents.split("`")[1::2]}
     leaves = {
         path.removesuffix("[]")
         for path, schema in walk(make_spec_schema())

@@ -1,4 +1,4 @@
-"""Collect the body of an HTTP response within a size limit.
+"""Read an HTTP response: its body within a size limit, its dates, or why it failed.
 
 httpx inflates each chunk in full, once for every encoding that the response lists. A kilobyte that
 was compressed twice can expand to a gigabyte, so bodies are read raw and decompressed here.
@@ -6,15 +6,28 @@ was compressed twice can expand to a gigabyte, so bodies are read raw and decomp
 
 from __future__ import annotations
 
+import asyncio
+import re
 import zlib
+from datetime import UTC, datetime
+from email.utils import parsedate_to_datetime
+from math import ceil
 from typing import Final
 
 import httpx
 
+from gossip_price import __version__
 from gossip_price.user_files import format_size
 
+USER_AGENT: Final = f"gossip-price/{__version__}"
 #: Request headers that replace httpx's offer of every encoding that is installed.
 ACCEPT_ENCODING: Final = {"accept-encoding": "gzip"}
+#: A server may close an idle connection just as it is reused, so these errors get one more attempt.
+DISCONNECTS: Final = (httpx.RemoteProtocolError, httpx.ReadError, httpx.WriteError)
+#: Retry-After delays are capped at one day.
+_RETRY_AFTER_S_MAX: Final = 86_400
+#: Header values in seconds are truncated to this many digits, which is still effectively forever.
+DIGITS_MAX: Final = 12
 
 
 class BodyError(Exception):
@@ -56,9 +69,39 @@ class Body:
         return bytes(self._content)
 
 
-def read_body(response: httpx.Response, limit: int) -> bytes:
+async def read_body(response: httpx.Response, limit: int) -> bytes:
     """Return the body of a streamed response. Raises BodyError and httpx's errors."""
     body = Body(response, limit)
-    for chunk in response.iter_raw():
+    async for chunk in response.aiter_raw():
         body.add(chunk)
+        await asyncio.sleep(0)  # buffered chunks would otherwise keep other requests waiting
     return body.finish()
+
+
+def find_cause(error: BaseException) -> BaseException:
+    """Return the socket or TLS error behind one of httpx's errors, or else that error."""
+    cause = error.__cause__
+    while cause is not None:
+        if isinstance(cause, OSError) and cause.errno:
+            error = cause
+        cause = cause.__cause__ or cause.__context__
+    return error
+
+
+def read_date(text: str) -> datetime | None:
+    """Parse an HTTP date, or return None if it is invalid. A date without a zone is UTC."""
+    try:
+        moment = parsedate_to_datetime(text)
+    except (ValueError, TypeError, OverflowError):
+        return None
+    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
+
+
+def parse_retry_after_s(header: str) -> int:
+    """Convert a Retry-After value (seconds or a date) to seconds from now, or 0 if invalid."""
+    header, retry_after_s = header.strip(), 0.0
+    if re.fullmatch(r"[0-9]+(\.[0-9]*)?", header):
+        retry_after_s = float(header[:DIGITS_MAX])
+    elif (until := read_date(header)) is not None:
+        retry_after_s = (until - datetime.now(UTC)).total_seconds()
+    return min(max(0, ceil(retry_after_s)), _RETRY_AFTER_S_MAX)

@@ -13,6 +13,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from gossip_price.adapters.node_api import parse_url
 from gossip_price.adapters.signer.remote import SignerSetupError, check_address
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.shared_options import add_pairs_option, add_scheme
@@ -20,7 +21,7 @@ from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_sig
 from gossip_price.cli.status import DEFAULT_URL
 from gossip_price.evm.due import LARGE_MOVE_BP, UpdatePolicy
 from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
-from gossip_price.evm.provider import BoundedProvider, check_url
+from gossip_price.evm.provider import BoundedProvider
 from gossip_price.evm.push_loop import PushLoop
 from gossip_price.evm.push_server import serve_status
 from gossip_price.evm.push_status import ProblemError
@@ -284,7 +285,7 @@ def check_nodes(nodes: list[str]) -> None:
     """Raise ValueError, without quoting it, if a value of --url is not an HTTP URL."""
     for node in nodes:
         try:
-            check_url(node)
+            parse_url(node)
         except ValueError as error:
             raise ValueError(f"--url: {error}") from None
 

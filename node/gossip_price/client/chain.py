@@ -9,7 +9,8 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.adapters.node_api import NodeError
+from gossip_price.client.errors import ClientError
 from gossip_price.client.lists import parse_list, read_integer
 from gossip_price.core.epoch_book import EpochBook, find_conflict
 from gossip_price.core.handovers import HANDOVER_TYPE

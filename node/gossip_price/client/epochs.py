@@ -13,8 +13,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from gossip_price.adapters.node_api import NodeError
 from gossip_price.client.chain import TrustedChain
-from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.client.errors import ClientError
 from gossip_price.client.node import GRACE_S, Node, summarize
 from gossip_price.client.state import StateFile
 from gossip_price.core.epoch_book import EpochBook

@@ -17,11 +17,3 @@ class ClientError(UnprovenError):
         self.causes = dict(causes or {})
         lines = (f"\n  {name}: {cause}" for name, cause in self.causes.items())
         super().__init__(reason, detail + "".join(lines))
-
-
-class NodeError(UnprovenError):
-    """A node gave no usable response. `status` is the HTTP status, if that was the cause."""
-
-    def __init__(self, detail: str, status: int | None = None) -> None:
-        super().__init__("unavailable", detail)
-        self.status = status

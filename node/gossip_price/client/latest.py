@@ -7,7 +7,8 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
-from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.adapters.node_api import NodeError
+from gossip_price.client.errors import ClientError
 from gossip_price.client.node import GRACE_S, Node, summarize
 from gossip_price.client.prices import CurrentPrice, PriceChecker, list_prices, prove, read_price
 from gossip_price.verifier import UnprovenError

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from typing import Any, Final, NoReturn
 
-from gossip_price.client.errors import NodeError
+from gossip_price.adapters.node_api import NodeError
 
 #: Parsing many tiny values takes far more time and memory than their size suggests.
 _CONTAINERS_MAX: Final = 500_000

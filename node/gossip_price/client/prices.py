@@ -13,9 +13,10 @@ from typing import Annotated, Any, Final, NamedTuple
 
 import msgspec
 
+from gossip_price.adapters.node_api import NodeError
 from gossip_price.client.chain import Signatures, format_hash
 from gossip_price.client.epochs import EpochTracker
-from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.client.errors import ClientError
 from gossip_price.client.lists import parse_list
 from gossip_price.core.band_proof import Band, GivenBand, verify_band
 from gossip_price.core.epoch_book import EpochBook

@@ -10,7 +10,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import aclosing, suppress
 from typing import Final
 
-from gossip_price.client.errors import ClientError, NodeError
+from gossip_price.adapters.node_api import NodeError
+from gossip_price.client.errors import ClientError
 from gossip_price.client.node import GRACE_S, Node, summarize
 from gossip_price.client.prices import (
     CurrentPrice,

@@ -1,26 +1,22 @@
-"""Requests to one node's HTTP API. Nothing that they return is verified here."""
+"""What the pusher requests from one node. Nothing that it returns is verified here."""
 
 from __future__ import annotations
 
-import asyncio
-import re
 from collections import deque
-from collections.abc import AsyncGenerator, Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from contextlib import aclosing
+from functools import partial
 from typing import Final
 
 import httpx
 import msgspec
 
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch
-from gossip_price.adapters.sources.response import SourceError
+from gossip_price.adapters.node_api import NodeApi, NodeDisconnectError, NodeError
 from gossip_price.evm.lineage import NodeEpochs
-from gossip_price.evm.provider import DISCONNECTS
 from gossip_price.formats.price_json import read_epochs
-from gossip_price.network.redaction import redact_url
 
 _TIMEOUT_S: Final = 10.0
-#: A stream sends a keepalive every 15 s.
-_SILENCE_MAX_S: Final = 45.0
+_BYTES_MAX: Final = 4 << 20
 #: An older release serves at most this many pairs per request.
 PAIRS_MAX: Final = 100
 #: Limits on the extra requests per refresh that isolate failing pairs, and that retry them.
@@ -28,9 +24,8 @@ _SEARCHES_MAX: Final = 32
 _RETRIES_MAX: Final = 2
 #: How often a node without proven prices is asked for them again, in case it was upgraded.
 _PROBE_S: Final = 300
-_ERROR_LENGTH_MAX: Final = 200
 #: Errors of a node that is down or sends junk.
-NODE_ERRORS: Final = (SourceError, httpx.HTTPError, OSError, ValueError, RecursionError)
+NODE_ERRORS: Final = (NodeError, ValueError, RecursionError)
 
 Accept = Callable[[Sequence[msgspec.Raw]], None]
 
@@ -47,9 +42,8 @@ class NodeSource:
     """
 
     def __init__(self, url: str, client: httpx.AsyncClient, mono_s: Callable[[], float]) -> None:
-        self._url, self._client, self._mono_s = url.rstrip("/"), client, mono_s
-        parsed = httpx.URL(url)
-        self.name = f"{parsed.scheme}://{parsed.netloc.decode()}"
+        self._api = NodeApi(url, partial(client.send, stream=True), _TIMEOUT_S, _BYTES_MAX)
+        self.name, self._mono_s = self._api.origin, mono_s
         self.epochs: NodeEpochs | None = None
         self.epochs_error: str | None = None
         self.prices_error: str | None = None
@@ -67,7 +61,7 @@ class NodeSource:
         """Fetch the node's epochs. After a failure, the previous ones are kept."""
         self.retry_after_s = 0
         try:
-            body = await self._get("epochs")
+            body = await self._get("epochs", {})
             if body != self._epochs_body or self.epochs is None:
                 self.epochs, self._epochs_body = NodeEpochs(read_epochs(body)), body
             self.epochs_error = ""
@@ -84,25 +78,14 @@ class NodeSource:
 
     async def stream(self, pairs: Sequence[str]) -> AsyncGenerator[Sequence[msgspec.Raw], None]:
         """Yield the prices of each event in the node's stream. Raises one of NODE_ERRORS."""
-        url = f"{self._url}/api/v1/prices/stream?pair={','.join(pairs)}&brief=true"
-        headers = {"accept": "text/event-stream", "accept-encoding": "identity"}
-        async with self._client.stream("GET", url, headers=headers, timeout=_SILENCE_MAX_S) as body:
-            body.raise_for_status()
-            pending = b""
-            async for chunk in body.aiter_raw():
-                *lines, pending = (pending + chunk).split(b"\n")
-                if len(pending) > BODY_BYTES_MAX:
-                    raise ValueError(f"an event exceeds {BODY_BYTES_MAX} bytes")
-                for line in lines:
-                    if line.startswith(b"data:"):
-                        yield _read_prices(line[5:])
-                await asyncio.sleep(0.01)  # limits the time that a flood can take
+        async with aclosing(self._api.stream_prices(pairs)) as events:
+            async for event in events:
+                yield _read_prices(event)
 
     def explain(self, error: Exception) -> str:
         """Describe a failure without credentials from the node's URL."""
-        self.retry_after_s = error.retry_after_s if isinstance(error, SourceError) else 0
-        message = ascii(str(error)[: 10 * _ERROR_LENGTH_MAX])[1:-1].replace("\\'", "'")
-        return redact_url(message, self._url)[:_ERROR_LENGTH_MAX] or type(error).__name__
+        self.retry_after_s = error.retry_after_s if isinstance(error, NodeError) else 0
+        return self._api.describe(error)
 
     async def _fetch_all(self, pairs: Sequence[str], accept: Accept) -> None:
         wanted = set(pairs)
@@ -131,36 +114,35 @@ class NodeSource:
 
     async def _fetch(self, pairs: Sequence[str], accept: Accept) -> bool:
         """Fetch some pairs' prices. Return False if one pair may have failed the request."""
-        path = f"prices/latest?pair={','.join(pairs)}"
+        query = {"pair": ",".join(pairs)}
         is_probe = self._mono_s() >= self._settled_until
         if is_probe:
-            status = await self._try(f"{path}&state=proven&brief=true", accept, (400, 404))
+            proven = query | {"state": "proven", "brief": "true"}
+            status = await self._try(proven, accept, (400, 404))
             if status != 400:
                 return True  # 404 means that none of the pairs has a price
         # The 400 came from an unknown pair, or from a node that has only settled prices.
-        status = await self._try(path, accept, (400, 404, 500, 503))
+        status = await self._try(query, accept, (400, 404, 500, 503))
         if is_probe and status != 400:
             self._settled_until = self._mono_s() + _PROBE_S
         return status == 200
 
-    async def _try(self, path: str, accept: Accept, expected: Sequence[int]) -> int:
+    async def _try(self, query: Mapping[str, str], accept: Accept, expected: Sequence[int]) -> int:
         """Request prices and return the HTTP status, which must be 200 or `expected`."""
         try:
-            accept(_read_prices(await self._get(path)))
-        except SourceError as error:
-            if (status := _get_status(error)) not in expected:
+            accept(_read_prices(await self._get("prices/latest", query)))
+        except NodeError as error:
+            if error.status is None or error.status not in expected:
                 raise
-            return status
+            return error.status
         return 200
 
-    async def _get(self, path: str) -> bytes:
-        url = f"{self._url}/api/v1/{path}"
+    async def _get(self, path: str, query: Mapping[str, str]) -> bytes:
         try:
-            return (await fetch(self._client, url, _TIMEOUT_S)).body
-        except SourceError as error:
-            if not isinstance(error.__cause__, DISCONNECTS):
-                raise
-        return (await fetch(self._client, url, _TIMEOUT_S)).body
+            body, _ = await self._api.request(path, query)
+        except NodeDisconnectError:
+            body, _ = await self._api.request(path, query)
+        return body
 
 
 def _read_prices(body: bytes) -> Sequence[msgspec.Raw]:
@@ -168,8 +150,3 @@ def _read_prices(body: bytes) -> Sequence[msgspec.Raw]:
         return msgspec.json.decode(body, type=_Prices).prices[:PAIRS_MAX]
     except msgspec.MsgspecError as error:
         raise ValueError(str(error)) from None
-
-
-def _get_status(error: SourceError) -> int:
-    found = re.match(r"status ([0-9]{3})", error.detail)
-    return int(found[1]) if found else 0

@@ -11,32 +11,26 @@ from typing import Any, Final
 import httpx
 import msgspec
 
-from gossip_price.adapters.http_body import ACCEPT_ENCODING, Body, BodyError
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, USER_AGENT, explain_status
+from gossip_price.adapters.http_body import (
+    ACCEPT_ENCODING,
+    DISCONNECTS,
+    USER_AGENT,
+    Body,
+    BodyError,
+)
+from gossip_price.adapters.node_api import parse_url
+from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, explain_status
 from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.network.redaction import redact_url
 
 _TIMEOUT_S: Final = 10
-#: A server may close an idle connection just as it is reused, so these errors get one more attempt.
-DISCONNECTS: Final = (httpx.RemoteProtocolError, httpx.ReadError, httpx.WriteError)
-
-
-def check_url(url: str) -> None:
-    """Raise ValueError, without quoting `url`, unless it is an HTTP URL."""
-    try:
-        parsed = httpx.URL(url)
-        is_valid = parsed.scheme in ("http", "https") and parsed.host and (parsed.port or 1) < 2**16
-    except (httpx.InvalidURL, ValueError):
-        is_valid = False
-    if not is_valid:
-        raise ValueError("expected one URL that starts with http:// or https://")
 
 
 class BoundedProvider:
     """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid."""
 
     def __init__(self, url: str) -> None:
-        check_url(url)
+        parse_url(url)
         self.url, self._ids = url, itertools.count()
         try:
             bundle = os.environ.get("REQUESTS_CA_BUNDLE")

@@ -340,8 +340,8 @@ def test_strips_terminal_escapes_from_untrusted_text(
 @pytest.mark.parametrize(
     ("code", "body", "words"),
     [
-        (404, b"{}", "HTTP 404"),
-        (429, b"{}", "HTTP 429"),
+        (404, b"{}", "status 404"),
+        (429, b"{}", "status 429"),
         (200, b"<html>", "did not return a valid gossip-price response"),
         (200, b"{}", "did not return a valid gossip-price response"),
         (200, b"[" * 100_000, "did not return a valid gossip-price response"),

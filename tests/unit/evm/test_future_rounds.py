@@ -97,7 +97,8 @@ async def test_open_stream_continues_with_earlier_rounds(make_world) -> None:
         for ahead_s, dollars in ((HOURS_8, 1), (0, 3000)):
             world.ahead_s = ahead_s
             world.prove(dollars)
-            yield f"data: {json.dumps({'prices': [world.prices[PAIR]]})}\n\n".encode()
+            data = json.dumps({"prices": [world.prices[PAIR]]})
+            yield f"event: prices\ndata: {data}\n\n".encode()
         await asyncio.Event().wait()
 
     def respond(request: httpx.Request) -> httpx.Response:

@@ -11,27 +11,29 @@ import ssl
 from collections.abc import Mapping
 from contextlib import aclosing, suppress
 from datetime import UTC, datetime
-from email.utils import parsedate_to_datetime
 from functools import lru_cache
 from http.cookiejar import CookieJar, DefaultCookiePolicy
-from math import ceil
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import httpx
 
-from gossip_price import __version__
-from gossip_price.adapters.http_body import ACCEPT_ENCODING, Body, BodyError, BodyTooLargeError
+from gossip_price.adapters.http_body import (
+    ACCEPT_ENCODING,
+    DIGITS_MAX,
+    USER_AGENT,
+    BodyError,
+    BodyTooLargeError,
+    find_cause,
+    parse_retry_after_s,
+    read_body,
+    read_date,
+)
 from gossip_price.adapters.sources.response import SourceError, show
 from gossip_price.authorities import load_authorities
 
-USER_AGENT: Final = f"gossip-price/{__version__}"
 #: The largest expected response, all markets of one exchange, is about 1.5 MB.
 BODY_BYTES_MAX: Final = 4 * 1024 * 1024
-#: Retry-After delays are capped at one day.
-_RETRY_AFTER_S_MAX: Final = 86_400
-#: Header values in seconds are truncated to this many digits, which is still effectively forever.
-_DIGITS_MAX: Final = 12
 #: Every round requests the same URLs.
 _parse_url: Final = lru_cache(maxsize=64)(httpx.URL)
 
@@ -153,13 +155,8 @@ async def fetch(
 
 def _explain(error: httpx.TransportError) -> str:
     """Describe a transport error by its underlying socket or TLS error, without the URL."""
-    message = str(error)
-    cause = error.__cause__
-    while cause is not None:
-        # Unlike httpx's message, the OS error names the address, which may be the proxy's.
-        if isinstance(cause, OSError) and cause.errno:
-            message = str(cause)
-        cause = cause.__cause__ or cause.__context__
+    # Unlike httpx's message, the OS error names the address, which may be the proxy's.
+    message = str(find_cause(error))
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 
@@ -172,7 +169,7 @@ def explain_status(status: int, body: bytes, retry_after: str) -> SourceError:
     # Group statuses by class to keep metric cardinality low. The detail has the exact code.
     reason = "http_429" if status in (418, 429) else f"http_{status // 100}xx"
     detail = f"status {status}" + (f": {show(body)}" if body else "")
-    retry_after_s = _parse_retry_after_s(retry_after.strip())
+    retry_after_s = parse_retry_after_s(retry_after)
     return SourceError(reason, detail, retry_after_s=retry_after_s, status=status)
 
 
@@ -182,36 +179,14 @@ def _read_age_s(response: httpx.Response) -> int:
     See RFC 9111, section 4.2.3.
     """
     age_header = re.match(r"\s*([0-9]+)", response.headers.get("age", ""))
-    dated = _read_date(response.headers.get("date", ""))
+    dated = read_date(response.headers.get("date", ""))
     apparent_s = 0.0 if dated is None else (datetime.now(UTC) - dated).total_seconds()
-    return max(int(age_header[1][:_DIGITS_MAX]) if age_header else 0, int(apparent_s))
-
-
-def _read_date(text: str) -> datetime | None:
-    """Parse an HTTP date, or return None if it is invalid. A date without a zone is UTC."""
-    try:
-        moment = parsedate_to_datetime(text)
-    except (ValueError, TypeError, OverflowError):
-        return None
-    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)
-
-
-def _parse_retry_after_s(header: str) -> int:
-    """Convert a Retry-After value (seconds or a date) to seconds from now, or 0 if invalid."""
-    retry_after_s = 0.0
-    if re.fullmatch(r"[0-9]+(\.[0-9]*)?", header):
-        retry_after_s = float(header[:_DIGITS_MAX])
-    elif (until := _read_date(header)) is not None:
-        retry_after_s = (until - datetime.now(UTC)).total_seconds()
-    return min(max(0, ceil(retry_after_s)), _RETRY_AFTER_S_MAX)
+    return max(int(age_header[1][:DIGITS_MAX]) if age_header else 0, int(apparent_s))
 
 
 async def _read_body(response: httpx.Response) -> bytes:
     try:
-        body = Body(response, BODY_BYTES_MAX)
-        async for chunk in response.aiter_raw():
-            body.add(chunk)
-        return body.finish()
+        return await read_body(response, BODY_BYTES_MAX)
     except BodyError as error:
         reason = "too_large" if isinstance(error, BodyTooLargeError) else "encoding"
         raise SourceError(reason, str(error)) from None

@@ -20,8 +20,9 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidProxy, InvalidStatus, InvalidURI, WebSocketException
 from websockets.protocol import Event
 
+from gossip_price.adapters.http_body import USER_AGENT
 from gossip_price.adapters.sources.credentials import hide_keys
-from gossip_price.adapters.sources.fetch import USER_AGENT, explain_status
+from gossip_price.adapters.sources.fetch import explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, show
 from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.sources import Reading, Source, Stream

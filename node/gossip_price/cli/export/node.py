@@ -5,19 +5,18 @@ from __future__ import annotations
 import heapq
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from typing import Any, Final
 
-import httpx
 import msgspec
 
-from gossip_price.adapters.http_body import ACCEPT_ENCODING, BodyError, read_body
-from gossip_price.cli.shared_options import add_scheme
+from gossip_price.adapters.node_api import NodeError
+from gossip_price.cli.node_requests import BlockingNode
 from gossip_price.cli.verify.result import Failure, UncheckableError, make_printable
 from gossip_price.cli.verify.stored import Selection, Stored
 from gossip_price.cli.verify.trust import Trust, require_trust
 from gossip_price.formats import rfc3339
-from gossip_price.formats.json_values import decode_json, get_field
+from gossip_price.formats.json_values import decode_json
 from gossip_price.formats.price_json import read_epochs, read_price
 from gossip_price.legacy.trust import Epochs
 from gossip_price.user_files import JSON_BYTES_MAX
@@ -42,18 +41,20 @@ class _Page(msgspec.Struct):
 @contextmanager
 def open_node(url: str, trust: Trust) -> Iterator[NodeReader]:
     """Read a node's epochs. Raises UncheckableError."""
-    # Ignore proxy settings, because the node is usually local or behind a port-forward.
-    with httpx.Client(headers=ACCEPT_ENCODING, timeout=TIMEOUT_S, trust_env=False) as client:
-        yield NodeReader(client, add_scheme(url).rstrip("/"), trust)
+    headers = {"prefer": "include-future, include-edges"}  # every row of the database
+    try:
+        node = BlockingNode(url, TIMEOUT_S, JSON_BYTES_MAX, headers)
+    except ValueError as error:
+        raise UncheckableError(str(error)) from None
+    with closing(node):
+        yield NodeReader(node, trust)
 
 
 class NodeReader:
     """One node's unverified prices. Its methods raise UncheckableError if the node fails."""
 
-    def __init__(self, client: httpx.Client, base: str, trust: Trust) -> None:
-        client.headers["Prefer"] = "include-future, include-edges"  # every row of the database
-        self._client, self._base = client, base
-        self.place = base.rpartition("@")[2]  # without credentials
+    def __init__(self, node: BlockingNode, trust: Trust) -> None:
+        self._node, self.place = node, node.origin
         with self._parsing():
             self.epochs: Epochs = dict(read_epochs(self._get("epochs", {})).items())
         self.book = trust.open_book(self.epochs)
@@ -108,31 +109,15 @@ class NodeReader:
 
     def _get(self, route: str, query: dict[str, Any]) -> bytes:
         query = {name: value for name, value in query.items() if value is not None}
-        for attempt in range(1, ATTEMPTS + 1):
-            response, body = self._request(f"{self._base}/api/v1/{route}", query)
-            if response.status_code == httpx.codes.OK:
-                return body
-            if response.status_code not in (429, 503) or attempt == ATTEMPTS:
-                break
-            wait = response.headers.get("Retry-After", "")[:9]
-            time.sleep(min(int(wait) if wait.isdecimal() else attempt, _RETRY_MAX_S))
-        try:
-            detail = make_printable(get_field(decode_json(body), "detail"))[:400]
-        except ValueError:
-            detail = "no details"
-        is_busy = response.status_code in (429, 503)
-        fix = _USE_DATABASE if is_busy else "set --url to the HTTP address of a member"
-        raise UncheckableError(f"{self.place}: status {response.status_code} ({detail}); {fix}")
-
-    def _request(self, url: str, query: dict[str, Any]) -> tuple[httpx.Response, bytes]:
-        try:
-            with self._client.stream("GET", url, params=query) as response:
-                return response, read_body(response, JSON_BYTES_MAX)
-        except (BodyError, httpx.HTTPError, httpx.InvalidURL, ValueError) as error:
-            raise UncheckableError(
-                f"{self.place}: {make_printable(error) or type(error).__name__}; check that --url"
-                " is the HTTP address of a running node, such as http://127.0.0.1:8081"
-            ) from error
+        attempt = 0
+        while True:
+            attempt += 1
+            try:
+                return self._node.get(route, query)
+            except NodeError as error:
+                if error.status not in (429, 503) or attempt == ATTEMPTS:
+                    raise UncheckableError(self._node.explain(error, _USE_DATABASE)) from None
+                time.sleep(min(error.retry_after_s or attempt, _RETRY_MAX_S))
 
     @contextmanager
     def _parsing(self) -> Iterator[None]:
@@ -141,7 +126,7 @@ class NodeReader:
         except (ValueError, msgspec.ValidationError) as error:
             raise UncheckableError(
                 f"{self.place} did not return a valid gossip-price response:"
-                f" {make_printable(error)[:400]}"
+                f" {self._node.describe(error)}"
             ) from error
 
 

@@ -6,27 +6,22 @@ some.
 
 from __future__ import annotations
 
-import re
+from contextlib import closing
 from datetime import datetime
 from typing import Any, Final
-from urllib.parse import urlencode
 
-import httpx
 import msgspec
 
-from gossip_price.adapters.http_body import ACCEPT_ENCODING, BodyError, read_body
-from gossip_price.cli.shared_options import add_scheme
+from gossip_price.adapters.node_api import NodeError
+from gossip_price.cli.node_requests import BlockingNode
 from gossip_price.network.status_response import Status, make_status_decoder
 
 #: Maximum response size. A network of 256 members produces about 1 MB.
 RESPONSE_BYTES_MAX: Final = 4 << 20
 TIMEOUT_S: Final = 5.0
-#: Matches the `[Errno N]` prefix of OS errors, which is removed from messages.
-_ERRNO: Final = re.compile(r"\[Errno -?[0-9]+\] ")
 #: The current round, which may still be collecting observations, and two finished ones.
 _ROUNDS: Final = 3
 _MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
-_PATHS: Final = ("/api/v1/network", "/api/v1/status")
 _STATUS_DECODER: Final = make_status_decoder(
     (
         "prices.pair",
@@ -196,52 +191,37 @@ def fetch_overview(url: str) -> Overview:
 
     The scheme defaults to http://, and a path is kept as a prefix. Raises UnreachableError.
     """
-    base = add_scheme(url.rstrip("/"))
-    # Ignore proxy settings, because the node is usually local or behind a port-forward.
-    with httpx.Client(headers=ACCEPT_ENCODING, timeout=TIMEOUT_S, trust_env=False) as client:
-        overview = _decode(base, *(_get(client, base + path) for path in _PATHS))
-        return msgspec.structs.replace(overview, rounds=_fetch_rounds(client, overview))
+    try:
+        node = BlockingNode(url, TIMEOUT_S, RESPONSE_BYTES_MAX)
+    except ValueError as error:
+        raise UnreachableError(str(error)) from None
+    with closing(node):
+        try:
+            overview = _decode(node, node.get("network"), node.get("status"))
+        except NodeError as error:
+            raise UnreachableError(node.explain(error)) from None
+        return msgspec.structs.replace(overview, rounds=_fetch_rounds(node, overview))
 
 
-def _decode(base: str, network: bytes, status: bytes) -> Overview:
+def _decode(node: BlockingNode, network: bytes, status: bytes) -> Overview:
     try:
         return Overview(
-            base,
+            node.origin,
             msgspec.json.decode(network, type=Network),
             _STATUS_DECODER.decode(status),
             {"network": msgspec.json.decode(network), "status": msgspec.json.decode(status)},
         )
     except _MALFORMED as error:
         raise UnreachableError(
-            f"{base} did not return a valid gossip-price response: {error}"
+            f"{node.origin} did not return a valid gossip-price response: {node.describe(error)}"
         ) from error
 
 
-def _fetch_rounds(client: httpx.Client, overview: Overview) -> tuple[Round, ...]:
+def _fetch_rounds(node: BlockingNode, overview: Overview) -> tuple[Round, ...]:
     priced = {price.pair: price.round for price in overview.status.prices}
     pair = min(overview.network.pairs, key=lambda pair: priced.get(pair, 0), default="")
-    url = f"{overview.url}/api/v1/rounds?{urlencode({'pair': pair, 'limit': _ROUNDS})}"
     try:
-        return msgspec.json.decode(_get(client, url), type=_Rounds).rounds
-    except (UnreachableError, *_MALFORMED):
+        body = node.get("rounds", {"pair": pair, "limit": str(_ROUNDS)})
+        return msgspec.json.decode(body, type=_Rounds).rounds
+    except (NodeError, *_MALFORMED):
         return ()  # They only explain a missing price, and a bootstrap node has none.
-
-
-def _get(client: httpx.Client, url: str) -> bytes:
-    try:
-        if any(letter.isspace() for letter in url):
-            raise ValueError("the URL contains whitespace")
-        with client.stream("GET", url) as response:
-            data = read_body(response, RESPONSE_BYTES_MAX)
-    except (BodyError, httpx.InvalidURL, httpx.UnsupportedProtocol, ValueError) as error:
-        raise UnreachableError(
-            f"{url}: {error}; set --url to a node's HTTP address, such as http://127.0.0.1:8081"
-        ) from error
-    except httpx.HTTPError as error:
-        why = _ERRNO.sub("", str(error)) or type(error).__name__
-        raise UnreachableError(
-            f"{url}: {why}; check that the node is running, or select another with --url"
-        ) from error
-    if response.status_code != httpx.codes.OK:
-        raise UnreachableError(f"{url}: HTTP {response.status_code} {response.reason_phrase}")
-    return data

@@ -1,0 +1,185 @@
+"""Requests to one untrusted node's HTTP API, bounded in time, size and rate.
+
+The client, the pusher and the commands all read nodes through this module. It verifies nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import os
+import time
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from contextlib import aclosing, asynccontextmanager
+from typing import Final
+
+import httpx
+import msgspec
+
+from gossip_price.adapters.http_body import (
+    ACCEPT_ENCODING,
+    DISCONNECTS,
+    USER_AGENT,
+    BodyError,
+    find_cause,
+    parse_retry_after_s,
+    read_body,
+)
+from gossip_price.formats.event_stream import EventParser, EventTooLargeError
+from gossip_price.network.redaction import redact_url, show_url
+from gossip_price.verifier import UnprovenError
+
+#: A node sends a keepalive comment after 15 s of silence.
+STREAM_IDLE_S: Final = 35.0
+_STREAM_BYTES_PER_S: Final = 2 << 20
+#: The least that a line or chunk counts towards the stream's rate, since each costs CPU time.
+_LINE_BYTES_MIN: Final = 1024
+_PROBLEM_BYTES_MAX: Final = 4096
+_CAUSE_CHARS_MAX: Final = 300
+
+
+class NodeError(UnprovenError):
+    """A node gave no usable response. Its text may contain keys; `NodeApi.describe` hides them.
+
+    `status` is the HTTP status, if that was the cause, and `retry_after_s` its Retry-After delay.
+    """
+
+    def __init__(self, detail: str, status: int | None = None, retry_after_s: int = 0) -> None:
+        super().__init__("unavailable", detail)
+        self.status, self.retry_after_s = status, retry_after_s
+
+
+class NodeTimeoutError(NodeError):
+    """The response was not complete in time."""
+
+
+class NodeDisconnectError(NodeError):
+    """The connection broke, which also happens if the node closes an idle one as it is reused."""
+
+
+class _Problem(msgspec.Struct):
+    detail: str
+
+
+class NodeApi:
+    """The node at `url`. `origin` is that URL without user info, path and query.
+
+    `send` returns a response whose body is still unread. `limit` applies to a response or a stream
+    event, in bytes. Raises ValueError if `url` is invalid.
+    """
+
+    def __init__(
+        self,
+        url: str,
+        send: Callable[[httpx.Request], Awaitable[httpx.Response]],
+        timeout_s: float,
+        limit: int,
+        headers: Mapping[str, str] | None = None,
+    ) -> None:
+        parsed = parse_url(url)
+        self.origin = show_url(str(parsed))
+        self._given, self._send, self._timeout_s, self._limit = url, send, timeout_s, limit
+        self._url = parsed.copy_with(username="", password="", fragment=None)
+        self._prefix = parsed.raw_path.decode().partition("?")[0].rstrip("/")
+        self._headers = {**ACCEPT_ENCODING, "user-agent": USER_AGENT, **(headers or {})}
+        if parsed.userinfo:
+            basic = base64.b64encode(f"{parsed.username}:{parsed.password}".encode()).decode()
+            self._headers["authorization"] = f"Basic {basic}"
+
+    def describe(self, error: Exception) -> str:
+        """Return an error, which may quote the node, as one short line without credentials."""
+        text = error.detail if isinstance(error, NodeError) else str(error) or type(error).__name__
+        text = redact_url(text[: 10 * _CAUSE_CHARS_MAX], self._given)
+        return "".join(one if one.isprintable() else " " for one in text[:_CAUSE_CHARS_MAX])
+
+    async def request(
+        self, path: str, query: Mapping[str, str], etag: str | None = None
+    ) -> tuple[bytes, httpx.Response]:
+        """GET `path` below /api/v1. The status is 200, or 304 for `etag`. Raises NodeError."""
+        headers = {"if-none-match": etag} if etag else {}
+        try:
+            async with asyncio.timeout(self._timeout_s), self._open(path, query, headers) as found:
+                body = await read_body(found, self._limit) if found.status_code == 200 else b""
+        except TimeoutError:
+            raise NodeTimeoutError(f"no complete response within {self._timeout_s:g} s") from None
+        return body, found
+
+    async def stream_prices(self, pairs: Sequence[str]) -> AsyncGenerator[bytes]:
+        """Yield the data of each `prices` event. Always ends by raising NodeError."""
+        query = {"pair": ",".join(pairs), "brief": "true"}
+        headers = {"accept": "text/event-stream", "accept-encoding": "identity"}
+        opening = self._open("prices/stream", query, headers)
+        parser, busy_until = EventParser(self._limit), 0.0
+
+        async def charge(size: int) -> None:
+            """Slow down a node that sends more than one second's allowance."""
+            nonlocal busy_until
+            now = time.monotonic()
+            busy_until = max(busy_until, now - 1) + size / _STREAM_BYTES_PER_S
+            await asyncio.sleep(busy_until - now)
+
+        try:
+            async with asyncio.timeout(self._timeout_s) as deadline, opening as response:
+                deadline.reschedule(None)
+                chunks = response.aiter_raw()
+                while True:
+                    async with asyncio.timeout(STREAM_IDLE_S):
+                        chunk = await anext(chunks, None)
+                    if chunk is None:
+                        raise NodeError("the node closed the stream")
+                    await charge(len(chunk) + _LINE_BYTES_MIN)
+                    for event in parser.feed(chunk):
+                        if event and event.name == b"prices":
+                            yield event.data
+                        await charge(_LINE_BYTES_MIN)
+        except TimeoutError:
+            raise NodeTimeoutError("the stream timed out") from None
+
+    @asynccontextmanager
+    async def _open(
+        self, path: str, query: Mapping[str, str], headers: Mapping[str, str]
+    ) -> AsyncIterator[httpx.Response]:
+        try:
+            url = self._url.copy_with(path=f"{self._prefix}/api/v1/{path}").copy_merge_params(query)
+            request = httpx.Request("GET", url, headers={**self._headers, **headers})
+            async with aclosing(await self._send(request)) as response:
+                status = response.status_code
+                if status != 200 and not (status == 304 and "if-none-match" in headers):
+                    delay_s = parse_retry_after_s(response.headers.get("retry-after", ""))
+                    raise NodeError(f"status {status}{await _explain(response)}", status, delay_s)
+                yield response
+        except TimeoutError:
+            raise
+        except (BodyError, EventTooLargeError) as error:
+            raise NodeError(str(error)) from None
+        except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
+            kind = NodeDisconnectError if isinstance(error, DISCONNECTS) else NodeError
+            raise kind(f"request failed: {_describe_failure(error)}") from None
+
+
+def parse_url(url: str) -> httpx.URL:
+    """Parse an HTTP URL. Raises ValueError, without quoting `url`."""
+    try:
+        parsed = httpx.URL(url)
+        if parsed.scheme in ("http", "https") and parsed.host and 0 < (parsed.port or 80) < 65536:
+            return parsed
+    except (httpx.InvalidURL, TypeError, ValueError):
+        pass
+    raise ValueError("expected one URL that starts with http:// or https://")
+
+
+async def _explain(response: httpx.Response) -> str:
+    if 300 <= response.status_code < 400:
+        return ": redirects are not followed; use the final URL"
+    try:
+        body = await read_body(response, _PROBLEM_BYTES_MAX)
+        return ": " + msgspec.json.decode(body, type=_Problem).detail
+    except (BodyError, ValueError, msgspec.MsgspecError, RecursionError):
+        return ""
+
+
+def _describe_failure(error: Exception) -> str:
+    cause = find_cause(error)
+    if isinstance(cause, ConnectionError) and cause.errno:
+        return os.strerror(cause.errno)  # asyncio's own text omits the reason
+    return getattr(cause, "strerror", None) or str(cause) or type(cause).__name__

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from enum import Enum
 from typing import Any, Final
@@ -31,6 +31,14 @@ class Condition:
     truth: Truth
     reason: str
     message: str
+    #: The message says what to do. Only False conditions that Stalled may quote need to set it.
+    has_remedy: bool = False
+
+    def with_remedy(self, remedy: str) -> Condition:
+        """Return the condition with a remedy, unless it is empty, at the end of its message."""
+        if not remedy:
+            return self
+        return replace(self, message=f"{self.message}; remedy: {remedy}", has_remedy=True)
 
 
 def write_conditions(

@@ -51,17 +51,13 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
     if workload.ready >= wanted and not (workload.problem or workload.lost_machine):
         return condition(Truth.FALSE, "NotReady", "the bootstrap is being updated")
     problem = f" ({workload.problem})" if workload.problem else ""
-    remedy = (
-        f"; remedy: {format_machine_remedy([workload.lost_machine])}"
-        if workload.lost_machine
-        else ""
-    )
+    remedy = format_machine_remedy([workload.lost_machine]) if workload.lost_machine else ""
     return condition(
         Truth.FALSE,
         "NotReady",
         f"{min(workload.ready, wanted)} of {wanted} bootstraps are ready{problem}; new nodes need"
-        f" at least one to find peers{remedy}",
-    )
+        f" at least one to find peers",
+    ).with_remedy(remedy)
 
 
 def check_nodes(view: View, spec: NetworkSpec, document: Document | None) -> Condition:
@@ -79,11 +75,9 @@ def check_nodes(view: View, spec: NetworkSpec, document: Document | None) -> Con
             bad[number] = _format_problems(health) or "reports that it is not ready"
     if bad:
         lost = _find_lost_machines(observed, bad)
-        remedy = f"; remedy: {format_machine_remedy(lost)}" if lost else ""
-        detail = (
-            f"{count - len(bad)} of {count} nodes are ready; {format_node_problems(bad)}{remedy}"
-        )
-        return condition(Truth.FALSE, "NotReady", detail)
+        remedy = format_machine_remedy(lost) if lost else ""
+        detail = f"{count - len(bad)} of {count} nodes are ready; {format_node_problems(bad)}"
+        return condition(Truth.FALSE, "NotReady", detail).with_remedy(remedy)
     detail = f"{count} of {count} nodes are ready"
     crowded = None if document is None else _find_crowded_machine(view, document)
     return condition(Truth.TRUE, *(crowded or ("Ready", detail)))
@@ -136,11 +130,10 @@ def check_peers(observed: Observed, responses: Mapping[int, NodeHealth]) -> Cond
     condition = make_condition_factory("PeersConnected")
     alone = [number for number, health in responses.items() if health.peers == 0]
     if alone:
-        return condition(
-            Truth.FALSE,
-            "NodesAlone",
-            f"{format_nodes(alone)}: no connected peers; remedy: check the bootstrap,"
-            " NetworkPolicies on port 8000 and, in a shared network, access.peers",
+        detail = f"{format_nodes(alone)}: no connected peers"
+        return condition(Truth.FALSE, "NodesAlone", detail).with_remedy(
+            "check the bootstrap, NetworkPolicies on port 8000 and, in a shared network,"
+            " access.peers"
         )
     up = [number for number, workload in observed.nodes.items() if workload.ready]
     unresponsive = [
@@ -158,8 +151,8 @@ def check_peers(observed: Observed, responses: Mapping[int, NodeHealth]) -> Cond
     return condition(Truth.TRUE, "Connected", "every node has at least one peer")
 
 
-def find_lost_quorum(view: View, document: Document) -> str | None:
-    """Return a message with a remedy if too few members are available to form a quorum.
+def find_lost_quorum(view: View, document: Document) -> tuple[str, str] | None:
+    """Return a message and a remedy if too few members are available to form a quorum.
 
     A member that is merely starting counts as available, since every rollout restarts them.
     """
@@ -175,7 +168,7 @@ def find_lost_quorum(view: View, document: Document) -> str | None:
         return (
             f"a key is being rotated and the quorum of {needed} needs the old one, so no price can"
             " be signed until an epoch with the new key starts"
-        )
+        ), ""
     available -= len(retired)
     if available >= needed:
         return None
@@ -192,8 +185,8 @@ def find_lost_quorum(view: View, document: Document) -> str | None:
         )
     return (
         f"{available} of {len(document.members)} members are available but the quorum is {needed},"
-        f" so no price can be signed; {format_node_problems(unavailable)}; remedy: {remedy}"
-    )
+        f" so no price can be signed; {format_node_problems(unavailable)}"
+    ), remedy
 
 
 def _find_absence(workload: Workload | None, health: NodeHealth | None) -> str | None:

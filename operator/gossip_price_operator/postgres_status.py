@@ -27,7 +27,7 @@ from gossip_price_operator.values import (
     Workload,
 )
 
-_CHECK_URL: Final = "remedy: check the URL in the Secret, the database and its NetworkPolicies"
+_CHECK_URL: Final = "check the URL in the Secret, the database and its NetworkPolicies"
 _PARAMETERS: Final = "spec.postgres.managed.parameters"
 #: Separates the warnings, which do not affect the status, from the rest of the message.
 WARNING: Final = "; warning: "
@@ -85,12 +85,15 @@ def _check_server(managed: Managed, workload: Workload | None) -> Condition | No
             Truth.FALSE,
             "PostgresVersionDiffers",
             f"the volume was created by Postgres {match[1]} and cannot be opened by"
-            f" {workload.image}; remedy: set spec.postgres.managed.image to a Postgres {match[1]}"
-            f" image; {UPGRADE_REMEDY}",
+            f" {workload.image}",
+        ).with_remedy(
+            f"set spec.postgres.managed.image to a Postgres {match[1]} image; {UPGRADE_REMEDY}"
         )
     if managed.parameters and BAD_PARAMETER.search(workload.problem):
-        detail = f"Postgres does not start ({workload.problem}); remedy: correct {_PARAMETERS}"
-        return condition(Truth.FALSE, "ParameterInvalid", detail)
+        detail = f"Postgres does not start ({workload.problem})"
+        return condition(Truth.FALSE, "ParameterInvalid", detail).with_remedy(
+            f"correct {_PARAMETERS}"
+        )
     remedy = "run kubectl describe and kubectl logs on the database pod"
     if managed.parameters:  # such as a library that is missing, or buffers that exceed the memory
         remedy += f", and check {_PARAMETERS}"
@@ -98,8 +101,8 @@ def _check_server(managed: Managed, workload: Workload | None) -> Condition | No
         remedy = format_machine_remedy([workload.lost_machine])
     elif GETENV in workload.problem:
         remedy = "delete the database's Secret, which the operator recreates with new passwords"
-    detail = f"the database pod is not ready ({workload.problem}); remedy: {remedy}"
-    return condition(Truth.FALSE, "NotReady", detail)
+    detail = f"the database pod is not ready ({workload.problem})"
+    return condition(Truth.FALSE, "NotReady", detail).with_remedy(remedy)
 
 
 def _find_remedy(spec: NetworkSpec, problem: str) -> str:
@@ -109,16 +112,17 @@ def _find_remedy(spec: NetworkSpec, problem: str) -> str:
         ca = "spec.postgres.external.ca"
         if is_cluster:
             ca = "the Cluster's server CA or, if it is set, spec.postgres.cloudNativePG.ca"
-        return f"remedy: check that the server's certificate has its host name and matches {ca}"
+        return f"check that the server's certificate has its host name and matches {ca}"
     if is_cluster:
-        return "remedy: check the Cluster, the Secrets of its roles and its NetworkPolicies"
+        return "check the Cluster, the Secrets of its roles and its NetworkPolicies"
     return _CHECK_URL
 
 
 def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHealth]) -> Condition:
     condition = make_condition_factory("PostgresReady")
     if is_database_full(observed):
-        return condition(Truth.FALSE, "VolumeFull", describe_full_database(spec, observed))
+        detail = describe_full_database(spec, observed)
+        return replace(condition(Truth.FALSE, "VolumeFull", detail), has_remedy=True)
     managed = spec.postgres.managed
     if managed is not None and (unready := _check_server(managed, observed.postgres)):
         return unready
@@ -128,9 +132,8 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
             return condition(
                 Truth.FALSE,
                 "MigrationFailing",
-                f"the schema migration is failing{problem} and will be retried"
-                + ("" if spec.postgres.managed else f"; {_find_remedy(spec, problem)}"),
-            )
+                f"the schema migration is failing{problem} and will be retried",
+            ).with_remedy("" if spec.postgres.managed else _find_remedy(spec, problem))
         case JobState.MISSING | JobState.RUNNING:
             return condition(Truth.FALSE, "Migrating", "the schema migration is in progress")
         case JobState.DONE:
@@ -148,10 +151,8 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
             detail = f"{disconnected}: cannot reach the database{why}; other nodes store the prices"
             return condition(Truth.TRUE, "PartlyReachable", detail)
         return condition(
-            Truth.FALSE,
-            "NotReachable",
-            f"no node can reach the database{why}; {_find_remedy(spec, why)}",
-        )
+            Truth.FALSE, "NotReachable", f"no node can reach the database{why}"
+        ).with_remedy(_find_remedy(spec, why))
     if spec.postgres.managed is not None:
         return condition(Truth.TRUE, "Running", "the database is running and migrated")
     return condition(Truth.UNKNOWN, "NodesNotAsked", "no node has reported its database connection")

@@ -31,7 +31,7 @@ LATE_INTERVALS: Final = 2
 AWAITED_S: Final = 60
 QUORUM_LOST: Final = "QuorumLost"
 _COMPARE_SOURCES: Final = (
-    "remedy: run gossip-price sources in each node's pod and correct the sources that differ, or"
+    "run gossip-price sources in each node's pod and correct the sources that differ, or"
     " raise spec.price.maxDeviation"
 )
 _DISAGREE: Final = "ObservationsDisagree"
@@ -54,7 +54,7 @@ def check_prices(
     is_due = now >= max(document.start, view.created) + age_max
     has_begun = _has_begun(view, document, last_price)
     if (has_begun or is_due) and (lost := find_lost_quorum(view, document)):
-        return _condition(Truth.FALSE, QUORUM_LOST, lost)
+        return _condition(Truth.FALSE, QUORUM_LOST, lost[0]).with_remedy(lost[1])
     late = _find_late(view, document, responses, now - age_max)
     failing = _find_failing_sources(view, document, responses)
     if not late:
@@ -111,10 +111,8 @@ def _check_sources(failing: Mapping[int, str]) -> Condition | None:
     return _condition(
         Truth.FALSE,
         "SourcesFailing",
-        "too few members can fetch prices from their sources;"
-        f" {format_node_problems(failing, 1)}; remedy: check spec.pairs,"
-        " spec.price.sources and the pods' access to the sources",
-    )
+        f"too few members can fetch prices from their sources; {format_node_problems(failing, 1)}",
+    ).with_remedy("check spec.pairs, spec.price.sources and the pods' access to the sources")
 
 
 def _check_start(
@@ -149,9 +147,8 @@ def _report_unexplained(
         Truth.FALSE,
         "NoPrices",
         f"no price for {LATE_INTERVALS} rounds: {format_pairs(late)}; {document.minimum_signers} of"
-        f" {len(document.members)} members must agree; remedy: check the nodes' logs for price"
-        " source, peer or clock problems",
-    )
+        f" {len(document.members)} members must agree",
+    ).with_remedy("check the nodes' logs for price source, peer or clock problems")
 
 
 def _find_late(
@@ -176,13 +173,15 @@ def _check_agreement(
     disagreement = max(reported, key=lambda one: one.round, default=None)
     if disagreement is None or (late and not may_affect(disagreement, set(late))):
         return None
-    detail = f"{format_disagreement(disagreement)}; {_COMPARE_SOURCES}"
+    detail, remedy = format_disagreement(disagreement), _COMPARE_SOURCES
     if source_problems:
-        detail += f"; sources also fail: {format_node_problems(source_problems, 1)}"
+        remedy += f"; sources also fail: {format_node_problems(source_problems, 1)}"
     if not late:
-        return _condition(Truth.TRUE, _DISAGREE, f"prices are still current, but {detail}")
+        return _condition(
+            Truth.TRUE, _DISAGREE, f"prices are still current, but {detail}"
+        ).with_remedy(remedy)
     unpriced = f"no price for {LATE_INTERVALS} rounds: {format_pairs(late)}"
-    return _condition(Truth.FALSE, _DISAGREE, f"{unpriced}; {detail}")
+    return _condition(Truth.FALSE, _DISAGREE, f"{unpriced}; {detail}").with_remedy(remedy)
 
 
 # --- Last price ---

@@ -265,7 +265,7 @@ def _summarize_overdue(overdue: Iterable[Condition]) -> list[Condition]:
     """Return Reconciling and Stalled."""
     failing = _select(overdue, Truth.FALSE)
     message = f"failing for at least {PROGRESS_DEADLINE_S // 60} minutes: {_format_first(failing)}"
-    if "remedy:" not in message:
+    if not failing[0].has_remedy:
         message += "; remedy: run kubectl describe on the affected pods"
     return [
         Condition("Reconciling", Truth.FALSE, _OVERDUE, "still retrying, without progress"),

@@ -1,8 +1,9 @@
-"""Random seeds and test order for every suite."""
+"""Random seeds, the recursion limit and test order for every suite."""
 
 from __future__ import annotations
 
 import random
+import sys
 from typing import Final
 
 import pytest
@@ -20,6 +21,12 @@ _WAITING: Final = frozenset(
 def _seed_random():
     """Make the jitter and peer selection of in-process code repeatable."""
     random.seed(0 if PROFILE == "seeded" else None)
+
+
+@pytest.fixture(autouse=True)
+def _restore_recursion_limit():
+    """py-evm and eth-account raise it so high that deeply nested JSON would crash the process."""
+    sys.setrecursionlimit(1_000)
 
 
 @pytest.hookimpl(trylast=True)

@@ -7,11 +7,10 @@ import json
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, closing, contextmanager
 from pathlib import Path
 
-from web3 import Web3
-
+from chain.client import Anvil
 from gossip_price.crypto import get_address
 from support.localnet.live_network import make_environment
 
@@ -19,17 +18,18 @@ KEY = (7).to_bytes(32)
 
 
 @contextmanager
-def start_anvil(*options: str) -> Iterator[Web3]:
-    (program,) = Path(__file__).parent.glob("node_modules/@foundry-rs/anvil-*/bin/anvil")
-    command = [program, "--host", "127.0.0.1", "--port", "0", *options]
+def start_anvil(*options: str) -> Iterator[Anvil]:
+    programs = list(Path(__file__).parent.glob("node_modules/@foundry-rs/anvil-*/bin/anvil"))
+    assert programs, "anvil is not installed; run `make test-chain`"
+    command = [programs[0], "--host", "127.0.0.1", "--port", "0", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             address = next(line for line in process.stdout if "Listening on" in line).split()[-1]
-            web3 = Web3(Web3.HTTPProvider(f"http://{address}"))
-            web3.provider.make_request("anvil_setLoggingEnabled", [False])
-            wallet = f"0x{get_address(KEY).hex()}"
-            web3.provider.make_request("anvil_setBalance", [wallet, hex(10**20)])
-            yield web3
+            anvil = Anvil(f"http://{address}")
+            with closing(anvil.http):
+                anvil.request("anvil_setLoggingEnabled", False)  # nothing reads the pipe any more
+                anvil.request("anvil_setBalance", f"0x{get_address(KEY).hex()}", hex(10**20))
+                yield anvil
         finally:
             process.terminate()
 

@@ -12,8 +12,9 @@ import json
 from collections.abc import Iterator
 
 import pytest
-from web3.exceptions import ContractLogicError
 
+from chain.client import RevertError
+from chain.programs import KEY
 from gossip_price.cli import push, run
 from gossip_price.evm.calldata import encode_update
 from support.protocol.networks import make_network
@@ -35,9 +36,7 @@ class Oracle:
         )
         epochs = {"epochs": [json.loads(self.network.document.canonical)]}
         (folder / "network.json").write_text(json.dumps(epochs))
-        wallet = anvil.web3.eth.account.from_key(32 * b"\7")
-        anvil.web3.provider.make_request("anvil_setBalance", [wallet.address, hex(100 * ETHER)])
-        (folder / "key").write_text(32 * "07")
+        (folder / "key").write_text(KEY.hex())
         files = ["--key", str(folder / "key"), "--network", str(folder / "network.json")]
         feeds = ["--feed", "ETH-USD", "--feed", "LINK-ETH"]
         with contextlib.redirect_stdout(io.StringIO()) as output:
@@ -48,27 +47,24 @@ class Oracle:
         """Store `dollars` for ETH-USD and 0.005 for LINK-ETH."""
         rows = self.network.rows(self.network.signed(index, prices=(dollars * ETHER, ETHER // 200)))
         call = encode_update(self.network.document, rows, dict(rows[0].signatures))
-        eth = self._anvil.web3.eth
-        sent = eth.send_transaction({"to": self.addresses["PriceNetwork"], "data": call})
-        assert eth.wait_for_transaction_receipt(sent, poll_latency=0.01).status == 1
+        self._anvil.transact(call, to=self.addresses["PriceNetwork"])
 
 
 @pytest.fixture
 def oracle(anvil, tmp_path) -> Iterator[Oracle]:
-    snapshot = anvil.web3.provider.make_request("evm_snapshot", [])["result"]
+    snapshot = anvil.request("evm_snapshot")
     yield Oracle(anvil, tmp_path)
-    anvil.web3.provider.make_request("evm_revert", [snapshot])  # also restores the time
+    anvil.request("evm_revert", snapshot)  # also restores the time
 
 
 def test_feed_answers_every_function_of_chainlinks_interface(anvil, oracle) -> None:
     oracle.push(5, 2_500)
     feed = anvil.attach("AggregatorV2V3Interface", oracle.addresses["LINK-ETH"])
     round_, answer = oracle.network.round(5), ETHER // 200
-    data = [round_, answer, round_, round_, round_]
+    data = (round_, answer, round_, round_, round_)
     found = {
-        one["name"]: feed.functions[one["name"]](*[round_] * len(one["inputs"])).call()
+        one["name"]: getattr(feed.functions, one["name"])(*[round_] * len(one["inputs"])).call()
         for one in feed.abi
-        if one["type"] == "function"
     }
     assert found == {
         "decimals": 18,
@@ -103,7 +99,7 @@ def test_previous_round_and_age_are_readable_while_the_chain_lags(anvil, oracle)
     reader = anvil.deploy("Reader", oracle.addresses["ETH-USD"]).functions
     oracle.push(0, 2_400)
     oracle.push(9, 2_500)  # at least 20 minutes ahead of the chain
-    assert reader.readTwoRounds().call() == [2_500 * 10**8, 2_400 * 10**8]
+    assert reader.readTwoRounds().call() == (2_500 * 10**8, 2_400 * 10**8)
     assert reader.readAge().call() == 0
 
 
@@ -117,5 +113,5 @@ def test_documented_shop_outlasts_the_default_heartbeat(anvil, oracle) -> None:
     anvil.advance(oldest - anvil.get_time_s())
     assert shop.getWei(5_000).call() == 2 * ETHER
     anvil.advance(3_600)
-    with pytest.raises(ContractLogicError, match="stale price"):
+    with pytest.raises(RevertError, match="stale price"):
         shop.getWei(5_000).call()

@@ -10,8 +10,8 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from web3.exceptions import ContractLogicError
 
+from chain.client import RevertError
 from chain.programs import KEY, start_anvil, start_pusher
 from gossip_price.adapters.network_file import read_network
 from gossip_price.cli import run
@@ -45,7 +45,7 @@ def pull(chain, address: str, url: str, after: int) -> list[bytes]:
         chain.send(consumer.updateFeeds(get_data(update)))
         price, *_, time_s = get_price(update)
         assert pyth.getPriceUnsafe(id_).call() == get_price(update)
-        assert consumer.latestRoundData().call() == [time_s, price, time_s, time_s, time_s]
+        assert consumer.latestRoundData().call() == (time_s, price, time_s, time_s, time_s)
     time_s, data = get_price(found["streamed"])[3] - 1, get_data(found["timed"])
     ((_, price, _),) = pyth.parsePriceFeedUpdatesUnique(data, [id_], time_s, 2**64 - 1).call()
     assert price == get_price(found["timed"]) == get_price(found["streamed"])
@@ -63,8 +63,8 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
     options = ["-f", str(ROOT / "examples/pyth.yaml"), "--nodes", "5", "--interval", "2s"]
     options += ["--data", str(file.parent), "--port", str(port)]
     (tmp_path / "key").write_text(KEY.hex())
-    with LiveNetwork(*options, port=port) as network, start_anvil() as web3:
-        chain, url = anvil.connect(web3.provider.endpoint_uri), f"http://127.0.0.1:{port + 1}"
+    with LiveNetwork(*options, port=port) as network, start_anvil() as chain:
+        chain.compiled, url = anvil.compiled, f"http://127.0.0.1:{port + 1}"
         shared = ["--chain", chain.url, "--key", str(tmp_path / "key"), "--url", url]
         network.wait_for_stored(1)
         assert run(["deploy", *shared, "--network", str(file), "--pull-feed", "ETH-USD"]) == 0
@@ -81,7 +81,7 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
         only_handovers = "--deviation", "1000000", "--heartbeat", "3650d", "--every", "1s"
         asyncio.run(follow(*shared, "--contract", addresses["PriceNetwork"], *only_handovers))
         pull(chain, addresses["PullFeed"], url, second.start - 1)
-        with pytest.raises(ContractLogicError) as caught:
+        with pytest.raises(RevertError) as caught:
             chain.attach("IPyth", addresses["PullFeed"]).functions.updatePriceFeeds(retired).call()
         assert caught.value.data == f"0x{keccak256(b'InvalidUpdateDataSource()')[:4].hex()}"
 
@@ -89,4 +89,4 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
         script = script.replace("http://127.0.0.1:8081", url) + "console.log(updateData[0]);"
         documented = run_node("--input-type=module", "--eval", script).strip()
         till = chain.deploy("Till", addresses["PullFeed"]).functions
-        assert till.getPrice([documented]).call() > 0
+        assert till.getPrice([bytes.fromhex(documented.removeprefix("0x"))]).call() > 0

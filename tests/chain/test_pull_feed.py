@@ -7,14 +7,19 @@ from contextlib import contextmanager
 
 import pytest
 from eth_abi import decode, encode
-from web3.exceptions import ContractLogicError
 
+from chain.client import Contract, RevertError
 from gossip_price import crypto
 from gossip_price.cli.deploy_checks import PULL_FEEDS_MAX
 from gossip_price.core.merkle import pad_pair
 from gossip_price.core.types import Report
 from gossip_price.evm.calldata import encode_follow, encode_update
-from gossip_price.evm.contracts import make_network_code, make_pull_feed_code, read_contracts
+from gossip_price.evm.contracts import (
+    get_code,
+    make_network_code,
+    make_pull_feed_code,
+    read_contracts,
+)
 from gossip_price.evm.wallet import GAS_MARGIN
 from gossip_price.network.bands import name_edges
 from gossip_price.network.pyth_feeds import PythFeed, make_pyth_feed
@@ -79,7 +84,7 @@ def sign_anything(network, round_: int, band=BAND) -> bytes:
 
 @contextmanager
 def reverts(error: str) -> Iterator[None]:
-    with pytest.raises(ContractLogicError) as caught:
+    with pytest.raises(RevertError) as caught:
         yield
     assert caught.value.data == f"0x{crypto.keccak256(f'{error}()'.encode())[:4].hex()}"
 
@@ -88,25 +93,19 @@ class Deployment:
     """A PriceNetwork and a PullFeed. Round 0 is on the grid, and round 9 is in the past."""
 
     def __init__(self, anvil, members=4, signed=(ETH, BTC, SOL), listed=(ETH, BTC)) -> None:
-        self.anvil, self.eth = anvil, anvil.web3.eth
+        self.anvil, self.transact = anvil, anvil.transact
         start = (anvil.get_time_s() // GRID_S - 4) * GRID_S
         self.network = make_network(
             members, interval=INTERVAL_S, pairs=list_names(*signed), start=start
         )
-        self.address = self.transact(make_network_code(self.network.document)).contractAddress
-        address = self.transact(self.make_code(GRID_S, listed)).contractAddress
-        self.contract = self.eth.contract(address, abi=read_contracts()["PullFeed"].abi)
+        self.address = self.transact(make_network_code(self.network.document)).address
+        address = self.transact(self.make_code(GRID_S, listed)).address
+        self.contract = Contract(anvil, address, read_contracts()["PullFeed"].abi)
         self.own, self.pyth = self.contract.functions, anvil.attach("IPyth", address).functions
 
     def make_code(self, grid_s: int, feeds, address: str = "") -> bytes:
         network = bytes.fromhex((address or self.address)[2:])
         return make_pull_feed_code(network, self.network.document, grid_s, feeds)
-
-    def transact(self, data: bytes, **fields):
-        sent = self.eth.send_transaction({"data": data, **fields})
-        receipt = self.eth.wait_for_transaction_receipt(sent, poll_latency=0.01)
-        assert receipt.status == 1
-        return receipt
 
     def update(self, *updates: bytes):
         return self.anvil.send(self.pyth.updatePriceFeeds(updates))
@@ -139,9 +138,9 @@ def shared(anvil) -> Deployment:
 
 @pytest.fixture
 def pull(anvil, shared) -> Iterator[Deployment]:
-    snapshot = anvil.web3.provider.make_request("evm_snapshot", [])["result"]
+    snapshot = anvil.request("evm_snapshot")
     yield shared
-    anvil.web3.provider.make_request("evm_revert", [snapshot])  # also restores the time
+    anvil.request("evm_revert", snapshot)  # also restores the time
 
 
 # --- storing and reading ------------------------------------------------------------------------
@@ -156,10 +155,13 @@ def test_update_stores_each_listed_feed_once_and_never_goes_back(pull) -> None:
         make_update(pull.network, 2, names=list_names(SOL, ETH, BTC)),
         pull.network.round(2),
     )
-    events = pull.contract.events.PriceFeedUpdate().process_receipt(pull.update(update))
-    assert [dict(one.args) for one in events] == [
-        {"id": ETH.id, "publishTime": round_, "price": 2_500 * 10**8, "conf": 2 * 10**8},
-        {"id": BTC.id, "publishTime": round_, "price": 250_000, "conf": 200},
+    topic = f"0x{crypto.keccak256(b'PriceFeedUpdate(bytes32,uint64,int64,uint64)').hex()}"
+    assert [(one["topics"], one["data"]) for one in pull.update(update).logs] == [
+        ([topic, f"0x{id_.hex()}"], f"0x{encode(('uint64', 'int64', 'uint64'), values).hex()}")
+        for id_, *values in [
+            (ETH.id, round_, 2_500 * 10**8, 2 * 10**8),
+            (BTC.id, round_, 250_000, 200),
+        ]
     ]
     other = (ONE, ONE // 2, 2 * ONE)
     for ignored in ([update], [make_update(pull.network, i, other) for i in (1, 2)], []):
@@ -236,7 +238,7 @@ def test_there_is_no_fee_and_ether_returns_once(pull) -> None:
     data, round_ = [make_update(pull.network, 0)], pull.network.round(0)
     fees = pull.pyth.getUpdateFee(data), pull.own.getUpdateFee(1), pull.own.singleUpdateFeeInWei()
     assert [one.call() for one in fees] == [0, 0, 0]
-    pull.anvil.web3.provider.make_request("anvil_setBalance", [pull.contract.address, hex(100)])
+    pull.anvil.request("anvil_setBalance", pull.contract.address, hex(100))
     for call in (
         pull.pyth.updatePriceFeedsIfNecessary(data, [ETH.id], [round_]),
         pull.pyth.updatePriceFeeds(data),
@@ -245,23 +247,23 @@ def test_there_is_no_fee_and_ether_returns_once(pull) -> None:
         pull.pyth.parsePriceFeedUpdatesWithConfig(data, [ETH.id], 0, round_, False, True, True),
     ):
         pull.anvil.send(call, value=1)
-        assert pull.eth.get_balance(pull.contract.address) == 100
+        assert pull.anvil.get_balance(pull.contract.address) == 100
 
 
 def test_ether_that_a_consumer_cannot_take_back_goes_to_the_sender(pull) -> None:
-    request, sender = pull.anvil.web3.provider.make_request, pull.eth.default_account
+    sender = pull.anvil.account
     index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S
     data = [make_update(pull.network, index)]
     forwarder = pull.anvil.deploy("Forwarder", pull.contract.address)
     pull.anvil.send(forwarder.functions.update(data), value=7)
-    assert pull.eth.get_balance(forwarder.address) == 7
+    assert pull.anvil.get_balance(forwarder.address) == 7
     call = pull.anvil.deploy("Till", pull.contract.address).functions.getPrice(data)
-    before, receipt = pull.eth.get_balance(sender), pull.anvil.send(call, value=7)
-    assert before - pull.eth.get_balance(sender) == receipt.gasUsed * receipt.effectiveGasPrice
+    before, receipt = pull.anvil.get_balance(sender), pull.anvil.send(call, value=7)
+    assert before - pull.anvil.get_balance(sender) == receipt.cost
     # A sender with code gets too little gas to change any state.
-    request("anvil_setBalance", [forwarder.address, hex(ONE)])
+    pull.anvil.request("anvil_setBalance", forwarder.address, hex(ONE))
     with reverts("RefundFailed"):
-        call.call({"value": 7, "from": forwarder.address})
+        call.call(value=7, **{"from": forwarder.address})
 
 
 # --- refused updates ----------------------------------------------------------------------------
@@ -301,17 +303,16 @@ def test_signatures_must_be_a_quorum_of_distinct_members_over_this_report(pull) 
     pull.refuse(alter(update, round=pull.network.round(2)))
     for other in (b"", b"PNAU" + update[4:]):
         pull.refuse(other)
-    with pytest.raises(ContractLogicError):
+    with pytest.raises(RevertError):
         pull.pyth.updatePriceFeeds([update[:-1]]).call()
 
 
 def test_invalid_signature_is_not_that_of_a_member_with_the_zero_address(pull) -> None:
     update = make_update(pull.network, 1)
     epoch = (*split(update)["epoch"][:2], 1, ["0x" + 40 * "0"])
-    network = read_contracts()["PriceNetwork"]
-    factory = pull.eth.contract(abi=network.abi, bytecode=network.bytecode)
-    address = pull.anvil.send(factory.constructor(bytes(32), epoch)).contractAddress
-    address = pull.transact(pull.make_code(1, [ETH], address)).contractAddress
+    code = get_code("PriceNetwork")
+    address = pull.transact(code + encode(("bytes32", TYPES[0]), (bytes(32), epoch))).address
+    address = pull.transact(pull.make_code(1, [ETH], address)).address
     update = alter(update, epoch=epoch, signed=(1, [(bytes(32), bytes(32))]))
     with reverts("InvalidUpdateData"):
         pull.anvil.attach("IPyth", address).functions.updatePriceFeeds([update]).call()
@@ -328,7 +329,7 @@ def test_another_network_or_epoch_is_refused(pull) -> None:
     pull.refuse(alter(update, epoch=(id_, start, 1, signers)), "InvalidUpdateDataSource")
     # The same keys sign the same report under another network's domain.
     code = make_pull_feed_code(bytes.fromhex(pull.address[2:]), other.document, GRID_S, [ETH])
-    foreign = pull.anvil.attach("IPyth", pull.transact(code).contractAddress)
+    foreign = pull.anvil.attach("IPyth", pull.transact(code).address)
     with reverts("InvalidUpdateData"):
         foreign.functions.updatePriceFeeds([update]).call()
 
@@ -393,11 +394,11 @@ def test_constructor_refuses_what_could_never_be_corrected(pull) -> None:
         (1, [ETH, ETH._replace(id=BTC.id)]),
     ]:
         with reverts("InvalidArgument"):
-            pull.eth.call({"data": pull.make_code(grid_s, feeds)})
-    pull.eth.call({"data": pull.make_code(1, [ETH._replace(decimals=18)])})
-    old = pull.transact(make_released_network_code(pull.network.document)).contractAddress
-    with pytest.raises(ContractLogicError):
-        pull.eth.call({"data": pull.make_code(1, [ETH], old)})
+            pull.anvil.call(pull.make_code(grid_s, feeds))
+    pull.anvil.call(pull.make_code(1, [ETH._replace(decimals=18)]))
+    old = pull.transact(make_released_network_code(pull.network.document)).address
+    with pytest.raises(RevertError):
+        pull.anvil.call(pull.make_code(1, [ETH], old))
 
 
 # --- parsing ------------------------------------------------------------------------------------
@@ -407,12 +408,12 @@ def test_parsing_returns_the_first_price_in_the_range_and_stores_on_request(pull
     at, parse = pull.network.round, pull.pyth.parsePriceFeedUpdates
     data = [make_update(pull.network, i, names=list_names(ETH, SOL, BTC)) for i in (1, 4, 2, 3)]
     found = parse(data, [BTC.id, ETH.id], at(2), at(3)).call()
-    assert found == [
+    assert found == (
         (BTC.id, (250_000, 200, -2, at(2)), (0, 0, 0, 0)),
         (ETH.id, pull.describe(2), (0, 0, 0, 0)),
-    ]
+    )
     assert parse(data, [ETH.id], at(3), at(3)).call()[0][1] == pull.describe(3)
-    assert parse(data, [], 0, LATEST).call() == parse([], [], 0, 0).call() == []
+    assert parse(data, [], 0, LATEST).call() == parse([], [], 0, 0).call() == ()
     for arguments in [
         *((data, ids, 0, LATEST) for ids in ([SOL.id], [bytes(32)], [ETH.id, ETH.id])),
         *((data, [ETH.id], at(2) + 1, at(3) - 1), (data, [ETH.id], at(3), at(2))),
@@ -429,7 +430,7 @@ def test_parsing_returns_the_first_price_in_the_range_and_stores_on_request(pull
         == []
     )
     storing = configured(data, [ETH.id], at(1), LATEST, True, False, True)
-    assert storing.call()[1] == [at(3)]
+    assert storing.call()[1] == (at(3),)
     pull.anvil.send(storing)
     assert pull.read() == pull.describe(3)
     assert not pull.own.priceFeedExists(BTC.id).call()
@@ -466,7 +467,7 @@ def test_consumers_of_the_sdk_work_unchanged(pull) -> None:
         retired.call()
     pull.anvil.send(feed.updateFeeds([make_update(second, 0, names=list_names(ETH, BTC))]))
     round_ = pull.network.round(2)
-    assert feed.latestRoundData().call() == [round_, 2_500 * 10**8, round_, round_, round_]
+    assert feed.latestRoundData().call() == (round_, 2_500 * 10**8, round_, round_, round_)
     assert feed.decimals().call() == 8
     (eth, _, eth_expo, _), (btc, _, btc_expo, _) = pull.read(), pull.read(BTC)
     assert utils.convertToUint(btc, btc_expo, 18).call() == BAND[0]
@@ -478,7 +479,7 @@ def test_documented_consumer_stops_when_the_band_is_wide(pull) -> None:
     index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S
     calm = till.getPrice([make_update(pull.network, index)])
     assert calm.call() == 2_500 * 10**8
-    with pytest.raises(ContractLogicError, match="uncertain price"):
+    with pytest.raises(RevertError, match="uncertain price"):
         till.getPrice([make_update(pull.network, index, (BAND[0], 2_000 * ONE, BAND[2]))]).call()
 
 
@@ -490,6 +491,6 @@ def test_gas(anvil, members, updated, banded, limit) -> None:
     feeds = [make_pyth_feed(f"C{number}-USD") for number in range(banded)]
     pull = Deployment(anvil, members, feeds, feeds[:updated])
     names = list_names(*feeds[:updated])
-    used = [pull.update(make_update(pull.network, i, names=names)).gasUsed for i in range(2)]
+    used = [pull.update(make_update(pull.network, i, names=names)).gas for i in range(2)]
     print(f"{members} members, {updated} of {banded} feeds: first {used[0]:,}, then {used[1]:,}")
     assert max(used) <= limit

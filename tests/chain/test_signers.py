@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from chain.client import Contract
 from chain.programs import KEY, start_anvil, start_pusher
 from gossip_price.cli import run
 from gossip_price.core.merkle import pad_pair
@@ -31,22 +32,24 @@ async def test_remote_signer_deploys_and_pushes(
     file.write_text(json.dumps({"epochs": [json.loads(network.document.canonical)]}))
     node, wallet = ApiNode(network, tmp_path), format_address(get_address(KEY))
     fork = ("--hardfork", "berlin") if is_legacy else ()
-    with start_anvil(*fork) as web3, kind(0.2, 0.05).serve() as service, closing(node.journal):
-        options = ["--chain", web3.provider.endpoint_uri, "--signer", service.add_key(KEY)]
+    with start_anvil(*fork) as anvil, kind(0.2, 0.05).serve() as service, closing(node.journal):
+        options = ["--chain", anvil.url, "--signer", service.add_key(KEY)]
         deploy = ["deploy", *options, "--network", str(file), "--signer-address"]
         assert run([*deploy, "0x" + "1" * 40]) == 2
         assert f"its key has address {wallet}" in capsys.readouterr().err
         assert run([*deploy, wallet]) == 0
         address = capsys.readouterr().out.split()[1]
-        contract = web3.eth.contract(address, abi=read_contracts()["PriceNetwork"].abi)
+        contract = Contract(anvil, address, read_contracts()["PriceNetwork"].abi)
         options += ["--contract", address, "--every", "1s"]
         async with node.serve() as url, start_pusher(*options, "--node", url) as pusher:
             for index in range(2):
                 service.scripted = [service.make_error()]
                 node.prove(network.signed(index, (index + 1) * PRICE))
-                mined = web3.eth.get_transaction((await pusher.wait_for("mined"))["transaction"])
-                assert (mined["from"], mined["type"]) == (wallet, 0 if is_legacy else 2)
-        assert contract.functions.latest(pad_pair(PAIR)).call() == [2 * PRICE, network.round(1)]
+                hash_ = (await pusher.wait_for("mined"))["transaction"]
+                mined = anvil.request("eth_getTransactionByHash", hash_)
+                assert mined["from"] == wallet.lower()
+                assert mined["type"] == ("0x0" if is_legacy else "0x2")
+        assert contract.functions.latest(pad_pair(PAIR)).call() == (2 * PRICE, network.round(1))
     assert not {event["event"] for event in pusher.events} & {
         "signer_failed",
         "rejected",

@@ -42,6 +42,8 @@ _REWORDED: Final = {
     "has a clock that is off": "has a skewed clock",
     "sees prices that are off and do not count": "observes deviating prices that are excluded",
 }
+#: Nodes report an outdated schema or missing privileges only as text, with this remedy.
+_MIGRATION_REMEDY: Final = "gossip-price migrate"
 
 _PROBLEM: Final = Meta(max_length=PROBLEM_CHARS_MAX)
 _DECODER: Final = make_status_decoder(
@@ -115,6 +117,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         settled_round=status.settled_round,
         store_up=status.database.reachable,
         store_problem=status.database.problem,
+        needs_migration=_MIGRATION_REMEDY in (status.database.problem or ""),
         priced=status.sources.priced,
         source_problem=status.sources.problem,
         degraded=tuple(

@@ -186,7 +186,7 @@ def has_lost_schema(ctx: Context, job: Manifest, now_s: float) -> bool:
     done = (job.get("status") or {}).get("completionTime")
     return (
         read_job(job) is JobState.DONE
-        and any("gossip-price migrate" in (health.store_problem or "") for health in store_down)
+        and any(health.needs_migration for health in store_down)
         and done is not None
         and now_s - read_time(done) > _REMIGRATE_AFTER_S
     )

@@ -302,6 +302,8 @@ class NodeHealth:
     settled_round: int | None = None
     store_up: bool | None = None
     store_problem: str | None = None
+    #: The node cannot use the database until the migration runs.
+    needs_migration: bool = False
     priced: int | None = None
     source_problem: str | None = None
     degraded: tuple[tuple[str, str], ...] = ()

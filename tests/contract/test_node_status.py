@@ -79,6 +79,10 @@ async def test_operator_reads_status_of_running_node() -> None:
     board.observe(Diagnostic(DiagnosticKind.STORE_DOWN, reason="SQLSTATE 28P01: password"))
     health = parse_health(await read(board))
     assert (health.store_up, health.store_problem) == (False, "SQLSTATE 28P01: password")
+    assert not health.needs_migration
+    problem = "the database has no schema yet: run gossip-price migrate"
+    board.observe(Diagnostic(DiagnosticKind.STORE_DOWN, reason=problem))
+    assert parse_health(await read(board)).needs_migration
 
 
 async def test_operator_reads_source_results_and_member_problems() -> None:

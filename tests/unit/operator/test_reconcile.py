@@ -604,8 +604,7 @@ async def test_missing_schema_reruns_migration_after_a_delay(age_s: int, is_agai
     await cluster.start()
     (job,) = cluster.server.find(k.JOB)
     cluster.now_s += age_s - 100
-    problem = "the database has no schema yet: run gossip-price migrate"
-    observed: NodeHealth = make_health(int(cluster.now_s), store_up=False, store_problem=problem)
+    observed: NodeHealth = make_health(int(cluster.now_s), store_up=False, needs_migration=True)
     cluster.health = dict.fromkeys(range(4), observed)
     await cluster.reconcile()
     assert (f"delete Job {job}" in cluster.server.writes) is is_again

@@ -28,10 +28,10 @@ import httpx
 from gossip_price.adapters.sources import HttpPriceSource, observer
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.core.observations import compute_price
-from gossip_price.core.types import Now
+from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.markets.sources import Source
 from gossip_price.network.bands import compute_confidence, name_edges
-from gossip_price.network.price_policy import PriceBounds
-from gossip_price.network.sources import Source
+from gossip_price.proofs.types import Now
 
 MEMBERS: Final = 4
 QUORUM: Final = 3

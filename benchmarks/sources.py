@@ -25,8 +25,8 @@ from websockets.http11 import Request, Response
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.adapters.sources.stream import PAIRS_MAX, SUBSCRIBE_S
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Single, Source
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import Single, Source
 
 ROUND_S: Final = 5
 ROUNDS: Final = 6

@@ -1,7 +1,7 @@
 """Compare the presets' symbols with ccxt's: `python scripts/check_symbols.py CCXT_DIRECTORY`.
 
 ccxt's `commonCurrencies` table maps an exchange's symbol to the usual one. Each entry must be
-matched by an alias or a conflict in `network/preset_symbols.py`, or be listed with a reason in
+matched by an alias or a conflict in `markets/preset_symbols.py`, or be listed with a reason in
 ccxt_ignored.json. The tables are parsed from ccxt's source, so ccxt needs no dependencies.
 """
 
@@ -14,8 +14,8 @@ from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Source
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import Source
 
 _IGNORED: Final = Path(__file__).with_name("ccxt_ignored.json")
 #: ccxt's module for each preset, where the names differ.

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from gossip_price.evm.push_metrics import FAMILIES as PUSHER_FAMILIES
+from gossip_price.pusher.metrics import FAMILIES as PUSHER_FAMILIES
 from gossip_price.telemetry.metrics import BOOTSTRAP_FAMILIES, NODE_FAMILIES
 from gossip_price_operator.metrics import FAMILIES as OPERATOR_FAMILIES
 from gossip_price_operator.rule_files import ALERTS

@@ -17,11 +17,11 @@ from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 
-from gossip_price.network.durations import format_duration, parse_duration
-from gossip_price.network.source_mapping import SourceSpec
-from gossip_price.network.sources import Source
-from gossip_price.network.spec_parts import NetworkSpec
-from gossip_price.settings import CONFIG_FILE, HostPort, Settings
+from gossip_price.config.settings import CONFIG_FILE, HostPort, Settings
+from gossip_price.markets.source_mapping import SourceSpec
+from gossip_price.markets.sources import Source
+from gossip_price.parsing.durations import format_duration, parse_duration
+from gossip_price.spec.parts import NetworkSpec
 
 _REQUIRED: Final = "**required**"
 #: Variables that mean the same as a field of the spec, which has the description.

@@ -9,16 +9,16 @@ import sys
 from pathlib import Path
 from typing import Final
 
-from gossip_price.network.durations import format_duration
-from gossip_price.network.quantities import GIB, format_quantity
-from gossip_price.network.sizing import (
+from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.quantities import GIB, format_quantity
+from gossip_price.spec.history import HistoryPart
+from gossip_price.spec.sizing import (
     Shape,
     estimate_database_volume,
     estimate_journal_volume,
     find_days_until_full,
 )
-from gossip_price.network.space_warnings import format_days
-from gossip_price.network.spec_history import HistoryPart
+from gossip_price.spec.space_warnings import format_days
 from settings_page import fill_page, format_table
 
 _SHAPES: Final = (

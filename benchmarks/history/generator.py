@@ -17,7 +17,11 @@ from msgspec.structs import replace
 
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.core.events import ProvenRecord
-from gossip_price.core.types import (
+from gossip_price.localnet.data_directory import DataDirectory
+from gossip_price.localnet.price_kind import PriceKind, record_kind
+from gossip_price.network.document import DAY_S
+from gossip_price.network.pairs import make_sample_pairs
+from gossip_price.proofs.types import (
     Observation,
     Report,
     Signature,
@@ -25,11 +29,7 @@ from gossip_price.core.types import (
     make_price_tree,
     pack_prices,
 )
-from gossip_price.localnet.data_directory import DataDirectory
-from gossip_price.localnet.price_kind import PriceKind, record_kind
-from gossip_price.network.document import DAY_S
-from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.network.spec import make_resource, parse_network
+from gossip_price.spec.parse import make_resource, parse_network
 
 PAIRS: Final = 200
 SIGNERS: Final = 4

@@ -19,8 +19,8 @@ from processes import Cost, Nodes
 from workspace import Workspace
 
 from gossip_price.adapters.postgres.maintenance import PERIOD_S
-from gossip_price.core.proof import make_rows
 from gossip_price.network.document import DAY_S
+from gossip_price.proofs.proof import make_rows
 
 TABLES: Final = ("packed_reports", "packed_ids", "candles")
 #: The thresholds of `packed_ids` make autovacuum run after about this many batches.

@@ -13,8 +13,8 @@ from workspace import Sample, Workspace
 
 from gossip_price.adapters.postgres.audit import read_rows
 from gossip_price.adapters.postgres.connection import open_connection
-from gossip_price.core.audit_rules import RowStatus, classify_known
-from gossip_price.core.proof import make_rows
+from gossip_price.core.storage.audit.rules import RowStatus, classify_known
+from gossip_price.proofs.proof import make_rows
 
 #: The node starts its first audit later than this after start-up.
 _QUIET_S: Final = 2

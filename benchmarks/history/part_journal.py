@@ -12,8 +12,8 @@ from journals import measure_journal, write_journal
 from processes import Nodes
 from workspace import Workspace
 
-from gossip_price.adapters.journal import LOAD_REPORTS_MAX
-from gossip_price.network.quantities import GIB, MIB
+from gossip_price.adapters.journal.store import LOAD_REPORTS_MAX
+from gossip_price.parsing.quantities import GIB, MIB
 
 _WEEK_ROUNDS: Final = 7 * DAY_ROUNDS
 _UNPRICED: Final = "ZEC-USD"

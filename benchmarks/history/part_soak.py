@@ -17,7 +17,7 @@ from journals import measure_journal
 from workspace import Workspace
 
 from gossip_price.adapters.postgres.maintenance import PERIOD_S
-from gossip_price.network.quantities import MIB
+from gossip_price.parsing.quantities import MIB
 from support.localnet.live_network import LiveNetwork, find_free_ports
 
 _MEMBERS: Final = range(1, SIGNERS + 1)

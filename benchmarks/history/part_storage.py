@@ -14,7 +14,7 @@ from processes import run_command
 from workspace import Sample, Workspace
 
 from gossip_price.network.document import DAY_S
-from gossip_price.network.history_limits import parse_compact_after
+from gossip_price.parsing.history_limits import parse_compact_after
 
 _PRODUCTION: Final = Path(__file__).parents[2] / "examples" / "production.yaml"
 

@@ -22,10 +22,10 @@ from gossip_price.localnet.launch import COMMAND
 from gossip_price.localnet.processes import Layout, make_feed_child, make_node_children
 from gossip_price.localnet.supervisor import Child
 from gossip_price.localnet.tcp_ports import HOST, choose_ports
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.quantities import MIB
-from gossip_price.network.spec import make_price_variables
-from gossip_price.network.spec_parts import PricePart
+from gossip_price.markets.presets import make_coinbase_like
+from gossip_price.parsing.quantities import MIB
+from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.parts import PricePart
 from support.localnet.live_network import find_free_ports, make_environment
 
 _TIMEOUT_S: Final = 300

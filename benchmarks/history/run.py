@@ -68,7 +68,7 @@ def main() -> None:
     """Run the selected parts, and exit with code 1 if a target was missed."""
     options = parse_options()
     # The figures already include what the generated journals drop.
-    logging.getLogger("gossip_price.adapters.journal_space").disabled = True
+    logging.getLogger("gossip_price.adapters.journal.space").disabled = True
     print(
         f"{PAIRS} pairs, {INTERVAL_S} s rounds, {SIGNERS} signers; scale {options.scale:g};"
         f" {os.cpu_count()} cores with a load of {os.getloadavg()[0]:.1f}"

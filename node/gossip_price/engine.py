@@ -16,7 +16,6 @@ from typing import Any, Final
 
 from gossip_price.core import events as ev
 from gossip_price.core.machine import Machine
-from gossip_price.core.types import Now
 from gossip_price.ports import (
     Clock,
     Journal,
@@ -32,6 +31,7 @@ from gossip_price.ports import (
     StoreUnavailableError,
     Transport,
 )
+from gossip_price.proofs.types import Now
 
 #: Maximum queued events. Further gossip messages are dropped and counted.
 INBOX_MAX: Final = 8_192

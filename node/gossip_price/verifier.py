@@ -12,15 +12,15 @@ from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from gossip_price.core.band_proof import Band
-from gossip_price.core.epoch_book import check_max_age
-from gossip_price.core.proof import UndecidedError, UnprovenError, format_price
 from gossip_price.formats.format1_json import read_any_price
 from gossip_price.formats.json_values import read_hex, show
 from gossip_price.formats.price_json import GivenPrice, PriceFormatError, read_epochs, verify_given
 from gossip_price.legacy.prices import Format1Price, verify_format1
 from gossip_price.legacy.trust import Epochs, MixedEpochBook
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.bands import Band
+from gossip_price.proofs.epoch_book import check_max_age
+from gossip_price.proofs.proof import UndecidedError, UnprovenError, format_price
 
 __all__ = [
     "Band",

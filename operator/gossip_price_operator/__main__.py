@@ -15,7 +15,7 @@ def main() -> int:
     try:
         from gossip_price_operator import app  # noqa: PLC0415  # see above
     except ModuleNotFoundError as error:
-        from gossip_price.extras import report_missing  # noqa: PLC0415  # rarely needed
+        from gossip_price.system.extras import report_missing  # noqa: PLC0415  # rarely needed
 
         return report_missing(error, "gossip-price-operator", ["operator"])
     return app.main()

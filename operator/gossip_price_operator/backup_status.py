@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from gossip_price.network.object_names import RESTORING
-from gossip_price.network.schedule import compute_longest_gap
-from gossip_price.network.spec_backup import BackupPart
+from gossip_price.parsing.schedule import compute_longest_gap
+from gossip_price.spec.backup import BackupPart
+from gossip_price.spec.object_names import RESTORING
 from gossip_price_operator.conditions import (
     Condition,
     Truth,

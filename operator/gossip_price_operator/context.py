@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.spec_parts import PriceNetwork
+from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator.applying import Key, Memory, Writer
 from gossip_price_operator.backup_status import ObservedBackup
 from gossip_price_operator.gather import (

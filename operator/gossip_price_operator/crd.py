@@ -1,6 +1,6 @@
 """Generates the PriceNetwork CRD from the pydantic models that parse its spec.
 
-Field types, bounds, defaults and descriptions come from `gossip_price.network.spec_parts`, and
+Field types, bounds, defaults and descriptions come from `gossip_price.spec.parts`, and
 CEL rules from `crd_rules`. `python -m gossip_price_operator.crd` prints the CRD.
 
 Fields that conflict with `documentRef` have no schema default, because the API server would add it
@@ -20,10 +20,10 @@ from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 
-from gossip_price.network.durations import format_duration, parse_duration
-from gossip_price.network.source_mapping import SourceSpec, format_source
-from gossip_price.network.sources import Source
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.markets.source_mapping import SourceSpec, format_source
+from gossip_price.markets.sources import Source
+from gossip_price.parsing.durations import format_duration, parse_duration
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator import names
 from gossip_price_operator.crd_rules import DOCUMENT_FIELDS, NAME_RULE, POD_PARTS, RULES
 from gossip_price_operator.crd_unions import (

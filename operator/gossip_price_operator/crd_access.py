@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_access import READER_FORM, READER_TOO_WIDE
-from gossip_price.network.spec_ingress import HOST_ALLOWED, HOST_PATTERN
-from gossip_price.network.spec_serving import SECRET_NEEDS_MANAGED
+from gossip_price.spec.access import READER_FORM, READER_TOO_WIDE
+from gossip_price.spec.ingress import HOST_ALLOWED, HOST_PATTERN
+from gossip_price.spec.serving import SECRET_NEEDS_MANAGED
 from gossip_price_operator.crd_unions import Schema
 
 

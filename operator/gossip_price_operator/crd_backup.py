@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from gossip_price.network.schedule import ALLOWED, MONTHS, PATTERN, WEEKDAYS
-from gossip_price.network.spec_backup import NEEDS_MANAGED, ONE_VOLUME
+from gossip_price.parsing.schedule import ALLOWED, MONTHS, PATTERN, WEEKDAYS
+from gossip_price.spec.backup import NEEDS_MANAGED, ONE_VOLUME
 
 Schema = dict[str, Any]
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_keys import ADDRESS_REQUIRED, KEY_FORMATS
+from gossip_price.spec.keys import ADDRESS_REQUIRED, KEY_FORMATS
 from gossip_price_operator.crd_unions import Schema
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_keys import KEY_FORMATS
-from gossip_price.network.spec_pushers import (
+from gossip_price.spec.keys import KEY_FORMATS
+from gossip_price.spec.pushers import (
     FORMATS,
     LARGE_FEE_MESSAGE,
     LARGE_MOVE_MESSAGE,

@@ -6,14 +6,14 @@ from collections.abc import Mapping
 from typing import Final
 
 from gossip_price.network.document import MEMBER_PAIRS_MAX
-from gossip_price.network.history_limits import (
+from gossip_price.parsing.history_limits import (
     AGE_MAX_S,
     COMPACT_AFTER_MIN_S,
     RETENTION_MIN_S,
     format_age,
 )
-from gossip_price.network.postgres_parameters import FIXED
-from gossip_price.network.spec_metadata import KEY_PATTERN, RESERVED_PATTERN
+from gossip_price.spec.metadata import KEY_PATTERN, RESERVED_PATTERN
+from gossip_price.spec.postgres_parameters import FIXED
 from gossip_price_operator.crd_access import ACCESS_RULES, READER_SECRET_RULE
 from gossip_price_operator.crd_backup import BACKUP_RULES, MANAGED_RULE
 from gossip_price_operator.crd_keys import KEY_RULES

@@ -10,8 +10,8 @@ from __future__ import annotations
 from itertools import combinations
 from typing import Any, Final
 
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.quantities import QUANTITY_PATTERN
+from gossip_price.markets.presets import PRESETS
+from gossip_price.parsing.quantities import QUANTITY_PATTERN
 
 Schema = dict[str, Any]
 

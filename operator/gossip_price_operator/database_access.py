@@ -9,7 +9,7 @@ import base64
 import secrets
 from dataclasses import dataclass, replace
 
-from gossip_price.network.spec_postgres import Managed
+from gossip_price.spec.postgres import Managed
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Key, Writer

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from gossip_price.network.quantities import parse_exact_quantity
+from gossip_price.parsing.quantities import parse_exact_quantity
 from gossip_price_operator.names import (
     FIELD_MANAGER,
     GROUP,

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from gossip_price.network.deprecations import find_deprecations
-from gossip_price.network.spec import (
+from gossip_price.spec.deprecations import find_deprecations
+from gossip_price.spec.parse import (
     SpecError,
     find_provider_warnings,
     find_unpriced,

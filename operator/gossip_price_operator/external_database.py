@@ -15,9 +15,9 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
 
-from gossip_price.network.database_url import DatabaseUrl
-from gossip_price.network.spec_ca import CaKind, CaPart
-from gossip_price.network.spec_postgres import CloudNativePG, External
+from gossip_price.parsing.database_url import DatabaseUrl
+from gossip_price.spec.ca import CaKind, CaPart
+from gossip_price.spec.postgres import CloudNativePG, External
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Writer

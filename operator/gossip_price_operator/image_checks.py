@@ -12,9 +12,9 @@ from itertools import zip_longest
 from typing import Final
 
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.spec import list_new_settings
-from gossip_price.network.spec_parts import NetworkSpec
-from gossip_price.network.spec_pods import PodPart
+from gossip_price.spec.parse import list_new_settings
+from gossip_price.spec.parts import NetworkSpec
+from gossip_price.spec.pods import PodPart
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import get_key

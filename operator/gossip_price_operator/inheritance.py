@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_metadata import InheritedMetadata
+from gossip_price.spec.metadata import InheritedMetadata
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.context import Context

@@ -22,7 +22,7 @@ from kubernetes.aio import config as _config
 from kubernetes.aio import dynamic as _dynamic
 from kubernetes.aio.client.exceptions import ApiException
 
-from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text, require_regular
+from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text, require_regular
 from gossip_price_operator.names import FIELD_MANAGER, GROUP, PLURAL
 from gossip_price_operator.values import Manifest
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from typing import Literal, TextIO
 
-from gossip_price import log_format
+from gossip_price.system import log_format
 
 
 def configure_logs(

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.object_names import (
+from gossip_price.spec.object_names import (
     COMPONENT,
     FIELD_MANAGER,
     GROUP,
@@ -28,7 +28,7 @@ from gossip_price.network.object_names import (
     node,
     postgres,
 )
-from gossip_price.network.spec import API_VERSION, KIND
+from gossip_price.spec.parse import API_VERSION, KIND
 
 VERSION: Final = API_VERSION.partition("/")[2]
 PLURAL: Final = "pricenetworks"

@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import Final
 
 from gossip_price.network.document import DocumentError, NetworkFile
-from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
+from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.drift import APPLIED_HASH

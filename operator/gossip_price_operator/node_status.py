@@ -8,7 +8,7 @@ from typing import Final
 
 from gossip_price.network.document import Document
 from gossip_price.network.keys import shorten as shorten_address
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator import names
 from gossip_price_operator.conditions import (
     Condition,

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from gossip_price.legacy.documents import list_format1
 from gossip_price.network.document import DocumentError, NetworkFile
-from gossip_price.network.spec_parts import PriceNetwork
+from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import get_key

@@ -37,8 +37,8 @@ from gossip_price.network.overlap import get_quorum, is_adopted
 from gossip_price.network.pairs import format_pairs, label_pairs
 from gossip_price.network.planner import find_last_start, plan_next
 from gossip_price.network.protocols import compute_protocol
-from gossip_price.network.spec import list_new_settings, make_document, make_network_file
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parse import list_new_settings, make_document, make_network_file
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.conditions import (
     format_node_problems,
     format_nodes,

@@ -11,8 +11,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from gossip_price.network.signer_uri import SignerUri
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.parsing.signer_uri import SignerUri
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator import names
 from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX, Condition, shorten
 

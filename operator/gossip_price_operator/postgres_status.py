@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.network.quantities import format_quantity
-from gossip_price.network.spec_parts import NetworkSpec
-from gossip_price.network.spec_postgres import Managed
+from gossip_price.parsing.quantities import format_quantity
+from gossip_price.spec.parts import NetworkSpec
+from gossip_price.spec.postgres import Managed
 from gossip_price_operator.conditions import (
     Condition,
     Truth,

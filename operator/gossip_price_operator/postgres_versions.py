@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from gossip_price.network.database_url import VERSION_MIN
+from gossip_price.parsing.database_url import VERSION_MIN
 from gossip_price_operator import names
 from gossip_price_operator.values import Blocker
 

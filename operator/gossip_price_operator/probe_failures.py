@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
-from gossip_price.network.redaction import hide_passwords
+from gossip_price.parsing.redaction import hide_passwords
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.conditions import format_time, make_printable, shorten

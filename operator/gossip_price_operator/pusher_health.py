@@ -12,7 +12,7 @@ from typing import Annotated, Final
 import msgspec
 from msgspec import Meta
 
-from gossip_price.network.spec_pushers import CHAIN_ID_MAX
+from gossip_price.spec.pushers import CHAIN_ID_MAX
 from gossip_price_operator.conditions import make_printable, shorten
 from gossip_price_operator.values import Blocker, PusherHealth
 

@@ -14,12 +14,12 @@ from typing import Final, cast
 from urllib.parse import urlsplit
 
 from gossip_price.crypto import get_address
+from gossip_price.markets.source_mapping import SecretKey
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address, parse_secret
-from gossip_price.network.signer_uri import SignerUriError
-from gossip_price.network.source_mapping import SecretKey
-from gossip_price.network.spec_keys import list_secret_keys, parse_signer
-from gossip_price.network.spec_pushers import SHARED_WALLET_REMEDY, PusherPart, WalletPart
-from gossip_price.user_files import UserFileError, decode
+from gossip_price.parsing.signer_uri import SignerUriError
+from gossip_price.spec.keys import list_secret_keys, parse_signer
+from gossip_price.spec.pushers import SHARED_WALLET_REMEDY, PusherPart, WalletPart
+from gossip_price.system.user_files import UserFileError, decode
 from gossip_price_operator import kube as k
 from gossip_price_operator.endpoints import locate_url
 from gossip_price_operator.kube import Kube

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from gossip_price.network.spec_pushers import PusherPart
+from gossip_price.spec.pushers import PusherPart
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Writer, get_key

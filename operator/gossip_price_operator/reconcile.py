@@ -21,8 +21,8 @@ from typing import Any, Final
 
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.network.document import DocumentError, NetworkFile
-from gossip_price.network.spec import SpecError, parse_network
-from gossip_price.network.spec_parts import PriceNetwork
+from gossip_price.spec.parse import SpecError, parse_network
+from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Memory, Writer, get_key

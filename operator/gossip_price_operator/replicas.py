@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Final
 
 from gossip_price.network.keys import compute_peer_id, generate_secret, parse_secret
-from gossip_price.network.spec_serving import ReadReplicasPart
+from gossip_price.spec.serving import ReadReplicasPart
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import get_key

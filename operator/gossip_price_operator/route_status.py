@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator import names
 from gossip_price_operator.conditions import (
     Condition,

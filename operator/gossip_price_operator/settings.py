@@ -12,8 +12,8 @@ from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError
 
-from gossip_price.network.durations import parse_duration
-from gossip_price.network.problems import Problem, ProblemsError, collect_problems, suggest
+from gossip_price.parsing.durations import parse_duration
+from gossip_price.parsing.problems import Problem, ProblemsError, collect_problems, suggest
 from gossip_price_operator.values import RUNBOOKS, Defaults
 from gossip_price_operator.work_queue import ResyncIntervals
 

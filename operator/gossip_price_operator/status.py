@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator import names
 from gossip_price_operator.backup_status import (
     describe_backup,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from gossip_price.network.spec_pushers import PUSHERS_MAX
+from gossip_price.spec.pushers import PUSHERS_MAX
 
 Schema = dict[str, Any]
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.backup_status import ObservedBackup
 from gossip_price_operator.pusher_status import ObservedPusher
 from gossip_price_operator.replica_status import ObservedReplicas

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Final, TypeVar
 
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.quantities import format_quantity, parse_quantity
-from gossip_price.network.sizing import JOURNAL_DAYS, Shape
-from gossip_price.network.space_warnings import WARNING_DAYS, find_volume_warnings
-from gossip_price.network.spec_parts import NetworkSpec, NodesPart
-from gossip_price.network.spec_pods import Storage
-from gossip_price.network.spec_postgres import Managed
+from gossip_price.parsing.quantities import format_quantity, parse_quantity
+from gossip_price.spec.parts import NetworkSpec, NodesPart
+from gossip_price.spec.pods import Storage
+from gossip_price.spec.postgres import Managed
+from gossip_price.spec.sizing import JOURNAL_DAYS, Shape
+from gossip_price.spec.space_warnings import WARNING_DAYS, find_volume_warnings
 from gossip_price_operator.conditions import Condition, Truth, format_nodes, make_condition_factory
 from gossip_price_operator.postgres_log import DISK_FULL
 from gossip_price_operator.postgres_status import describe_full_database, is_database_full

@@ -14,8 +14,8 @@ from typing import Any, Final
 
 from gossip_price.network.document import Member, NetworkFile
 from gossip_price.network.protocols import PROTOCOL_VERSION
-from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
 from gossip_price.network.status_response import Disagreement
+from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator import names
 
 Manifest = dict[str, Any]

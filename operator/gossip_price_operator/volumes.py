@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from gossip_price.network.quantities import parse_quantity
+from gossip_price.parsing.quantities import parse_quantity
 from gossip_price_operator import kube as k
 from gossip_price_operator.conditions import make_printable, shorten
 from gossip_price_operator.gather import Gathered

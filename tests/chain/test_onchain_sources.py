@@ -7,7 +7,7 @@ from math import isqrt
 
 import pytest
 
-from gossip_price.network.source_mapping import parse_source
+from gossip_price.markets.source_mapping import parse_source
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import ONE, observe_all
 

@@ -11,8 +11,6 @@ from eth_abi import decode, encode
 from chain.client import Contract, RevertError
 from gossip_price import crypto
 from gossip_price.cli.deploy_checks import PULL_FEEDS_MAX
-from gossip_price.core.merkle import pad_pair
-from gossip_price.core.types import Report
 from gossip_price.evm.calldata import encode_follow, encode_update
 from gossip_price.evm.contracts import (
     get_code,
@@ -22,7 +20,9 @@ from gossip_price.evm.contracts import (
 )
 from gossip_price.evm.wallet import GAS_MARGIN
 from gossip_price.network.bands import name_edges
-from gossip_price.network.pyth_feeds import PythFeed, make_pyth_feed
+from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
+from gossip_price.proofs.merkle import pad_pair
+from gossip_price.proofs.types import Report
 from support.evm.evm_chain import make_released_network_code
 from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network

@@ -9,9 +9,9 @@ import pytest
 
 from chain.client import Anvil, Contract
 from chain.programs import KEY, start_anvil, start_pusher
-from gossip_price.core.merkle import pad_pair
 from gossip_price.evm.contracts import make_network_code, read_contracts
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.merkle import pad_pair
 from support.api.api_node import ApiNode
 from support.evm.evm_chain import make_released_network_code
 from support.evm.evm_rpc import serve

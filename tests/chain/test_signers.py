@@ -12,10 +12,10 @@ import pytest
 from chain.client import Contract
 from chain.programs import KEY, start_anvil, start_pusher
 from gossip_price.cli import run
-from gossip_price.core.merkle import pad_pair
 from gossip_price.crypto import get_address
 from gossip_price.evm.contracts import read_contracts
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.merkle import pad_pair
 from support.api.api_node import ApiNode
 from support.protocol.networks import PAIR, PRICE, make_network
 from support.signers.fake_web3signer import FakeWeb3Signer

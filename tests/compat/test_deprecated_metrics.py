@@ -5,7 +5,7 @@ from __future__ import annotations
 from prometheus_client import CollectorRegistry, generate_latest
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.types import Now, SourcePrice
+from gossip_price.proofs.types import Now, SourcePrice
 from gossip_price.telemetry.metrics import BacklogCollector, NodeMetrics, SourceCollector
 from support.protocol.networks import START, make_network
 from support.protocol.world import World

@@ -20,7 +20,7 @@ import pytest
 from compat.database import create_database, execute, query
 from compat.processes import Network
 from compat.source_tree import CURRENT, RELEASES, SAME_PROTOCOL, SINCE_219786A
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.cli import run
 from gossip_price.client import Client
 from gossip_price.core.events import VoteRecord

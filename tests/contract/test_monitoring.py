@@ -13,7 +13,7 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from dashboard import format_dashboard, list_queries, make_dashboard
-from gossip_price.evm.push_metrics import FAMILIES as PUSHER_FAMILIES
+from gossip_price.pusher.metrics import FAMILIES as PUSHER_FAMILIES
 from gossip_price.telemetry.metrics import NODE_FAMILIES
 from gossip_price_operator.metrics import FAMILIES as OPERATOR_FAMILIES
 from gossip_price_operator.metrics import OperatorMetrics, make_registry

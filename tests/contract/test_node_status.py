@@ -13,11 +13,11 @@ import pytest
 
 from gossip_price.api import make_app, make_status_routes
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.types import SourcePrice
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next
 from gossip_price.network.status_response import Disagreement, make_status_decoder
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price_operator.health import HealthError, parse_health
 from gossip_price_operator.values import LastPrice

@@ -13,11 +13,11 @@ import certifi
 import pytest
 
 from gossip_price.adapters.keyfiles import read_key
+from gossip_price.config.settings import Settings, load_settings
 from gossip_price.crypto import get_address
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain, Role, find_role
 from gossip_price.network.keys import compute_peer_id
-from gossip_price.settings import Settings, load_settings
 from gossip_price_operator import names
 from gossip_price_operator.values import Manifest
 from support.kube.rendered import CASES, render_all

@@ -7,9 +7,9 @@ import argparse
 import pytest
 
 from gossip_price.cli import push
+from gossip_price.config.settings import Settings
 from gossip_price.network.keys import parse_address
-from gossip_price.network.signer_uri import SignerUri
-from gossip_price.settings import Settings
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price_operator.resources.node import KEYS_PATH, make_node
 from gossip_price_operator.resources.pusher import SECRETS_PATH, make_pusher
 from support.kube.key_cases import KEYSTORE, KMS, make_signer_pusher

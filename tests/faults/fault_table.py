@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from faults.history import Verdict
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 #: Environment variable that names the file in which parallel test processes collect their rows.
 LINES_FILE: Final = "FAULT_LINES_FILE"

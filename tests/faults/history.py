@@ -19,8 +19,8 @@ from faults.recorder import Fact
 from faults.table import TableRow
 from faults.watched import to_message
 from gossip_price import crypto
-from gossip_price.core.types import unpack_prices
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import unpack_prices
 from gossip_price.simulator.checkers import (
     Evidence,
     Setting,

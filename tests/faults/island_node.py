@@ -33,11 +33,11 @@ from faults.watched import (
     watch,
 )
 from gossip_price.core.machine import Machine
-from gossip_price.core.types import Now, SourcePrice
 from gossip_price.engine import Engine, watch_store
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Connection, Deliver, RequestError, Respond
+from gossip_price.proofs.types import Now, SourcePrice
 
 SPEED: Final = 4
 #: Fraction of gossip messages to drop. The loss makes nodes request reports from each other.

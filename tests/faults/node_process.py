@@ -24,7 +24,7 @@ _CONTEXT.set_forkserver_preload(
         "pytest",
         "faults.island_node",
         "faults.watched_node",
-        "gossip_price.adapters.pylibp2p.transport",
+        "gossip_price.adapters.libp2p.library.transport",
     ]
 )
 _PR_SET_PDEATHSIG: Final = 1

@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from gossip_price.network.database_url import DatabaseUrl
+from gossip_price.parsing.database_url import DatabaseUrl
 
 _NAME: Final = ".s.PGSQL.5432"
 _CHUNK: Final = 1 << 16

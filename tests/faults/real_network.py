@@ -27,11 +27,11 @@ from gossip_price.localnet.launch import COMMAND
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.localnet.processes import Layout, make_node_children
 from gossip_price.localnet.tcp_ports import choose_ports
+from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.keys import parse_address
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.spec import make_price_variables, make_resource, parse_network
-from gossip_price.network.spec_parts import PricePart
-from gossip_price.network.spec_transport import TransportChoice, make_transport_variables
+from gossip_price.network.transports import TransportChoice, make_transport_variables
+from gossip_price.spec.parse import make_price_variables, make_resource, parse_network
+from gossip_price.spec.parts import PricePart
 from support.localnet.live_network import ROOT, find_free_ports, make_environment
 
 MEMBERS: Final = 4

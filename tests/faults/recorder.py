@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 
 _NAME = re.compile(r"(\d+)\.(\d+)\.facts")
 

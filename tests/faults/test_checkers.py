@@ -19,9 +19,9 @@ from faults.recorder import Fact, Facts, Recorder
 from faults.table import TableRow, execute, read_table
 from faults.watched import Tracer, WatchedStepper, to_plain_row
 from gossip_price.core import events as ev
-from gossip_price.core.types import Now, Report
 from gossip_price.crypto import keccak256
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.proofs.types import Now, Report
 from gossip_price.simulator.checkers.bounds import measure
 from gossip_price.simulator.facts import Row
 from support.protocol.crafted import carries_votes, pack

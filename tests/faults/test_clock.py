@@ -15,7 +15,7 @@ from faults.privileges import find_libfaketime
 from faults.real_network import RealNetwork
 from faults.recorder import Fact
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 VICTIM: Final = 2
 PEER: Final = 0

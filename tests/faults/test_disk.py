@@ -12,7 +12,7 @@ from faults.fault_table import report
 from faults.privileges import require_root
 from faults.real_network import RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 VICTIM = 1
 

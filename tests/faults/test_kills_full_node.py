@@ -10,7 +10,7 @@ from faults.fault_network import CRASH_POINTS
 from faults.fault_table import report
 from faults.real_network import RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 #: Time for a full node to reach its crash point. It covers peer discovery, a round, settling,
 #: writer discovery and waiting for its write slot.

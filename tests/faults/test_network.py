@@ -10,7 +10,7 @@ from faults.fault_table import report
 from faults.namespaces import Namespaces
 from faults.real_network import MEMBERS, RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 LOSS_PERCENT: Final = 20
 

@@ -17,10 +17,10 @@ import asyncpg
 import pytest
 
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.markets.presets import make_coinbase_like
+from gossip_price.markets.source_mapping import format_sources
 from gossip_price.network.keys import generate_secret
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.source_mapping import format_sources
-from gossip_price.network.spec_transport import TransportChoice, make_transport_variables
+from gossip_price.network.transports import TransportChoice, make_transport_variables
 from support.localnet.guide import (
     EXCHANGES,
     FOUNDERS,

@@ -16,7 +16,7 @@ from faults.real_network import RealNetwork
 from faults.recorder import Fact
 from faults.table import execute
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 #: How often to drop a connection at each point. One row settles every five seconds.
 CUTS_EACH: Final = 2

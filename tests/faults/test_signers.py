@@ -22,7 +22,7 @@ from faults.table import read_table
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.crypto import get_address
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 from support.localnet.live_network import make_environment
 from support.signers.fake_web3signer import FakeWeb3Signer
 from support.signers.keystores import PASSWORD, write_keystore

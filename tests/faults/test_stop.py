@@ -11,7 +11,7 @@ from faults.fault_network import filter_events
 from faults.fault_table import report
 from faults.real_network import MEMBERS, RealNetwork
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 #: Longer than the heartbeat timeout (15 s) and two missed pings (30 s), so peers disconnect.
 STOPPED_S: Final = 60

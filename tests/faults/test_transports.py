@@ -12,7 +12,7 @@ from typing import Final
 
 import pytest
 
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 from support.localnet.live_network import Event, LiveNetwork, find_free_ports, run_command
 
 BUILTIN, LIBRARY = "builtin", "py-libp2p"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 
 
 @pytest.fixture(

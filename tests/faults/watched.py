@@ -16,13 +16,13 @@ from typing import Any, Final
 import msgspec
 
 from faults.recorder import Recorder
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.postgres.store import PostgresStore
 from gossip_price.adapters.signer import LocalSigner
 from gossip_price.core import events as ev
-from gossip_price.core.types import Now, Report, StoredRow, pack_prices
 from gossip_price.engine import Outward, Stepper
 from gossip_price.ports import Clock, Deliver, Respond
+from gossip_price.proofs.types import Now, Report, StoredRow, pack_prices
 from gossip_price.simulator.checkers.bounds import find_forgotten, measure
 
 #: Reached only when a peer lacks a report and requests it.

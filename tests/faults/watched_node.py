@@ -27,7 +27,7 @@ from faults.watched import (
 )
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.cli import node
-from gossip_price.network.spec_transport import TransportName
+from gossip_price.network.transports import TransportName
 from gossip_price.runtime import member
 from gossip_price.runtime.app import load_transport
 

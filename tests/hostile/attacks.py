@@ -20,7 +20,6 @@ from typing import Any, Final
 import trio
 from libp2p.pubsub.pb import rpc_pb2
 
-from gossip_price.core.types import Observation, Report, Vote
 from gossip_price.core.wire import (
     HourRequest,
     HoursRequest,
@@ -29,6 +28,7 @@ from gossip_price.core.wire import (
     encode_sync_request,
 )
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import Observation, Report, Vote
 from hostile.attacker import (
     DATA,
     FRAME_BYTES,

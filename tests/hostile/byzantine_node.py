@@ -19,15 +19,16 @@ from faults import watched_node
 from faults.watched import WatchedSending, WatchedStore
 from gossip_price import crypto
 from gossip_price.adapters.keyfiles import read_key
-from gossip_price.adapters.libp2p.builtin_transport import BuiltinTransport
-from gossip_price.core import outbox, write_queue
+from gossip_price.adapters.libp2p.builtin.transport import BuiltinTransport
+from gossip_price.core import outbox
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.observations import compute_report
 from gossip_price.core.rounds import Round
-from gossip_price.core.types import Now, Report, SignedReport, StoredRow, Vote
+from gossip_price.core.storage import write_queue
+from gossip_price.core.storage.write_queue import WriteQueue
 from gossip_price.core.wire import decode, encode
-from gossip_price.core.write_queue import WriteQueue
 from gossip_price.network.document import NetworkFile
+from gossip_price.proofs.types import Now, Report, SignedReport, StoredRow, Vote
 from support.protocol.crafted import pack
 from support.protocol.networks import SampleNetwork
 

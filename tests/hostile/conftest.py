@@ -12,7 +12,7 @@ import pytest
 from faults.conftest import postgres, template, work_dir  # noqa: F401  # shared fixtures
 from faults.conftest import pytest_terminal_summary as report_faults
 from faults.transports import transport  # noqa: F401  # a shared fixture
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
 from hostile.hostile_network import IMPACTS, HostileNetwork, format_impacts
 
 

@@ -23,8 +23,8 @@ import yaml
 from gossip_price.adapters.keyfiles import IDENTITY_KEY, SIGNING_KEY, read_key
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id
-from gossip_price.network.spec import make_resource
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
+from gossip_price.spec.parse import make_resource
 from hostile.attack_process import Attack, AttackProcess, Order
 from hostile.memory import PeakMemory
 from support.localnet.live_network import LiveNetwork, find_free_ports

@@ -17,10 +17,10 @@ from faults.fault_network import filter_events
 from faults.fault_table import report
 from faults.real_network import MEMBERS, RealNetwork
 from faults.table import read_table
-from gossip_price.core.leaders import order_leaders
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.keys import format_address
-from gossip_price.network.spec_transport import TransportChoice
+from gossip_price.network.transports import TransportChoice
+from gossip_price.proofs.leaders import order_leaders
 from gossip_price.simulator.facts import Row
 from hostile import byzantine_node
 

@@ -32,7 +32,7 @@ results["completion"] = attempt(run, ["completion", "bash"])
 print(json.dumps(results | {"node": attempt(run, ["node"]), "operator": attempt(main)}))
 if "libp2p" not in sys.argv:
     import gossip_price.runtime.member
-    import gossip_price.adapters.pylibp2p.transport
+    import gossip_price.adapters.libp2p.library.transport
 """
 #: No command needs the other extras in order to load.
 CHOICES = ["node", "local", "push", "operator"]

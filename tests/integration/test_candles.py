@@ -13,7 +13,7 @@ import pytest
 
 from gossip_price.adapters.postgres import candle_scan, retention, summaries
 from gossip_price.adapters.postgres.candles import refresh_candles
-from gossip_price.core.types import PRICE_MAX, SignedReport, unpack_prices
+from gossip_price.proofs.types import PRICE_MAX, SignedReport, unpack_prices
 from gossip_price.readmodel.candles import RESOLUTIONS, CandleQuery, StoredCandles
 from support.api.summary_node import SummaryNode, compute_candles, format_time, format_units
 from support.postgres.stored_history import maintain, store_rows

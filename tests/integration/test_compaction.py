@@ -17,10 +17,10 @@ from gossip_price.adapters.postgres import compaction, maintenance, packed_ids
 from gossip_price.adapters.postgres.history import PostgresHistory
 from gossip_price.adapters.postgres.maintenance import Maintenance, Outcome, Policy
 from gossip_price.cli import run
-from gossip_price.core.proof import EpochBook, format_price
-from gossip_price.core.types import PRICE_MAX
 from gossip_price.network.document import DAY_S, INTEGER_MAX
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.proofs.proof import EpochBook, format_price
+from gossip_price.proofs.types import PRICE_MAX
 from gossip_price.readmodel.archive.older import try_read_verified_row
 from support.api.api_node import ApiNode
 from support.postgres.stored_history import maintain, store_rows

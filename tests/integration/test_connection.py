@@ -13,7 +13,7 @@ import pytest
 
 from gossip_price.adapters.postgres import connection
 from gossip_price.adapters.postgres.connection import ConnectError, open_connection
-from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
+from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError
 from support.sources.certificates import make_certificate
 
 

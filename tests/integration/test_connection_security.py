@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from gossip_price.adapters.postgres.connection import ConnectError, open_connection
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.adapters.postgres.store import PostgresStore
-from gossip_price.network.database_url import DatabaseUrlError
+from gossip_price.parsing.database_url import DatabaseUrlError
 from support.sources.certificates import make_certificate, make_private_ca_certificates
 
 PASSWORD = "made-up-password"

@@ -20,10 +20,10 @@ from gossip_price.cli import export as command
 from gossip_price.cli.export import node as node_reader
 from gossip_price.cli.output_file import open_output
 from gossip_price.cli.verify import stored as stored_rows
-from gossip_price.core.packed import pack_report
 from gossip_price.network.document import INTEGER_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.packed import pack_report
 from support.api.api_node import ApiNode
 from support.export import exported
 from support.export.exported import EPOCHS, FIRST, HANDOVER, REPORTS, ROWS, TRUST, export

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters.journal_space import VOTES_KEPT
+from gossip_price.adapters.journal.space import VOTES_KEPT
 from gossip_price.core.events import RoundRecord
 from gossip_price.ports import JournalError
 from support.journal import journal_child

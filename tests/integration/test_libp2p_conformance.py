@@ -14,18 +14,18 @@ import pytest
 from multiaddr import Multiaddr
 
 from gossip_price import __version__
-from gossip_price.adapters.libp2p.channel import Channel
+from gossip_price.adapters.libp2p.builtin.channel import Channel
+from gossip_price.adapters.libp2p.builtin.host import PING, Host
+from gossip_price.adapters.libp2p.builtin.negotiation import propose
+from gossip_price.adapters.libp2p.builtin.noise import PROTOCOL as NOISE
+from gossip_price.adapters.libp2p.builtin.noise import Noise
+from gossip_price.adapters.libp2p.builtin.yamux import Stream
 from gossip_price.adapters.libp2p.delimited import encode_delimited, read_delimited
 from gossip_price.adapters.libp2p.exchange import make_sync_protocol_id
-from gossip_price.adapters.libp2p.host import PING, Host
 from gossip_price.adapters.libp2p.identify import IDENTIFY, IDENTIFY_PUSH
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.limits import make_dht_protocol_id
-from gossip_price.adapters.libp2p.negotiation import propose
-from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
-from gossip_price.adapters.libp2p.noise import Noise
 from gossip_price.adapters.libp2p.schemas import DhtMessage, Identify
-from gossip_price.adapters.libp2p.yamux import Stream
 from gossip_price.network.multiaddrs import Address
 from support.p2p.p2p_network import (
     NETWORK,

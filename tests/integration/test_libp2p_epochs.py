@@ -7,10 +7,10 @@ from pathlib import Path
 import msgspec
 
 from gossip_price.adapters.network_file import NetworkWatch, write_network
-from gossip_price.core.types import Now
 from gossip_price.network.document import Document, Member, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next
+from gossip_price.proofs.types import Now
 from support.p2p.p2p_network import peer_id, publish_until_received, run_node, run_star, until
 from support.protocol.networks import make_network
 

@@ -14,10 +14,10 @@ import pytest
 
 from gossip_price.adapters.libp2p import mesh
 from gossip_price.adapters.libp2p.announcement import make_message_topic
+from gossip_price.adapters.libp2p.builtin.yamux import Stream
 from gossip_price.adapters.libp2p.delimited import encode_delimited
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.schemas import PubsubFrame, PubsubMessage
-from gossip_price.adapters.libp2p.yamux import Stream
 from support.p2p.p2p_network import NETWORK, QUICK, RunningNode, run_node, secret, until
 from support.p2p.p2p_peer import MESHSUB, listen, run_peer
 

@@ -15,9 +15,13 @@ import pytest
 
 from gossip_price.adapters.libp2p import message_cache
 from gossip_price.adapters.libp2p.announcement import make_message_topic
-from gossip_price.adapters.libp2p.channel import Channel
+from gossip_price.adapters.libp2p.builtin.channel import Channel
+from gossip_price.adapters.libp2p.builtin.host import PING
+from gossip_price.adapters.libp2p.builtin.negotiation import propose
+from gossip_price.adapters.libp2p.builtin.noise import PROTOCOL as NOISE
+from gossip_price.adapters.libp2p.builtin.noise import Noise
+from gossip_price.adapters.libp2p.builtin.yamux import PROTOCOL as YAMUX
 from gossip_price.adapters.libp2p.delimited import encode_delimited
-from gossip_price.adapters.libp2p.host import PING
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.limits import (
     PROPOSALS_MAX,
@@ -25,11 +29,7 @@ from gossip_price.adapters.libp2p.limits import (
     WINDOW_BYTES,
     make_dht_protocol_id,
 )
-from gossip_price.adapters.libp2p.negotiation import propose
-from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
-from gossip_price.adapters.libp2p.noise import Noise
 from gossip_price.adapters.libp2p.schemas import DhtMessage, PubsubFrame
-from gossip_price.adapters.libp2p.yamux import PROTOCOL as YAMUX
 from support.p2p.p2p_network import NETWORK, QUICK, RunningNode, peer_id, run_node, secret, until
 from support.p2p.p2p_peer import MESHSUB, dial, listen, make_host, make_round_trip, run_peer
 

@@ -14,14 +14,14 @@ from libp2p.pubsub.pb import rpc_pb2
 
 from gossip_price.adapters.libp2p import connector
 from gossip_price.adapters.libp2p.announcement import make_message_topic
-from gossip_price.adapters.libp2p.channel import Channel
+from gossip_price.adapters.libp2p.builtin.channel import Channel
+from gossip_price.adapters.libp2p.builtin.negotiation import propose
+from gossip_price.adapters.libp2p.builtin.noise import PROTOCOL as NOISE
+from gossip_price.adapters.libp2p.builtin.noise import Noise
+from gossip_price.adapters.libp2p.builtin.yamux import PROTOCOL as YAMUX
+from gossip_price.adapters.libp2p.builtin.yamux import Session, Stream
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.limits import make_dht_protocol_id
-from gossip_price.adapters.libp2p.negotiation import propose
-from gossip_price.adapters.libp2p.noise import PROTOCOL as NOISE
-from gossip_price.adapters.libp2p.noise import Noise
-from gossip_price.adapters.libp2p.yamux import PROTOCOL as YAMUX
-from gossip_price.adapters.libp2p.yamux import Session, Stream
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
 from hostile.attacker import Identity as Author
@@ -318,7 +318,7 @@ async def test_disconnecting_slow_reader_during_publish_does_not_affect_others(
         stream.session.send(1, 0, stream._id, 2**31)
         await asyncio.Event().wait()
 
-    monkeypatch.setattr("gossip_price.adapters.libp2p.channel.UNSENT_MAX", 1 << 20)
+    monkeypatch.setattr("gossip_price.adapters.libp2p.builtin.channel.UNSENT_MAX", 1 << 20)
     async with (
         run_star(2) as (hub, honest),
         run_peer(3, hub, {MESHSUB: open_the_window}) as (host, peer),

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from gossip_price.adapters.libp2p import TransportFailedError
-from gossip_price.adapters.libp2p.host import PING
-from gossip_price.adapters.pylibp2p.router import Router
+from gossip_price.adapters.libp2p.builtin.host import PING
+from gossip_price.adapters.libp2p.library.router import Router
 from support.p2p.p2p_network import make_config, run_node, start_node, until
 from support.p2p.p2p_peer import make_round_trip, run_peer
 

@@ -9,13 +9,13 @@ from decimal import Decimal
 
 import pytest
 
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.localnet.data_directory import DataDirectoryError, Identity, LocalNetwork
 from gossip_price.localnet.feed import Walk, make_feed_server
 from gossip_price.localnet.price_evidence import infer_kind
 from gossip_price.localnet.price_kind import PriceKind, read_kind, record_kind
+from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.presets import make_coinbase_like
 from support.protocol.networks import make_network
 from support.sources.price_observer import observe_all
 

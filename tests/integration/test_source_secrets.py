@@ -10,7 +10,7 @@ from pathlib import Path
 import httpx
 
 from gossip_price.cli.network import make_network
-from gossip_price.network.spec import make_resource, parse_network
+from gossip_price.spec.parse import make_resource, parse_network
 from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment
 from support.sources.canned_server import CannedServer, make_response
 

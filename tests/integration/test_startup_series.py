@@ -20,7 +20,7 @@ from prometheus_client.samples import Sample
 
 from dashboard import list_queries
 from gossip_price.cli.network import make_network
-from gossip_price.network.spec import make_resource, parse_network
+from gossip_price.spec.parse import make_resource, parse_network
 from gossip_price_operator.rule_files import ALERTS, PLAIN
 from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment
 from support.monitoring.grafana import fill_variables

@@ -14,13 +14,13 @@ from msgspec.structs import replace
 
 from gossip_price.adapters.postgres.audit import read_digests
 from gossip_price.adapters.postgres.insert import INSERT_PRICES, to_columns
-from gossip_price.core.leaders import order_leaders
-from gossip_price.core.merkle import compute_leaf, hash_pair
-from gossip_price.core.proof import make_rows
-from gossip_price.core.row_digest import compute_rows_digest
-from gossip_price.core.types import PRICE_MAX, DigestQuery, SignedReport, unpack_prices
 from gossip_price.crypto import keccak256
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.leaders import order_leaders
+from gossip_price.proofs.merkle import compute_leaf, hash_pair
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.row_digest import compute_rows_digest
+from gossip_price.proofs.types import PRICE_MAX, DigestQuery, SignedReport, unpack_prices
 from support.protocol.networks import SampleNetwork, make_network
 
 READ = """

@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from gossip_price.localnet.variables import PROXIES, REMEDIES
-from gossip_price.network.spec import make_resource
+from gossip_price.spec.parse import make_resource
 from support.localnet.live_network import find_free_ports, make_environment
 from support.localnet.process_state import is_gone
 

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from gossip_price.network.spec_transport import TransportName
+from gossip_price.network.transports import TransportName
 from interop.go_peer import PROGRAMS
 from interop.peers import Peers
 

@@ -9,7 +9,7 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import Any, Final
 
-from gossip_price.network.spec_transport import TransportName
+from gossip_price.network.transports import TransportName
 from gossip_price.ports import Respond
 from gossip_price.runtime.app import load_transport
 from interop.go_peer import DEADLINE_S, TOPIC, GoPeer, poll, run_go_peer

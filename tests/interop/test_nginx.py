@@ -12,7 +12,7 @@ import pytest
 
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api import AppServer, make_app, make_price_routes
-from gossip_price.api.rate_limit import Limits
+from gossip_price.api.http.rate_limit import Limits
 from support.api.api_node import ApiNode
 from support.api.nginx import run_nginx
 from support.localnet.live_network import find_free_ports

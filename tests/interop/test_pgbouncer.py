@@ -20,9 +20,9 @@ from compat.format1.recorded import STORED_ROWS, restore_database
 from gossip_price.adapters.postgres import audit
 from gossip_price.adapters.postgres.connection import open_connection
 from gossip_price.adapters.postgres.insert import format_time
-from gossip_price.api.routes_udf import PREFIX as UDF
-from gossip_price.core.types import Correction, DigestQuery, RowRange
+from gossip_price.api.routes.udf import PREFIX as UDF
 from gossip_price.network.document import NetworkFile
+from gossip_price.proofs.types import Correction, DigestQuery, RowRange
 from integration.conftest import empty_url, place, postgres_server
 from support.localnet.live_network import (
     DEADLINE_S,

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.network.spec import parse_network, parse_yaml
+from gossip_price.spec.parse import parse_network, parse_yaml
 from gossip_price_operator.plan import make_plan
 from gossip_price_operator.status import View, compute_status
 from support.kube.kube_api import Api, eventually

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from gossip_price.network.spec import parse_network
+from gossip_price.spec.parse import parse_network
 from support.kube.key_cases import ACCEPTED, REJECTED
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster

@@ -38,7 +38,8 @@ async def test_documented_apply_commands_produce_ready_network(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
     pages = "".join(
-        (ROOT / name).read_text() for name in ("README.md", "docs/kubernetes.md", "docs/operator.md")
+        (ROOT / name).read_text()
+        for name in ("README.md", "docs/kubernetes.md", "docs/operator.md")
     )
     commands = set(re.findall(r"kubectl (apply (?:--server-side )?-f [\w/.-]+\.yaml)", pages))
     assert sorted(commands) == [

@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from gossip_price.core.types import SourcePrice
+from gossip_price.proofs.types import SourcePrice
 from support.kube.kube_api import Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster, format_write
 from support.kube.kube_kubelet import Kubelet

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.network.spec import parse_network
+from gossip_price.spec.parse import parse_network
 from support.kube.kube_api import Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_kubelet import Kubelet

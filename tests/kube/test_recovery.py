@@ -18,7 +18,6 @@ import pytest
 import yaml
 
 from gossip_price.cli import run
-from gossip_price.network.object_names import RESTORING
 from gossip_price.recovery import waiting
 from gossip_price.recovery.archive import read_archive
 from gossip_price.recovery.errors import RecoveryError
@@ -31,6 +30,7 @@ from gossip_price.recovery.ownership import (
     record_manager,
     unpin_network_id,
 )
+from gossip_price.spec.object_names import RESTORING
 from gossip_price_operator.resources.backup import make_backup
 from gossip_price_operator.resources.metadata import RETAINED
 from support.kube.key_cases import make_key_secret

@@ -9,12 +9,12 @@ from typing import Any, TypeVar
 from hypothesis import given
 from hypothesis import strategies as st
 
+from gossip_price.config.settings import Settings, SettingsError, load_settings
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
 from gossip_price.network.multiaddrs import check_dial, check_full, check_listen, parse_multiaddr
-from gossip_price.network.problems import Problem
-from gossip_price.network.spec import SpecError, make_document, parse_network, parse_yaml
-from gossip_price.network.spec_parts import NetworkSpec
-from gossip_price.settings import Settings, SettingsError, load_settings
+from gossip_price.parsing.problems import Problem
+from gossip_price.spec.parse import SpecError, make_document, parse_network, parse_yaml
+from gossip_price.spec.parts import NetworkSpec
 from support.project.property_settings import examples
 from support.protocol.networks import make_network
 from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw

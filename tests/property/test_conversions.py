@@ -8,8 +8,8 @@ from itertools import pairwise
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.network.conversions import find_factors, multiply, order_derived
-from gossip_price.network.coverage import list_requested_pairs
+from gossip_price.markets.conversions import find_factors, multiply, order_derived
+from gossip_price.markets.coverage import list_requested_pairs
 
 CURRENCIES = st.sampled_from("ABCDE")
 WORTHS = st.fixed_dictionaries(

@@ -18,8 +18,8 @@ from gossip_price.core.events import (
     StoredRecord,
     VoteRecord,
 )
-from gossip_price.core.types import Observation
 from gossip_price.ports import JournalError
+from gossip_price.proofs.types import Observation
 from support.journal.journal_cases import make_id, make_proven, make_vote, open_journal
 from support.project.property_settings import examples
 

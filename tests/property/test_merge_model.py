@@ -5,9 +5,9 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.core.leaders import order_leaders
 from gossip_price.core.quorum import Tally, read_signers
-from gossip_price.core.types import Now
+from gossip_price.proofs.leaders import order_leaders
+from gossip_price.proofs.types import Now
 from support.project.property_settings import examples
 from support.protocol.networks import make_network
 

@@ -16,7 +16,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from gossip_price.core.observations import compute_price, compute_prices, compute_report
-from gossip_price.core.types import PRICE_MAX, unpack_prices
+from gossip_price.proofs.types import PRICE_MAX, unpack_prices
 from support.project.property_settings import examples
 from support.protocol.networks import make_network
 

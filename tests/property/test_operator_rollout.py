@@ -9,7 +9,7 @@ from dataclasses import replace
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.plan import Desired, make_plan
 from gossip_price_operator.values import NodeHealth, Observed, Workload
 from support.kube.operator_cases import START, make_desired, make_health, make_inputs, make_ready

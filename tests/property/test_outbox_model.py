@@ -11,9 +11,9 @@ from gossip_price.core.limits import MESSAGE_BYTES_MAX, RECEIPT_LINGER_MS
 from gossip_price.core.outbox import Outbox
 from gossip_price.core.signing import Signing
 from gossip_price.core.step import StepEffects
-from gossip_price.core.types import Observation, SignedReport, pack_prices
 from gossip_price.core.wire import Envelope, decode
 from gossip_price.network.document import MEMBER_PAIRS_MAX
+from gossip_price.proofs.types import Observation, SignedReport, pack_prices
 from support.project.property_settings import examples
 from support.protocol.crafted import Part, make_heartbeat, make_receipt
 from support.protocol.networks import make_network

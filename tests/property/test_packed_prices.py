@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.core.observations import compute_prices, list_deviating
-from gossip_price.core.types import (
+from gossip_price.proofs.types import (
     OBSERVATION_TYPE,
     PRICE_MAX,
     Observation,

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from gossip_price.adapters.sources.pricing import aggregate
 from gossip_price.adapters.sources.response import Quote, SourceError
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 
 LIMIT = Decimal("0.05")
 CALM = st.decimals("2990", "3010", places=2)

@@ -16,10 +16,11 @@ from contextlib import closing, suppress
 
 import pytest
 
-from gossip_price.evm import attempts, due, fees, pusher, sender, wallet
+from gossip_price.evm import fees, wallet
 from gossip_price.evm.calldata import encode_follow, hash_terms
 from gossip_price.evm.rpc import Rpc
 from gossip_price.evm.state import list_state_calls
+from gossip_price.pusher import attempts, due, poll, sender
 from support.evm.evm_chain import Chain, RevertedError
 from support.evm.evm_rpc import GWEI, RpcError
 from support.evm.model_contract import ModelContract, parse_call
@@ -56,7 +57,7 @@ class Run:
         self.overdue: Counter[str] = Counter()
         self.heal()
 
-    def start(self, index: int) -> pusher.Pusher:
+    def start(self, index: int) -> poll.Pusher:
         policy = {"standby_s": 90 * index, "large_move_fee_max": self.large_fee_max}
         return self.world.start(index + 1, **policy)
 
@@ -214,7 +215,7 @@ def test_only_large_moves_exceed_the_normal_limit(seed: int) -> None:
 
 @pytest.mark.parametrize("seed", SEEDS[::2])
 def test_every_due_price_lands_although_polls_are_idle(seed: int, monkeypatch) -> None:
-    monkeypatch.setattr(pusher, "IDLE_S", 4 * TICK_S)
+    monkeypatch.setattr(poll, "IDLE_S", 4 * TICK_S)
     play(seed)
 
 
@@ -245,13 +246,13 @@ def require_base_fee(patch: pytest.MonkeyPatch) -> None:
 
 
 def sort_by_name(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(pusher, "find_due", lambda *a: sorted(due.find_due(*a), key=lambda one: one.why))
+    patch.setattr(poll, "find_due", lambda *a: sorted(due.find_due(*a), key=lambda one: one.why))
 
 
 def follow_only_for_known_pairs(patch: pytest.MonkeyPatch) -> None:
-    make = pusher.make_handover_step
+    make = poll.make_handover_step
     patch.setattr(
-        pusher,
+        poll,
         "make_handover_step",
         lambda one: make(one) if one.documents[-1].pairs == one.documents[0].pairs else None,
     )
@@ -263,7 +264,7 @@ def forget_mistakes(patch: pytest.MonkeyPatch) -> None:
 
 
 def hide_problems(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(pusher.Status, "add", lambda *_: None)
+    patch.setattr(poll.Status, "add", lambda *_: None)
 
 
 #: Each mutant with a seed that exposes it. Search again after changing the random choices.

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 from gossip_price.core.heartbeats import Presence
 from gossip_price.core.limits import HEARD_COUNT_MAX
 from gossip_price.core.reachability import MemberPresence, find_isolated
-from gossip_price.core.types import Now
 from gossip_price.core.wire import encode_heard
+from gossip_price.proofs.types import Now
 from support.project.property_settings import examples
 from support.protocol.crafted import make_heartbeat
 from support.protocol.networks import make_network

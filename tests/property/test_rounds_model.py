@@ -7,9 +7,9 @@ from itertools import pairwise
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.core.leaders import compute_slot_ms, order_leaders, order_writers, rank_members
 from gossip_price.core.rounds import compute_jitter_ms, is_over, is_too_early
-from gossip_price.core.types import Now
+from gossip_price.proofs.leaders import compute_slot_ms, order_leaders, order_writers, rank_members
+from gossip_price.proofs.types import Now
 from support.project.property_settings import examples
 from support.protocol.networks import START, SampleNetwork, make_network
 

@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.network.presets import PRESETS, customise_preset
-from gossip_price.network.source_mapping import (
+from gossip_price.markets.presets import PRESETS, customise_preset
+from gossip_price.markets.source_mapping import (
     format_source,
     format_sources,
     parse_source,
     parse_sources,
 )
-from gossip_price.network.source_syntax import PLACEHOLDERS, Credential
-from gossip_price.network.sources import TIME_UNITS, Source, Stream
+from gossip_price.markets.source_syntax import PLACEHOLDERS, Credential
+from gossip_price.markets.sources import TIME_UNITS, Source, Stream
 
 PLAIN = st.text(st.characters(codec="utf-8", exclude_characters="{}"), min_size=1, max_size=6)
 TEMPLATES = PLAIN | st.sampled_from([f"{{{name}}}" for name in PLACEHOLDERS])

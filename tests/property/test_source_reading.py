@@ -20,9 +20,9 @@ from gossip_price.adapters.sources.response import (
     to_units,
 )
 from gossip_price.adapters.sources.table import find_table
-from gossip_price.core.types import PRICE_MAX
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Reading
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import Reading
+from gossip_price.proofs.types import PRICE_MAX
 from support.project.property_settings import examples
 
 EXAMPLES = examples(100)

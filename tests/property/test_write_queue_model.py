@@ -6,8 +6,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from gossip_price.core.limits import POISON_RETRY_MS
-from gossip_price.core.types import Now
-from gossip_price.core.write_queue import Settled, WriteQueue
+from gossip_price.core.storage.write_queue import Settled, WriteQueue
+from gossip_price.proofs.types import Now
 from support.project.property_settings import examples
 from support.protocol.networks import PRICE, START, make_network
 

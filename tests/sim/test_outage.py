@@ -9,8 +9,8 @@ import pytest
 from msgspec.structs import replace
 
 from gossip_price.core import events as ev
-from gossip_price.core.leaders import order_leaders
 from gossip_price.network.document import compute_skew
+from gossip_price.proofs.leaders import order_leaders
 from gossip_price.simulator import run
 from gossip_price.simulator.facts import Moment, Proven, Watcher
 from gossip_price.simulator.faults import Fault

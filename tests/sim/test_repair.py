@@ -12,9 +12,9 @@ from typing import Final
 
 import pytest
 
-from gossip_price.core.leaders import order_leaders
-from gossip_price.core.repair import Repair
+from gossip_price.core.sync.repair import Repair
 from gossip_price.core.wire import decode
+from gossip_price.proofs.leaders import order_leaders
 from gossip_price.simulator import run
 from gossip_price.simulator.facts import LoggedEvent, Moment, Row, Watcher
 from gossip_price.simulator.faults import Fault

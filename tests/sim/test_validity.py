@@ -10,12 +10,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.core.leaders import compute_slot_ms, order_leaders
 from gossip_price.core.observations import compute_report
-from gossip_price.core.proof import make_rows
-from gossip_price.core.types import Observation, SignedReport, unpack_prices
 from gossip_price.core.wire import WIRE_VERSION, Envelope, encode
 from gossip_price.crypto import recover
+from gossip_price.proofs.leaders import compute_slot_ms, order_leaders
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.types import Observation, SignedReport, unpack_prices
 from gossip_price.simulator.checkers import Evidence, Setting, derivation
 from gossip_price.simulator.checkers.evidence import DecodedObservation
 from gossip_price.simulator.checkers.validity import ValidityChecker

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price import extras
+from gossip_price.system import extras
 
 METADATA = """Name: gossip-price
 Requires-Dist: base58

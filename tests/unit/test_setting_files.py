@@ -8,8 +8,8 @@ import certifi
 import pytest
 
 from gossip_price.cli import run
-from gossip_price.network.problems import get_field_names
-from gossip_price.settings import CONFIG_FILE, Settings, SettingsError, load_settings
+from gossip_price.config.settings import CONFIG_FILE, Settings, SettingsError, load_settings
+from gossip_price.parsing.problems import get_field_names
 
 PATH_SETTINGS = [
     CONFIG_FILE,

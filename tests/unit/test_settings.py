@@ -7,14 +7,7 @@ from pathlib import Path
 import certifi
 import pytest
 
-from gossip_price.network.document import Document
-from gossip_price.network.epochs import EpochChain, Role, RoleError, find_role
-from gossip_price.network.keys import compute_peer_id, parse_address
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.spec import make_document, parse_network
-from gossip_price.network.spec_access import Access
-from gossip_price.network.spec_parts import Weights
-from gossip_price.settings import (
+from gossip_price.config.settings import (
     HostPort,
     LogFormat,
     LogLevel,
@@ -23,6 +16,13 @@ from gossip_price.settings import (
     check_against,
     load_settings,
 )
+from gossip_price.markets.presets import PRESETS
+from gossip_price.network.document import Document
+from gossip_price.network.epochs import EpochChain, Role, RoleError, find_role
+from gossip_price.network.keys import compute_peer_id, parse_address
+from gossip_price.spec.access import Access
+from gossip_price.spec.parse import make_document, parse_network
+from gossip_price.spec.parts import Weights
 from settings_page import fill_page
 from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw
 

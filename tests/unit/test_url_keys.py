@@ -13,10 +13,10 @@ from gossip_price.adapters.signer.web3signer import Web3Signer
 from gossip_price.adapters.sources.fetch import make_client
 from gossip_price.cli import run
 from gossip_price.client import AsyncClient, ClientError
-from gossip_price.evm.node_source import NodeSource
-from gossip_price.network.signer_uri import SignerUri
-from gossip_price.network.sources import Source
+from gossip_price.markets.sources import Source
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
+from gossip_price.pusher.node_source import NodeSource
 from support.sources.canned_server import make_response
 from support.sources.price_observer import observe
 

@@ -7,10 +7,10 @@ import threading
 
 import pytest
 
-from gossip_price import user_files
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.sources.credentials import read_credentials
-from gossip_price.user_files import (
+from gossip_price.system import user_files
+from gossip_price.system.user_files import (
     UserFileError,
     decode,
     read_secret,

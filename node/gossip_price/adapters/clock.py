@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 
 
 class SystemClock:

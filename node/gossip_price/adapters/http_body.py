@@ -17,7 +17,7 @@ from typing import Final
 import httpx
 
 from gossip_price import __version__
-from gossip_price.user_files import format_size
+from gossip_price.system.user_files import format_size
 
 USER_AGENT: Final = f"gossip-price/{__version__}"
 #: Request headers that replace httpx's offer of every encoding that is installed.

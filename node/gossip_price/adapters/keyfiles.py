@@ -25,7 +25,7 @@ from gossip_price.network.keys import (
     generate_secret,
     parse_secret,
 )
-from gossip_price.user_files import UserFileError, read_secret
+from gossip_price.system.user_files import UserFileError, read_secret
 
 SIGNING_KEY: Final = "signing.key"
 IDENTITY_KEY: Final = "identity.key"

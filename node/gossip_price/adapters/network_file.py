@@ -22,7 +22,7 @@ from gossip_price.network.admission import get_admitted
 from gossip_price.network.document import Document, DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Clock
-from gossip_price.user_files import JSON_BYTES_MAX, UserFileError, read_text, require_regular
+from gossip_price.system.user_files import JSON_BYTES_MAX, UserFileError, read_text, require_regular
 
 log = logging.getLogger(__name__)
 

@@ -26,7 +26,7 @@ from gossip_price.adapters.http_body import (
     read_body,
 )
 from gossip_price.formats.event_stream import EventParser, EventTooLargeError
-from gossip_price.network.redaction import redact_url, show_url
+from gossip_price.parsing.redaction import redact_url, show_url
 from gossip_price.verifier import UnprovenError
 
 #: A node sends a keepalive comment after 15 s of silence.

@@ -2,21 +2,21 @@
 
 from gossip_price.api.dashboard import make_page_routes
 from gossip_price.api.docs_page import make_docs_routes
-from gossip_price.api.routes import (
+from gossip_price.api.http.app import (
     Health,
     make_app,
     make_metrics_routes,
     make_probe_routes,
     make_status_routes,
 )
-from gossip_price.api.routes_bootstrap import make_absent_routes
-from gossip_price.api.routes_events import make_event_routes
-from gossip_price.api.routes_hermes import make_hermes_routes
-from gossip_price.api.routes_network import NetworkPage, make_network_routes
-from gossip_price.api.routes_prices import make_price_routes
-from gossip_price.api.routes_rounds import make_round_routes
-from gossip_price.api.routes_sources import make_source_routes
-from gossip_price.api.server import AppServer, HttpServer
+from gossip_price.api.http.server import AppServer, HttpServer
+from gossip_price.api.routes.bootstrap import make_absent_routes
+from gossip_price.api.routes.events import make_event_routes
+from gossip_price.api.routes.hermes import make_hermes_routes
+from gossip_price.api.routes.network import NetworkPage, make_network_routes
+from gossip_price.api.routes.prices import make_price_routes
+from gossip_price.api.routes.rounds import make_round_routes
+from gossip_price.api.routes.sources import make_source_routes
 from gossip_price.readmodel.network_view import NetworkFacts
 
 __all__ = [

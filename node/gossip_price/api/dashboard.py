@@ -17,7 +17,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
-from gossip_price.api.etags import accepts_gzip, make_etag, make_gzip_etag, matches_etag
+from gossip_price.api.http.etags import accepts_gzip, make_etag, make_gzip_etag, matches_etag
 
 #: The directory of dashboard files, relative to this package.
 STATIC_DIRECTORY: Final = "static"

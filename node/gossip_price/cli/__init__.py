@@ -87,7 +87,7 @@ def run(arguments: Sequence[str]) -> int:
     try:
         return _dispatch(chosen, arguments)
     except ModuleNotFoundError as error:  # also raised by lazy imports inside a command
-        from gossip_price.extras import report_missing  # noqa: PLC0415  # rarely needed
+        from gossip_price.system.extras import report_missing  # noqa: PLC0415  # rarely needed
 
         package, extras = (error.name or "").partition(".")[0], EXTRAS.get(chosen, ())
         if package == "pyarrow":

@@ -20,8 +20,8 @@ from gossip_price.adapters.postgres.maintenance import (
     explain_held,
 )
 from gossip_price.cli.shared_options import DATABASE_DEFAULT, read_database_url
-from gossip_price.network.database_url import DatabaseUrl
-from gossip_price.network.history_limits import check_order, parse_compact_after, parse_retention
+from gossip_price.parsing.database_url import DatabaseUrl
+from gossip_price.parsing.history_limits import check_order, parse_compact_after, parse_retention
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.storage import StorageStatus
 

@@ -32,15 +32,15 @@ from gossip_price.cli.shared_options import add_scheme
 from gossip_price.evm.contracts import make_feed_code, make_network_code, make_pull_feed_code
 from gossip_price.evm.decimals import DECIMALS_MAX
 from gossip_price.evm.fees import ETHER
-from gossip_price.evm.push_status import ProblemError
 from gossip_price.evm.rpc import Rpc, normalize_address
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
-from gossip_price.network.pyth_feeds import PythFeed, make_pyth_feed
+from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
 from gossip_price.ports import SignerError
+from gossip_price.pusher.status import ProblemError
 
 #: Default decimals of a feed. As at Chainlink, a price in ether has 18 and any other has 8.
 DECIMALS: Final = 8

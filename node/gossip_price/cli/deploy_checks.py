@@ -11,7 +11,6 @@ from typing import Final
 from gossip_price.adapters.sources.fetch import make_client
 from gossip_price.cli.push import check_contract, check_nodes
 from gossip_price.evm.calldata import hash_terms
-from gossip_price.evm.contract_reader import ContractReader
 from gossip_price.evm.decimals import (
     DECIMALS_MAX,
     describe_pull_range,
@@ -19,13 +18,14 @@ from gossip_price.evm.decimals import (
     find_loss,
     find_pull_fault,
 )
-from gossip_price.evm.node_reader import NodeReader, Wanted
-from gossip_price.evm.push_status import list_names
 from gossip_price.evm.rpc import Rpc
 from gossip_price.network.document import Document
-from gossip_price.network.durations import format_duration
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.pyth_feeds import PythFeed, parse_pyth_feeds
+from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.pyth_feeds import PythFeed, parse_pyth_feeds
+from gossip_price.pusher.contract_reader import ContractReader
+from gossip_price.pusher.node_reader import NodeReader, Wanted
+from gossip_price.pusher.status import list_names
 
 #: Pyth's price pusher exits after this long without a new price.
 _PUSHER_TIMEOUT_S: Final = 30

@@ -28,7 +28,7 @@ from gossip_price.cli.shared_options import add_data_option
 from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer
 from gossip_price.crypto import get_address
 from gossip_price.network.keys import compute_peer_id, format_address, generate_secret
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 
 _REMEDY: Final = (

@@ -12,7 +12,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from gossip_price.adapters.postgres.errors import WRITE_ERRORS, describe
 from gossip_price.adapters.postgres.migrate import ForeignSchemaError, migrate
 from gossip_price.cli.shared_options import DATABASE_DEFAULT, read_database_url
-from gossip_price.network.database_url import DatabaseUrl
+from gossip_price.parsing.database_url import DatabaseUrl
 
 DONE: Final = 0
 FAILED: Final = 1

@@ -12,9 +12,9 @@ from pathlib import Path
 
 from gossip_price.adapters.keyfiles import KeyFileError
 from gossip_price.adapters.signer.remote import SignerSetupError
+from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.network.document import DocumentError
 from gossip_price.ports import ForeignJournalError, JournalError, SignerError
-from gossip_price.settings import SettingsError, load_settings
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -41,9 +41,9 @@ def run(options: argparse.Namespace) -> int:
         return 2
     # These imports are deferred so that invalid settings are reported quickly, and a bootstrap node
     # starts without the modules of a member.
-    from gossip_price.log_format import configure_logs  # noqa: PLC0415  # see above
     from gossip_price.runtime.app import load_transport  # noqa: PLC0415  # see above
     from gossip_price.runtime.open_files import fit_open_files  # noqa: PLC0415  # see above
+    from gossip_price.system.log_format import configure_logs  # noqa: PLC0415  # see above
 
     if settings.bootstrap:
         from gossip_price.runtime.app import run_bootstrap as run_process  # noqa: PLC0415  # see above

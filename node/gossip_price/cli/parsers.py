@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from typing import Any, Final, NoReturn
 
 from gossip_price.cli.examples import EXAMPLES
-from gossip_price.network.durations import parse_duration
+from gossip_price.parsing.durations import parse_duration
 
 #: A URL from its scheme's end, or from the path if it starts with a host name or a port.
 _URL: Final = re.compile(r"(://|(?:^|(?<==))[\w-]+[.:][\w.:-]+/(?!/)).+", re.DOTALL)

@@ -19,21 +19,21 @@ from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.shared_options import add_pairs_option, add_scheme
 from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_signer_address
 from gossip_price.cli.status import DEFAULT_URL
-from gossip_price.evm.due import LARGE_MOVE_BP, UpdatePolicy
 from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
 from gossip_price.evm.provider import BoundedProvider
-from gossip_price.evm.push_loop import PushLoop
-from gossip_price.evm.push_server import serve_status
-from gossip_price.evm.push_status import ProblemError
-from gossip_price.evm.pusher import IDLE_S, Pusher
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.signing import TransactionSigner
 from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
-from gossip_price.log_format import configure_logs
 from gossip_price.network.keys import KeyFormatError, parse_secret
-from gossip_price.network.redaction import redact_url
+from gossip_price.parsing.redaction import redact_url
 from gossip_price.ports import SignerError
-from gossip_price.user_files import UserFileError, read_secret
+from gossip_price.pusher.due import LARGE_MOVE_BP, UpdatePolicy
+from gossip_price.pusher.loop import PushLoop
+from gossip_price.pusher.poll import IDLE_S, Pusher
+from gossip_price.pusher.server import serve_status
+from gossip_price.pusher.status import ProblemError
+from gossip_price.system.log_format import configure_logs
+from gossip_price.system.user_files import UserFileError, read_secret
 
 log = logging.getLogger(__name__)
 

@@ -46,7 +46,7 @@ def find_database_url(option: str | None) -> str | None:
     file = os.environ.get("GP_DATABASEURL_FILE", "").strip()
     if url or not file:
         return url or None
-    from gossip_price.settings import read_text  # noqa: PLC0415  # slow to import
+    from gossip_price.config.settings import read_text  # noqa: PLC0415  # slow to import
 
     if not (url := read_text("GP_DATABASEURL_FILE", Path(file)).strip()):
         raise ValueError("no database URL: the file in GP_DATABASEURL_FILE is empty")

@@ -6,7 +6,7 @@ import argparse
 from typing import Final
 
 from gossip_price.network.keys import KeyFormatError, parse_address
-from gossip_price.network.signer_uri import ADDRESS_FORM, FORMS, SignerUri, SignerUriError
+from gossip_price.parsing.signer_uri import ADDRESS_FORM, FORMS, SignerUri, SignerUriError
 
 SIGNER_FORMS: Final = ", ".join(FORMS.values())
 

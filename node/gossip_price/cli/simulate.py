@@ -24,7 +24,6 @@ from rich.table import Table
 
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.localnet.modes import add_mode
-from gossip_price.network.deprecations import MODE_WARNING
 from gossip_price.simulator.faults import KINDS
 from gossip_price.simulator.mutants import MUTANTS, catch
 from gossip_price.simulator.plan import Options, Plan, make_plan
@@ -32,6 +31,7 @@ from gossip_price.simulator.run import Outcome, run_plan
 from gossip_price.simulator.scheme import CHEAP, REAL, Scheme
 from gossip_price.simulator.shrinking import shrink
 from gossip_price.simulator.timeline import Timeline, render_plan, render_violation
+from gossip_price.spec.deprecations import MODE_WARNING
 
 EXIT_OK: Final = 0
 EXIT_FAILED: Final = 1

@@ -28,25 +28,25 @@ from gossip_price.adapters.sources.cross_check import (
 )
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.cli.shared_options import add_pairs_option
-from gossip_price.core.proof import format_price
-from gossip_price.core.types import SourcePrice
-from gossip_price.legacy.documents import find_price_bounds
-from gossip_price.localnet.overrides import Overrides, read_resource
-from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
-from gossip_price.network.coverage import list_requested_pairs, resolve_derived
-from gossip_price.network.document import DocumentError, NetworkFile
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import make_bounds_variables
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
-from gossip_price.network.problems import ProblemsError
-from gossip_price.network.spec import make_price_variables
-from gossip_price.price_source import make_price_source
-from gossip_price.settings import (
+from gossip_price.config.price_source import make_price_source
+from gossip_price.config.settings import (
     SourceSettings,
     find_unused_proxies,
     load_source_settings,
     read_raw_settings,
 )
+from gossip_price.legacy.documents import find_price_bounds
+from gossip_price.localnet.overrides import Overrides, read_resource
+from gossip_price.markets.coverage import list_requested_pairs, resolve_derived
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
+from gossip_price.network.document import DocumentError, NetworkFile
+from gossip_price.parsing.problems import ProblemsError
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import SourcePrice
+from gossip_price.spec.parse import make_price_variables
 
 EXIT_OK: Final = 0
 EXIT_SOURCE_PROBLEM: Final = 1

@@ -20,8 +20,8 @@ from gossip_price.localnet.overrides import (
     add_transport_option,
     read_resource,
 )
-from gossip_price.network.database_url import DatabaseUrl
-from gossip_price.network.problems import ProblemsError
+from gossip_price.parsing.database_url import DatabaseUrl
+from gossip_price.parsing.problems import ProblemsError
 
 EXIT_CONFIGURATION: Final = 2
 EXIT_INTERRUPTED: Final = 130

@@ -9,7 +9,7 @@ from __future__ import annotations
 try:
     import httpx  # noqa: F401  imported only to report a missing extra
 except ModuleNotFoundError as error:
-    from gossip_price.extras import describe_missing
+    from gossip_price.system.extras import describe_missing
 
     raise ModuleNotFoundError(
         describe_missing(error, __name__, ["client"]), name=error.name

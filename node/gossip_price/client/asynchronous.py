@@ -18,7 +18,7 @@ from gossip_price.client.state import StateFile
 from gossip_price.client.subscription import Subscription
 from gossip_price.formats.json_values import read_hex, show
 from gossip_price.network.document import PAIR_PATTERN
-from gossip_price.user_files import FilePath
+from gossip_price.system.user_files import FilePath
 
 NODES_MAX: Final = 32
 #: The pairs of a stream must fit in a node's limit on the request line.

@@ -14,7 +14,7 @@ from typing import Any, Self, TypeVar
 
 from gossip_price.client.asynchronous import TIMEOUT_S, AsyncClient
 from gossip_price.client.prices import CurrentPrice
-from gossip_price.user_files import FilePath
+from gossip_price.system.user_files import FilePath
 
 _T = TypeVar("_T")
 

@@ -18,7 +18,7 @@ from gossip_price.client.chain import TrustedChain
 from gossip_price.client.errors import ClientError
 from gossip_price.client.node import GRACE_S, Node, summarize
 from gossip_price.client.state import StateFile
-from gossip_price.core.epoch_book import EpochBook
+from gossip_price.proofs.epoch_book import EpochBook
 from gossip_price.verifier import UnprovenError
 
 #: Prices wait for a refresh if the last one is older. At half this age, one starts early.

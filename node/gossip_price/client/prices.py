@@ -18,14 +18,14 @@ from gossip_price.client.chain import Signatures, format_hash
 from gossip_price.client.epochs import EpochTracker
 from gossip_price.client.errors import ClientError
 from gossip_price.client.lists import parse_list
-from gossip_price.core.band_proof import Band, GivenBand, verify_band
-from gossip_price.core.epoch_book import EpochBook
-from gossip_price.core.proof import Price, format_price, parse_hash, parse_price, verify_price
-from gossip_price.core.types import Report
 from gossip_price.evm.calldata import prepare_update
 from gossip_price.formats.price_json import PROOF_HASHES_MAX
 from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.keys import format_address, parse_address
+from gossip_price.proofs.bands import Band, GivenBand, verify_band
+from gossip_price.proofs.epoch_book import EpochBook
+from gossip_price.proofs.proof import Price, format_price, parse_hash, parse_price, verify_price
+from gossip_price.proofs.types import Report
 from gossip_price.verifier import UnprovenError
 
 _PRICES_MAX: Final = 100

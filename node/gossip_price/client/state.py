@@ -12,11 +12,11 @@ from typing import Final, Literal
 
 import msgspec
 
-from gossip_price import user_files
 from gossip_price.client.chain import format_hash
 from gossip_price.client.errors import ClientError
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
+from gossip_price.system import user_files
 
 _LOCK_WAIT_S: Final = 5.0
 

@@ -22,8 +22,8 @@ from gossip_price.client.prices import (
     read_price,
     skim_rounds,
 )
-from gossip_price.core.epoch_book import AGE_MARGIN_S, EpochBook
-from gossip_price.core.types import Report
+from gossip_price.proofs.epoch_book import AGE_MARGIN_S, EpochBook
+from gossip_price.proofs.types import Report
 from gossip_price.readmodel.horizon import is_ahead
 from gossip_price.verifier import UnprovenError
 

@@ -6,7 +6,7 @@ import struct
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from gossip_price.core.types import Key
+from gossip_price.proofs.types import Key
 
 _KEY: Final = struct.Struct(">Q32s")
 

@@ -11,7 +11,8 @@ from collections.abc import Iterable, Sequence
 from itertools import compress
 from typing import Final, NamedTuple
 
-from gossip_price.core.types import (
+from gossip_price.network.document import Document
+from gossip_price.proofs.types import (
     Observation,
     Prices,
     Report,
@@ -19,7 +20,6 @@ from gossip_price.core.types import (
     pack_prices,
     unpack_prices,
 )
-from gossip_price.network.document import Document
 
 _BASIS_POINTS: Final = 10_000
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.core import events as ev
-from gossip_price.core.audit_rules import is_proven_digest, is_proven_packed
 from gossip_price.core.round_clock import RoundClock
+from gossip_price.core.storage.audit.rules import is_proven_digest, is_proven_packed
 from gossip_price.network.document import DAY_S
 
 #: Four times the journal's retention. A day takes 11 KB.

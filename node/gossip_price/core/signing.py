@@ -24,8 +24,8 @@ from gossip_price.core.limits import (
     SIGN_REQUESTS_MAX,
 )
 from gossip_price.core.step import StepEffects
-from gossip_price.core.types import Now
 from gossip_price.crypto import keccak256
+from gossip_price.proofs.types import Now
 
 _PRIORITY: Final = {purpose: rank for rank, purpose in enumerate(Purpose)}
 _URGENT: Final = (Purpose.VOTE, Purpose.OBSERVATION)

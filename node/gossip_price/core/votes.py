@@ -11,8 +11,8 @@ from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import CLOCK_STEP_MS
 from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.step import StepEffects
-from gossip_price.core.types import Now
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import Now
 
 
 class Votes:

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
-from gossip_price.core.merkle import pad_pair
-from gossip_price.core.proof import Price
-from gossip_price.core.types import StoredRow
 from gossip_price.crypto import keccak256
 from gossip_price.network.document import Document
+from gossip_price.proofs.merkle import pad_pair
+from gossip_price.proofs.proof import Price
+from gossip_price.proofs.types import StoredRow
 
 _EPOCH: Final = "(bytes32,uint64,uint256,address[])"
 _PRICES: Final = "(bytes32,uint256,bytes32[])[]"

@@ -9,11 +9,11 @@ from typing import Any, Final
 
 import msgspec
 
-from gossip_price.core.merkle import pad_pair
 from gossip_price.evm.calldata import encode_terms, join
 from gossip_price.network.bands import name_edges
 from gossip_price.network.document import Document
-from gossip_price.network.pyth_feeds import PythFeed
+from gossip_price.parsing.pyth_feeds import PythFeed
+from gossip_price.proofs.merkle import pad_pair
 
 _FILE: Final = Path(__file__).with_name("contracts.json")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.core.proof import format_price
+from gossip_price.proofs.proof import format_price
 
 #: Prices count units of 10⁻¹⁸, so a feed with this many decimals is exact.
 DECIMALS_MAX: Final = 18

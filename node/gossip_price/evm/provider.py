@@ -21,7 +21,7 @@ from gossip_price.adapters.http_body import (
 from gossip_price.adapters.node_api import parse_url
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, explain_status
 from gossip_price.evm.rpc_errors import Cause, RpcError
-from gossip_price.network.redaction import redact_url
+from gossip_price.parsing.redaction import redact_url
 
 _TIMEOUT_S: Final = 10
 

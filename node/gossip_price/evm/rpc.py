@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
 from gossip_price.evm.rpc_errors import Cause, RpcError, classify, find_contract_error
 from gossip_price.network.keys import format_address, parse_address
-from gossip_price.network.redaction import redact_url
+from gossip_price.parsing.redaction import redact_url
 
 _MESSAGE_LENGTH_MAX: Final = 200
 _T = TypeVar("_T")

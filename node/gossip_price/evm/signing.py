@@ -18,7 +18,7 @@ from gossip_price import crypto
 from gossip_price.adapters.signer.opening import get_key_address, open_key
 from gossip_price.adapters.signer.remote import CheckedSigner, retry
 from gossip_price.evm.fees import Offer
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.signer_uri import SignerUri
 
 T = TypeVar("T")
 

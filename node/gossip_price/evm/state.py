@@ -12,10 +12,10 @@ from typing import Final, NamedTuple
 from eth_abi.abi import decode
 from eth_abi.exceptions import DecodingError
 
-from gossip_price.core.merkle import pad_pair
 from gossip_price.crypto import keccak256
 from gossip_price.evm.calldata import join, list_words
 from gossip_price.evm.contracts import get_code
+from gossip_price.proofs.merkle import pad_pair
 
 #: Calldata of `version()`, which returns 2 or more, and reverts in version 1.
 VERSION_CALL: Final = keccak256(b"version()")[:4]

@@ -19,7 +19,7 @@ from gossip_price.formats.export_rows import (
 )
 from gossip_price.formats.json_values import ENTRIES_MAX
 from gossip_price.formats.price_json import PriceFormatError
-from gossip_price.user_files import JSON_BYTES_MAX, format_size
+from gossip_price.system.user_files import JSON_BYTES_MAX, format_size
 
 #: The header must be within this many characters of the start. Lines before it are ignored.
 HEADER_CHARS_MAX: Final = 1 << 16

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from gossip_price.user_files import format_size
+from gossip_price.system.user_files import format_size
 
 
 class EventTooLargeError(ValueError):

@@ -16,17 +16,6 @@ from typing import Any, Final, NamedTuple, NoReturn, TypeVar
 
 import msgspec
 
-from gossip_price.core.epoch_book import merge_epochs
-from gossip_price.core.merkle import compute_leaf
-from gossip_price.core.proof import (
-    Price,
-    Signatures,
-    UndecidedError,
-    UnprovenError,
-    format_price,
-    parse_price,
-)
-from gossip_price.core.types import PRICE_DECIMALS, Report
 from gossip_price.formats import rfc3339
 from gossip_price.formats.json_times import matches_time
 from gossip_price.formats.json_values import (
@@ -46,6 +35,17 @@ from gossip_price.legacy.prices import Format1Price, Format1Report, decode_repor
 from gossip_price.legacy.trust import Epochs
 from gossip_price.network.document import INTEGER_MAX, PAIR_PATTERN, Document
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.epoch_book import merge_epochs
+from gossip_price.proofs.merkle import compute_leaf
+from gossip_price.proofs.proof import (
+    Price,
+    Signatures,
+    UndecidedError,
+    UnprovenError,
+    format_price,
+    parse_price,
+)
+from gossip_price.proofs.types import PRICE_DECIMALS, Report
 
 VALUE_COLUMNS: Final = ("time", "pair", "price")
 COLUMNS: Final = (

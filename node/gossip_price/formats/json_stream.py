@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from gossip_price.formats.json_values import DECODER, check_limits, describe_json_error
-from gossip_price.user_files import JSON_BYTES_MAX, format_size
+from gossip_price.system.user_files import JSON_BYTES_MAX, format_size
 
 #: Any number of values up to this size may follow each other. From the start of a larger one, the
 #: rest of the input is measured before it is decoded, so that oversized input fails quickly.

@@ -17,8 +17,8 @@ from typing import Any, Final
 
 from msgspec import inspect
 
-from gossip_price import user_files
 from gossip_price.network.keys import format_address, parse_address
+from gossip_price.system import user_files
 
 #: Decodes fractions as Decimal so that no digits are lost.
 DECODER: Final = json.JSONDecoder(parse_float=Decimal)

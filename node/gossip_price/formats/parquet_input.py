@@ -19,7 +19,7 @@ from typing import Any, BinaryIO, Final, NoReturn
 
 from gossip_price.formats.export_rows import ExportError, find_columns
 from gossip_price.formats.price_json import PriceFormatError
-from gossip_price.user_files import JSON_BYTES_MAX, format_size
+from gossip_price.system.user_files import JSON_BYTES_MAX, format_size
 
 #: What the child may allocate: this much, plus `MEMORY_PER_BYTE` times the size of the file, up to
 #: `MEMORY_MAX`. Arrow holds a page of each column three times over, and a page may take 100 MB.

@@ -9,8 +9,8 @@ from typing import BinaryIO, Final
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from gossip_price.core.types import PRICE_DECIMALS
 from gossip_price.formats.export_rows import Cells
+from gossip_price.proofs.types import PRICE_DECIMALS
 
 #: A row group is held in memory until it has this size before compression.
 GROUP_BYTES: Final = 16 << 20

@@ -21,20 +21,7 @@ from typing import Annotated, Any, Final, TypeVar
 import msgspec
 from msgspec import UNSET, Meta
 
-from gossip_price.core.band_proof import Band, GivenBand, verify_band
-from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.core.handovers import Handover
-from gossip_price.core.merkle import compute_leaf, compute_root
-from gossip_price.core.proof import (
-    Price,
-    UndecidedError,
-    UnprovenError,
-    format_price,
-    parse_hash,
-    parse_price,
-    verify_price,
-)
-from gossip_price.core.types import PRICE_MAX, PairName, Report, StoredRow, UInt
 from gossip_price.formats import rfc3339
 from gossip_price.formats.json_times import matches_time
 from gossip_price.formats.json_values import (
@@ -49,6 +36,19 @@ from gossip_price.formats.json_values import (
 )
 from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address
+from gossip_price.proofs.bands import Band, GivenBand, verify_band
+from gossip_price.proofs.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
+from gossip_price.proofs.merkle import compute_leaf, compute_root
+from gossip_price.proofs.proof import (
+    Price,
+    UndecidedError,
+    UnprovenError,
+    format_price,
+    parse_hash,
+    parse_price,
+    verify_price,
+)
+from gossip_price.proofs.types import PRICE_MAX, PairName, Report, StoredRow, UInt
 
 #: Maximum length of a Merkle proof, enough for a tree of MEMBER_PAIRS_MAX pairs.
 PROOF_HASHES_MAX: Final = 16

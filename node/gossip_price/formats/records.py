@@ -26,7 +26,7 @@ from gossip_price.formats.export_rows import (
 from gossip_price.formats.parquet_input import read_parquet
 from gossip_price.formats.price_file import list_objects
 from gossip_price.formats.price_json import PriceFormatError
-from gossip_price.user_files import format_size, open_stream
+from gossip_price.system.user_files import format_size, open_stream
 
 #: The limit for each cell of an export except `epochs`. The signatures of 256 members take 45 KB.
 CELL_CHARS_MAX: Final = 128 << 10

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal, Self
 import msgspec
 
 from gossip_price.crypto import keccak256
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.network.document import (
     INTEGER_MAX,
     Document,
@@ -20,7 +21,6 @@ from gossip_price.network.document import (
     Peers,
     decode_as,
 )
-from gossip_price.network.price_policy import PriceBounds
 
 
 class PairTerms(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="camel"):

@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 import msgspec
 
 from gossip_price.core.events import RestoredState
-from gossip_price.core.proof import Signatures
 from gossip_price.legacy.documents import Format1Document
 from gossip_price.legacy.prices import Format1Report
+from gossip_price.proofs.proof import Signatures
 
 #: Statements that free the table and index names that format 2 uses.
 SET_ASIDE: Final = (

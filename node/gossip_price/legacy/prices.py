@@ -8,11 +8,11 @@ from typing import Annotated, Final, NamedTuple
 
 import msgspec
 
-from gossip_price.core.proof import Signatures, UnprovenError, verify_signatures
-from gossip_price.core.types import Bytes20, Bytes32, UInt
 from gossip_price.crypto import StructType, compute_struct_digest
 from gossip_price.legacy.documents import Format1Document
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.proof import Signatures, UnprovenError, verify_signatures
+from gossip_price.proofs.types import Bytes20, Bytes32, UInt
 
 _REPORT_TYPE: Final = StructType(
     "Report(bytes32 epoch,string pair,uint64 round,uint256 price,uint8 decimals,"

@@ -10,12 +10,12 @@ from typing import Final
 
 import asyncpg
 
-from gossip_price.core.proof import UnprovenError, parse_hash, read_signatures
 from gossip_price.legacy.documents import Format1Document
 from gossip_price.legacy.journal import PendingReport
 from gossip_price.legacy.prices import Format1Price, decode_report
 from gossip_price.network.document import DocumentError
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.proof import UnprovenError, parse_hash, read_signatures
 
 #: The alembic revision of a format 1 database.
 REVISION: Final = "0002"

@@ -14,16 +14,16 @@ from typing import Any, Final
 from gossip_price.legacy.documents import list_format1
 from gossip_price.localnet.data_directory import BOOTSTRAP, NETWORK_FILE, LocalNetwork
 from gossip_price.localnet.processes import Layout
-from gossip_price.network.database_url import hide_password
+from gossip_price.markets.price_bounds import describe_bounds
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.durations import format_duration
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.history_limits import format_age
 from gossip_price.network.keys import shorten
 from gossip_price.network.pairs import format_pairs
-from gossip_price.network.price_bounds import describe_bounds
-from gossip_price.network.price_policy import PriceBounds
-from gossip_price.network.spec_history import HistoryPart
+from gossip_price.parsing.database_url import hide_password
+from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.history_limits import format_age
+from gossip_price.spec.history import HistoryPart
 
 #: Estimated time from the banner until all nodes have started and connected, on two cores.
 START_S: Final = 6

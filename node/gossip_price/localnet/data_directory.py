@@ -35,14 +35,14 @@ from gossip_price.adapters.keyfiles import (
 )
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.legacy.documents import list_format1
+from gossip_price.markets.price_bounds import format_bounds, parse_bounds
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.document import DocumentError, Member, NetworkFile
 from gossip_price.network.keys import compute_peer_id
-from gossip_price.network.price_bounds import format_bounds, parse_bounds
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
-from gossip_price.network.problems import Problem
-from gossip_price.network.spec import SpecError, make_network_file
-from gossip_price.network.spec_parts import NetworkSpec
-from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
+from gossip_price.parsing.problems import Problem
+from gossip_price.spec.parse import SpecError, make_network_file
+from gossip_price.spec.parts import NetworkSpec
+from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 NETWORK_FILE: Final = "network.json"
 BOUNDS_FILE: Final = "price-bounds.json"

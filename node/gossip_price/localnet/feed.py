@@ -27,7 +27,7 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
-from gossip_price.api.server import AppServer
+from gossip_price.api.http.server import AppServer
 from gossip_price.network.document import PAIR_PATTERN, SYMBOL_PATTERN
 
 #: The name of the source through which `up` reads this feed.

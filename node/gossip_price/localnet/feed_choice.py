@@ -8,18 +8,18 @@ from types import MappingProxyType
 from typing import Final
 from urllib.parse import urlsplit
 
-from gossip_price.core.types import SourcePrice
+from gossip_price.config.price_source import make_price_source
+from gossip_price.config.settings import SettingsError, find_unused_proxies, load_source_settings
 from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.localnet.variables import PASSED, PROXIES
+from gossip_price.markets.presets import make_coinbase_like
+from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.markets.sources import Source
 from gossip_price.network.pairs import are_all_real
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.price_bounds import make_bounds_variables
-from gossip_price.network.price_policy import PriceBounds
-from gossip_price.network.sources import Source
-from gossip_price.network.spec import make_price_variables
-from gossip_price.network.spec_parts import PricePart
-from gossip_price.price_source import make_price_source
-from gossip_price.settings import SettingsError, find_unused_proxies, load_source_settings
+from gossip_price.proofs.types import SourcePrice
+from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.parts import PricePart
 
 #: Timeout of the startup request that checks whether live prices are available.
 PROBE_S: Final = 3.0

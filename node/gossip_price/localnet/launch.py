@@ -26,6 +26,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from gossip_price.adapters.postgres.connection import open_connection
 from gossip_price.adapters.postgres.errors import WRITE_ERRORS, describe
 from gossip_price.adapters.postgres.migrate import ForeignSchemaError, migrate
+from gossip_price.config.settings import SettingsError
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.legacy.rows import FIND_TABLE_PREFIX
 from gossip_price.localnet import processes, watchdog
@@ -53,14 +54,13 @@ from gossip_price.localnet.supervisor import (
 )
 from gossip_price.localnet.tcp_ports import choose_ports, is_free
 from gossip_price.localnet.variables import PROXIES, describe_ignored, select_variables
-from gossip_price.network.database_url import DatabaseUrlError
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.price_bounds import make_bounds_variables
-from gossip_price.network.spec import make_price_variables, make_resource
-from gossip_price.network.spec_history import make_history_variables
-from gossip_price.network.spec_parts import PriceNetwork, PricePart
-from gossip_price.network.spec_serving import make_api_variables
-from gossip_price.settings import SettingsError
+from gossip_price.markets.presets import make_coinbase_like
+from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.parsing.database_url import DatabaseUrlError
+from gossip_price.spec.history import make_history_variables
+from gossip_price.spec.parse import make_price_variables, make_resource
+from gossip_price.spec.parts import PriceNetwork, PricePart
+from gossip_price.spec.serving import make_api_variables
 
 #: Default round length of a local network. A deployed network defaults to 10 minutes.
 INTERVAL_S: Final = 15

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 from typing import Final
 
-from gossip_price.network.spec_parts import Mode
+from gossip_price.spec.parts import Mode
 
 _MODES: Final = {mode.value.lower(): mode.value for mode in Mode}
 

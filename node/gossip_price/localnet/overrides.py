@@ -20,12 +20,13 @@ import msgspec
 from pydantic import ValidationError
 
 from gossip_price.localnet.modes import add_mode
-from gossip_price.network.deprecations import find_deprecations
 from gossip_price.network.document import MEMBER_PAIRS_MAX, Document
-from gossip_price.network.durations import format_duration
 from gossip_price.network.pairs import format_pairs, make_sample_pairs
-from gossip_price.network.problems import Problem, collect_problems
-from gossip_price.network.spec import (
+from gossip_price.network.transports import TransportChoice, TransportName
+from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.problems import Problem, collect_problems
+from gossip_price.spec.deprecations import find_deprecations
+from gossip_price.spec.parse import (
     SpecError,
     check_bands,
     find_provider_warnings,
@@ -34,11 +35,10 @@ from gossip_price.network.spec import (
     merge_overrides,
     parse_network,
 )
-from gossip_price.network.spec_parts import NetworkSpec, PriceNetwork
-from gossip_price.network.spec_pushers import warn_of_local_pushers
-from gossip_price.network.spec_serving import warn_of_local_replicas
-from gossip_price.network.spec_transport import TransportChoice, TransportName
-from gossip_price.user_files import YAML_BYTES_MAX, UserFileError, read_text
+from gossip_price.spec.parts import NetworkSpec, PriceNetwork
+from gossip_price.spec.pushers import warn_of_local_pushers
+from gossip_price.spec.serving import warn_of_local_replicas
+from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 #: The option that sets each PriceNetwork field.
 _OPTION_BY_FIELD: Final[Mapping[str, str]] = {

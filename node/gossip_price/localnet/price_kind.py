@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from gossip_price.localnet.data_directory import DataDirectoryError, write_record
-from gossip_price.user_files import UserFileError, read_text
+from gossip_price.system.user_files import UserFileError, read_text
 
 KIND_FILE: Final = "price-kind"
 _BYTES_MAX: Final = 1 << 10

@@ -11,7 +11,7 @@ from typing import Final
 from gossip_price.localnet.data_directory import BOOTSTRAP, LocalNetwork
 from gossip_price.localnet.supervisor import Child
 from gossip_price.localnet.tcp_ports import HOST
-from gossip_price.network.spec_transport import TransportChoice, make_transport_variables
+from gossip_price.network.transports import TransportChoice, make_transport_variables
 
 #: Shutdown has a budget of 5 s: 3 s for the nodes, then 0.8 s for the bootstrap node and the feed,
 #: and the rest for PostgreSQL.

@@ -7,9 +7,9 @@ import shutil
 from pathlib import Path
 
 from gossip_price.localnet.data_directory import LocalNetwork
-from gossip_price.network.sizing import Shape
-from gossip_price.network.space_warnings import find_disk_warning
-from gossip_price.network.spec_history import HistoryPart
+from gossip_price.spec.history import HistoryPart
+from gossip_price.spec.sizing import Shape
+from gossip_price.spec.space_warnings import find_disk_warning
 
 
 def find_storage_warning(

@@ -12,9 +12,9 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final
 
+from gossip_price.config.settings import PREFIX, SettingsError, load_settings, load_source_settings
 from gossip_price.localnet.console import clean
-from gossip_price.network.problems import Problem
-from gossip_price.settings import PREFIX, SettingsError, load_settings, load_source_settings
+from gossip_price.parsing.problems import Problem
 
 #: Passed to every node. They take precedence over the manifest.
 PASSED: Final = (

@@ -15,7 +15,7 @@ from msgspec import Meta, Struct, defstruct, json, structs
 
 from gossip_price.network.document import PAIR_PATTERN
 from gossip_price.network.protocols import PROTOCOL_VERSION
-from gossip_price.network.spec_transport import TransportName
+from gossip_price.network.transports import TransportName
 
 #: Maximum length of `peers.ids`: all members of the largest network, plus some listeners.
 PEER_IDS_MAX: Final = 512

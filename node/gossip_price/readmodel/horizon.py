@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from gossip_price.core.epoch_book import AHEAD_MAX_S
+from gossip_price.proofs.epoch_book import AHEAD_MAX_S
 
 
 def compute_horizon(now_s: float) -> int:

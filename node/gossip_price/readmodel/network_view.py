@@ -25,13 +25,13 @@ from gossip_price.core.reachability import (
     is_present,
     make_matrix,
 )
-from gossip_price.core.types import Now
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from gossip_price.network.protocols import LEVEL_BANDS, parse_advertised_protocol
 from gossip_price.network.status_response import Disagreement
 from gossip_price.ports import Connection
+from gossip_price.proofs.types import Now
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.live.jumps import JUMP_SHARE
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from itertools import compress, repeat
 from typing import Generic, Protocol, TypeVar
 
-from gossip_price.core.types import Prices
+from gossip_price.proofs.types import Prices
 from gossip_price.readmodel.horizon import compute_horizon
 
 

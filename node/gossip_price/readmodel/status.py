@@ -12,14 +12,10 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.merkle import compute_leaf
-from gossip_price.core.proof import format_price
-from gossip_price.core.types import SourcePrice, compute_price_id
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.protocols import LEVEL_BANDS
-from gossip_price.network.spec_transport import TransportName
 from gossip_price.network.status_response import (
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
@@ -33,6 +29,10 @@ from gossip_price.network.status_response import (
     StatusPrice,
     StatusSources,
 )
+from gossip_price.network.transports import TransportName
+from gossip_price.proofs.merkle import compute_leaf
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import SourcePrice, compute_price_id
 from gossip_price.readmodel.archive import FoundPrice, SettledReport
 from gossip_price.readmodel.newest_prices import NewestPrices
 

@@ -26,7 +26,7 @@ from gossip_price.formats.json_values import check_limits
 from gossip_price.recovery.errors import OversizedError, RecoveryError
 from gossip_price.recovery.kubectl import CHUNK_BYTES, Object, Write
 from gossip_price.recovery.objects import clean
-from gossip_price.user_files import JSON_BYTES_MAX, format_size
+from gossip_price.system.user_files import JSON_BYTES_MAX, format_size
 
 VERSION: Final = 1
 MANIFEST: Final = "manifest.json"

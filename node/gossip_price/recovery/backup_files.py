@@ -10,14 +10,14 @@ from typing import Any, Final
 
 import yaml
 
-from gossip_price.network.problems import ProblemsError
-from gossip_price.network.spec import KIND
-from gossip_price.network.strict_yaml import LimitError, check_limits
+from gossip_price.parsing.problems import ProblemsError
+from gossip_price.parsing.strict_yaml import LimitError, check_limits
 from gossip_price.recovery.archive import Dump, Manifest, compute_checksum, read_archive
 from gossip_price.recovery.errors import OversizedError, RecoveryError
 from gossip_price.recovery.kubectl import CHUNK_BYTES, Object
 from gossip_price.recovery.objects import KINDS, Contents, clean
-from gossip_price.user_files import (
+from gossip_price.spec.parse import KIND
+from gossip_price.system.user_files import (
     YAML_BYTES_MAX,
     OversizedFileError,
     UserFileError,

@@ -16,10 +16,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
-from gossip_price.network import object_names as names
 from gossip_price.recovery.archive import Dump
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import Kubectl, KubectlError, Write
+from gossip_price.spec import object_names as names
 
 _LIVE: Final = "prices"
 _STAGING: Final = "prices_restoring_"

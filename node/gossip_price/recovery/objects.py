@@ -11,10 +11,8 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationError
 
 from gossip_price.legacy.documents import parse_network_file
-from gossip_price.network import object_names as names
 from gossip_price.network.document import MEMBERS_MAX, DocumentError, NetworkFile
 from gossip_price.network.keys import compute_peer_id, parse_secret
-from gossip_price.network.spec import KIND
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import Object
 from gossip_price.recovery.references import (
@@ -24,6 +22,8 @@ from gossip_price.recovery.references import (
     list_records,
     list_references,
 )
+from gossip_price.spec import object_names as names
+from gossip_price.spec.parse import KIND
 
 KINDS: Final = (KIND, SECRET, CONFIG_MAP)
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"

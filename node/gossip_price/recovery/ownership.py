@@ -11,10 +11,10 @@ from __future__ import annotations
 import json
 from typing import Final
 
-from gossip_price.network import object_names as names
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, Object
 from gossip_price.recovery.objects import LAST_APPLIED
+from gossip_price.spec import object_names as names
 
 #: The annotation in which an archive records the field manager that applied the spec.
 _APPLIED_BY: Final = f"{names.GROUP}/applied-by"

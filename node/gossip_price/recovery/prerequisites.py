@@ -9,7 +9,6 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from gossip_price.network import object_names as names
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object
 from gossip_price.recovery.objects import Contents
 from gossip_price.recovery.references import (
@@ -19,6 +18,7 @@ from gossip_price.recovery.references import (
     list_dependencies,
 )
 from gossip_price.recovery.saving import Say
+from gossip_price.spec import object_names as names
 
 _OPERATORS: Final = f"--selector=app.kubernetes.io/name={names.FIELD_MANAGER}"
 _PULL_SECRETS: Final = "the operator's networkImagePullSecrets"

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from gossip_price.network import object_names as names
-from gossip_price.network.spec_parts import BootstrapPart, NodesPart
+from gossip_price.spec import object_names as names
+from gossip_price.spec.parts import BootstrapPart, NodesPart
 
 SECRET: Final = "Secret"  # noqa: S105  # a Kubernetes kind
 CONFIG_MAP: Final = "ConfigMap"

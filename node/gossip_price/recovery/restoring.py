@@ -12,7 +12,6 @@ from datetime import datetime
 from functools import partial
 from typing import Final
 
-from gossip_price.network import object_names as names
 from gossip_price.recovery.archive import Dump
 from gossip_price.recovery.database import Loaded, ManagedDatabase
 from gossip_price.recovery.errors import RecoveryError
@@ -31,6 +30,7 @@ from gossip_price.recovery.target import (
     list_absent,
 )
 from gossip_price.recovery.waiting import NetworkWatch, find_pod_problem, get_condition, wait
+from gossip_price.spec import object_names as names
 
 #: Journals keep seven days. A database with nothing older than this can be filled again from them.
 _REFILLED_S: Final = 86_400

@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from functools import partial
 from typing import BinaryIO
 
-from gossip_price.network import object_names as names
 from gossip_price.recovery.archive import DUMP, Writer, write_archive
 from gossip_price.recovery.database import ManagedDatabase
 from gossip_price.recovery.errors import RecoveryError
@@ -23,6 +22,7 @@ from gossip_price.recovery.objects import (
 from gossip_price.recovery.ownership import get_network, record_manager
 from gossip_price.recovery.references import SECRET, list_records, list_references
 from gossip_price.recovery.scheduled import choose_dump, open_volume
+from gossip_price.spec import object_names as names
 
 Say = Callable[[str], None]
 

@@ -9,12 +9,12 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Final
 
-from gossip_price.network import object_names as names
-from gossip_price.network.spec_backup import DUMPS_PATH
 from gossip_price.recovery.database import download_checked
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import Kubectl, KubectlError, Object, Write
 from gossip_price.recovery.waiting import wait_for_pod
+from gossip_price.spec import object_names as names
+from gossip_price.spec.backup import DUMPS_PATH
 
 LATEST: Final = "latest"
 _CONTAINER: Final = "backup"

@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from typing import Final
 
 from gossip_price.legacy.documents import list_format1
-from gossip_price.network import object_names as names
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object
@@ -20,6 +19,7 @@ from gossip_price.recovery.objects import (
 )
 from gossip_price.recovery.references import CONFIG_MAP, list_records
 from gossip_price.recovery.saving import Say
+from gossip_price.spec import object_names as names
 
 _NODES: Final = f"--selector={names.COMPONENT}=node,app.kubernetes.io/name=gossip-price"
 _KEY_FILES: Final = ("identity.key", "signing.key")

@@ -8,9 +8,9 @@ from contextlib import suppress
 from functools import partial
 from typing import Final
 
-from gossip_price.network import object_names as names
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object, make_printable
+from gossip_price.spec import object_names as names
 
 _POLL_S: Final = 1.0
 #: The operator does not watch users' Secrets, so a stall can outlast its cause by one resync.

@@ -19,21 +19,21 @@ from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport
-from gossip_price.adapters.libp2p.builtin_transport import BuiltinTransport
+from gossip_price.adapters.libp2p.builtin.transport import BuiltinTransport
 from gossip_price.adapters.network_file import NetworkWatch, read_network
 from gossip_price.api import Health, HttpServer
-from gossip_price.api.pacer import KEYLESS_SHARE, TOTAL_SHARE
-from gossip_price.api.rate_limit import Limits
+from gossip_price.api.http.pacer import KEYLESS_SHARE, TOTAL_SHARE
+from gossip_price.api.http.rate_limit import Limits
+from gossip_price.config.settings import Settings, SettingsError, check_against
 from gossip_price.network.admission import Access, get_admitted
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id
-from gossip_price.network.problems import Problem
-from gossip_price.network.spec_transport import TransportName
+from gossip_price.network.transports import TransportName
+from gossip_price.parsing.problems import Problem
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.health import BootstrapHealth
 from gossip_price.runtime.site import NodeContext, make_bootstrap_routes
-from gossip_price.settings import Settings, SettingsError, check_against
 from gossip_price.telemetry.metrics import (
     TransportCollector,
     make_registry,
@@ -135,7 +135,7 @@ def load_transport(name: TransportName) -> type[LibP2pTransport]:
     if name is TransportName.BUILTIN:
         return BuiltinTransport
     try:
-        from gossip_price.adapters.pylibp2p import transport  # noqa: PLC0415  # see above
+        from gossip_price.adapters.libp2p.library import transport  # noqa: PLC0415  # see above
     except ModuleNotFoundError:
         raise  # the command line prints how to install it
     except ImportError as error:

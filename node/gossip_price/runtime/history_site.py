@@ -8,12 +8,12 @@ from starlette.routing import BaseRoute
 
 from gossip_price.adapters.postgres.history import PostgresHistory
 from gossip_price.adapters.postgres.summaries import PostgresSummaries
-from gossip_price.api.routes_candles import make_candle_routes
-from gossip_price.api.routes_pairs import make_pair_routes
-from gossip_price.api.routes_udf import make_udf_routes
-from gossip_price.core.types import SourcePrice
+from gossip_price.api.routes.candles import make_candle_routes
+from gossip_price.api.routes.pairs import make_pair_routes
+from gossip_price.api.routes.udf import make_udf_routes
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Observer
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.candles import Charts, PairBoard, Point, PriceWindow
 from gossip_price.readmodel.candles.window import NewestReports

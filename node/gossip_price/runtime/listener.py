@@ -6,8 +6,8 @@ from collections.abc import Callable, Collection, Sequence
 
 from gossip_price.core.heartbeats import compute_quiet_interval_ms
 from gossip_price.core.limits import HEARTBEAT_MISSED
-from gossip_price.core.types import Now, SourcePrice
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import Now, SourcePrice
 
 
 class NoSources:

@@ -16,8 +16,8 @@ from typing import Final
 
 from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
-from gossip_price.adapters.format1_backlog import store_format1_backlog
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.format1_backlog import store_format1_backlog
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.libp2p import LibP2pTransport
 from gossip_price.adapters.network_file import NetworkWatch
@@ -25,6 +25,8 @@ from gossip_price.adapters.postgres.maintenance import Maintenance, Policy
 from gossip_price.adapters.postgres.store import PostgresStore
 from gossip_price.adapters.signer import LocalSigner
 from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.config.price_source import make_price_source
+from gossip_price.config.settings import Settings, SettingsError, find_unused_proxies
 from gossip_price.core.events import Diagnostic, DiagnosticKind, NetworkChanged
 from gossip_price.core.machine import Machine
 from gossip_price.core.wire import is_well_formed
@@ -35,12 +37,10 @@ from gossip_price.network.admission import find_roles
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
-from gossip_price.network.problems import Problem
 from gossip_price.network.protocols import advertise_protocol
-from gossip_price.network.pyth_feeds import parse_pyth_feeds
-from gossip_price.network.sizing import compute_journal_limit
+from gossip_price.parsing.problems import Problem
+from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 from gossip_price.ports import JournalError, Observer, RemoteSigner, StoreUnavailableError
-from gossip_price.price_source import make_price_source
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.app import (
     catch_signals,
@@ -58,7 +58,7 @@ from gossip_price.runtime.listener import NoSources, Reception
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.runtime.site import NodeContext, read_wall_ms
-from gossip_price.settings import Settings, SettingsError, find_unused_proxies
+from gossip_price.spec.sizing import compute_journal_limit
 from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from gossip_price.telemetry.metrics import (
     BacklogCollector,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 
 from starlette.routing import BaseRoute
 
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.postgres.history import PostgresHistory
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.api import (
@@ -24,10 +24,10 @@ from gossip_price.api import (
 )
 from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.api_limits import STREAMS_DEFAULT
-from gossip_price.network.pyth_feeds import PythFeed
+from gossip_price.parsing.api_limits import STREAMS_DEFAULT
+from gossip_price.parsing.pyth_feeds import PythFeed
 from gossip_price.ports import Observer
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.agreement import Agreement
 from gossip_price.readmodel.archive import (
     Archive,

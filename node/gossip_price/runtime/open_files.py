@@ -10,7 +10,7 @@ import logging
 import resource
 from typing import Final
 
-from gossip_price.settings import Settings
+from gossip_price.config.settings import Settings
 
 log = logging.getLogger(__name__)
 

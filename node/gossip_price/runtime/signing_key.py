@@ -8,9 +8,9 @@ from contextlib import asynccontextmanager
 
 from gossip_price.adapters.signer.opening import open_key
 from gossip_price.adapters.signer.remote import CheckedSigner
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.config.settings import Settings
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.runtime.app import close_all, wait_for_shutdown
-from gossip_price.settings import Settings
 
 
 @asynccontextmanager

@@ -24,10 +24,10 @@ from gossip_price.api import (
     make_status_routes,
 )
 from gossip_price.core.machine import Machine
-from gossip_price.core.types import SourcePrice
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
 from gossip_price.network.status_response import Disagreement
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.status import Self, StatusBoard

@@ -13,10 +13,8 @@ from typing import Final
 from msgspec.structs import replace
 
 from gossip_price.core import events as ev
-from gossip_price.core.leaders import compute_slot_ms, order_leaders
 from gossip_price.core.limits import OPEN_IDS_MAX
 from gossip_price.core.outbox import Message
-from gossip_price.core.types import PRICE_BYTES, Observation, Report, SignedReport, unpack_prices
 from gossip_price.core.wire import (
     UNSIGNED,
     Heartbeat,
@@ -29,6 +27,8 @@ from gossip_price.core.wire import (
 )
 from gossip_price.core.wire import decode as decode_wire
 from gossip_price.network.document import Document
+from gossip_price.proofs.leaders import compute_slot_ms, order_leaders
+from gossip_price.proofs.types import PRICE_BYTES, Observation, Report, SignedReport, unpack_prices
 from gossip_price.simulator.byzantine_days import FakeDays
 from gossip_price.simulator.forging import Forger, pack, to_high_s
 from gossip_price.simulator.rng import Rng

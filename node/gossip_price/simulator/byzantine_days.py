@@ -12,7 +12,6 @@ import msgspec
 
 from gossip_price.core import events as ev
 from gossip_price.core.days import HOUR_S, ProvenDays
-from gossip_price.core.types import Signature, SignedReport
 from gossip_price.core.wire import (
     HoursRequest,
     ReportsRequest,
@@ -22,6 +21,7 @@ from gossip_price.core.wire import (
     encode_reports,
 )
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import Signature, SignedReport
 from gossip_price.simulator.rng import Rng
 from gossip_price.simulator.world import World
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 
 _MILLION: Final = 1_000_000
 

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from gossip_price.core.packed import encode_cells
-from gossip_price.core.types import FoundPacked, Report, StoredRow, make_price_tree, pack_prices
 from gossip_price.network.document import Document
+from gossip_price.proofs.packed import encode_cells
+from gossip_price.proofs.types import FoundPacked, Report, StoredRow, make_price_tree, pack_prices
 from gossip_price.simulator.database import Packed, Table
 from gossip_price.simulator.rng import Rng
 from gossip_price.simulator.world import World

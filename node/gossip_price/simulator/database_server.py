@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
 from gossip_price.core import events as ev
-from gossip_price.core.types import ClaimedRow, StoredRow
+from gossip_price.proofs.types import ClaimedRow, StoredRow
 from gossip_price.simulator.database import Table
 from gossip_price.simulator.environment import Environment
 from gossip_price.simulator.fact_conversion import to_read, to_row

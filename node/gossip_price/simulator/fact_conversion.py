@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from gossip_price.core import events as ev
-from gossip_price.core.types import Report, StoredRow, unpack_prices
 from gossip_price.ports import JournalError
+from gossip_price.proofs.types import Report, StoredRow, unpack_prices
 from gossip_price.simulator.facts import AuditRead, Claim, Proven, Row, Watcher
 from gossip_price.simulator.nodes import Node
 

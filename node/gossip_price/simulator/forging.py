@@ -8,7 +8,10 @@ from typing import Final
 import msgspec
 
 from gossip_price.core.observations import compute_report
-from gossip_price.core.types import (
+from gossip_price.core.wire import UNSIGNED, WIRE_VERSION, Envelope, Heartbeat, Receipt, encode
+from gossip_price.crypto import CURVE_ORDER
+from gossip_price.network.document import Document
+from gossip_price.proofs.types import (
     Observation,
     Report,
     Signature,
@@ -17,9 +20,6 @@ from gossip_price.core.types import (
     make_price_tree,
     pack_prices,
 )
-from gossip_price.core.wire import UNSIGNED, WIRE_VERSION, Envelope, Heartbeat, Receipt, encode
-from gossip_price.crypto import CURVE_ORDER
-from gossip_price.network.document import Document
 from gossip_price.simulator.nodes import Node
 from gossip_price.simulator.scheme import Scheme
 

@@ -11,8 +11,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from gossip_price.core.proof import make_rows
-from gossip_price.core.types import ClaimedRow, StoredRow
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.types import ClaimedRow, StoredRow
 from gossip_price.simulator.compaction import corrupt_packed
 from gossip_price.simulator.database import make_claim
 from gossip_price.simulator.rng import Rng

@@ -18,9 +18,9 @@ import msgspec
 from gossip_price.core import events as ev
 from gossip_price.core import reachability
 from gossip_price.core.machine import Machine
-from gossip_price.core.types import Now, SourcePrice
 from gossip_price.engine import ITERATION_EVENTS_MAX, Outward, Stepper
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import Now, SourcePrice
 from gossip_price.simulator.checkers.evidence import is_of_rounds, names_reports
 from gossip_price.simulator.clock import SimulatedClock
 from gossip_price.simulator.database import Table

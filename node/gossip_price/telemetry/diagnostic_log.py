@@ -17,8 +17,8 @@ from msgspec.structs import replace
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.observations import select_listed
-from gossip_price.core.proof import format_price
 from gossip_price.network.document import Document
+from gossip_price.proofs.proof import format_price
 
 #: A rate-limited event is logged at most once per reason in this interval, with a repeat count.
 REPEAT_S: Final = 60.0

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.network.spec_backup import DUMPS_PATH, BackupPart
-from gossip_price.network.spec_postgres import Managed
+from gossip_price.spec.backup import DUMPS_PATH, BackupPart
+from gossip_price.spec.postgres import Managed
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import (
     compute_hash,

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_transport import make_transport_variables
+from gossip_price.network.transports import make_transport_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.keys import IDENTITY_KEY
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata

@@ -12,7 +12,7 @@ import base64
 from contextlib import suppress
 from typing import Final
 
-from gossip_price.network.database_url import (
+from gossip_price.parsing.database_url import (
     DatabaseUrl,
     DatabaseUrlError,
     find_identity_option,

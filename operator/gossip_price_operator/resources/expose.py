@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from gossip_price.network.multiaddrs import make_address, parse_multiaddr
-from gossip_price.network.spec_parts import ExposePart, ExposeType
+from gossip_price.spec.parts import ExposePart, ExposeType
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.values import P2P_PORT, Identity, Inputs, Manifest

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_pods import PodPart
+from gossip_price.spec.pods import PodPart
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import compute_hash, make_metadata
 from gossip_price_operator.resources.migration import RESOURCES

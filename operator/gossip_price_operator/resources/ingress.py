@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from gossip_price.network.spec_ingress import HttpRoutePart, IngressPart, RoutePart
+from gossip_price.spec.ingress import HttpRoutePart, IngressPart, RoutePart
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest

@@ -19,8 +19,8 @@ from gossip_price.network.keys import (
     parse_address,
     parse_secret,
 )
-from gossip_price.network.spec_keys import KeySecret, list_secret_keys
-from gossip_price.network.spec_parts import DeletionPolicy, PriceNetwork
+from gossip_price.spec.keys import KeySecret, list_secret_keys
+from gossip_price.spec.parts import DeletionPolicy, PriceNetwork
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.values import Identity, Inputs, Manifest

@@ -7,7 +7,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator import names
 from gossip_price_operator.values import Inputs, Manifest
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.network.spec_history import make_history_variables
+from gossip_price.spec.history import make_history_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.metadata import compute_hash, inherit, make_metadata

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.network.postgres_parameters import read_wal_bytes
-from gossip_price.network.quantities import parse_quantity
+from gossip_price.parsing.quantities import parse_quantity
+from gossip_price.spec.postgres_parameters import read_wal_bytes
 from gossip_price_operator import names
 from gossip_price_operator.resources.absence_alerts import expect_nodes, expect_pushers
 from gossip_price_operator.resources.alerts import (

@@ -15,9 +15,9 @@ from urllib.parse import urlsplit
 from gossip_price.network.admission import Access
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.multiaddrs import parse_multiaddr
-from gossip_price.network.signer_uri import SignerUri
-from gossip_price.network.spec_pushers import PusherPart
-from gossip_price.network.spec_serving import ReadReplicasPart
+from gossip_price.parsing.signer_uri import SignerUri
+from gossip_price.spec.pushers import PusherPart
+from gossip_price.spec.serving import ReadReplicasPart
 from gossip_price_operator import names
 from gossip_price_operator.endpoints import Endpoint, locate, locate_url
 from gossip_price_operator.resources.metadata import make_metadata

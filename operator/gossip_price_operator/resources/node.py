@@ -11,15 +11,15 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.network.price_bounds import make_bounds_variables
-from gossip_price.network.source_syntax import Credential
-from gossip_price.network.spec import make_price_variables
-from gossip_price.network.spec_ca import CaKind
-from gossip_price.network.spec_history import make_history_variables
-from gossip_price.network.spec_keys import KeySecret
-from gossip_price.network.spec_parts import PricePart
-from gossip_price.network.spec_serving import make_api_variables
-from gossip_price.network.spec_transport import make_transport_variables
+from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.markets.source_syntax import Credential
+from gossip_price.network.transports import make_transport_variables
+from gossip_price.spec.ca import CaKind
+from gossip_price.spec.history import make_history_variables
+from gossip_price.spec.keys import KeySecret
+from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.parts import PricePart
+from gossip_price.spec.serving import make_api_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.journal import (

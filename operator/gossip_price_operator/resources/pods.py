@@ -16,8 +16,8 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from gossip_price.network.signer_uri import SignerUri
-from gossip_price.network.spec_pods import PodPart, SpreadPart
+from gossip_price.parsing.signer_uri import SignerUri
+from gossip_price.spec.pods import PodPart, SpreadPart
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import inherit
 from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest

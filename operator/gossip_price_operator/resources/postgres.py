@@ -14,9 +14,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import quote
 
-from gossip_price.network.quantities import GIB, MIB, parse_quantity
-from gossip_price.network.spec_parts import DeletionPolicy
-from gossip_price.network.spec_postgres import Managed
+from gossip_price.parsing.quantities import GIB, MIB, parse_quantity
+from gossip_price.spec.parts import DeletionPolicy
+from gossip_price.spec.postgres import Managed
 from gossip_price_operator import names
 from gossip_price_operator.database_roles import DATABASE, GETENV, get_role, make_roles_script
 from gossip_price_operator.postgres_versions import find_major, read_major

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from gossip_price.network.spec_keys import list_secret_keys
-from gossip_price.network.spec_pushers import PusherPart, strip_gwei
+from gossip_price.spec.keys import list_secret_keys
+from gossip_price.spec.pushers import PusherPart, strip_gwei
 from gossip_price_operator import names
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
 from gossip_price_operator.resources.monitoring import make_own_monitor

@@ -10,14 +10,14 @@ import base64
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.source_mapping import format_sources
-from gossip_price.network.spec_serving import (
+from gossip_price.markets.presets import make_coinbase_like
+from gossip_price.markets.source_mapping import format_sources
+from gossip_price.network.transports import make_transport_variables
+from gossip_price.spec.serving import (
     READ_REPLICAS_MAX,
     ReadReplicasPart,
     make_api_variables,
 )
-from gossip_price.network.spec_transport import make_transport_variables
 from gossip_price_operator import names
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.disruption import make_single_budget

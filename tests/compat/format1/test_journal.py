@@ -8,9 +8,9 @@ import msgspec
 import pytest
 
 from compat.format1.recorded import NETWORK, PENDING_REPORTS, STORED_ROWS, verify
-from gossip_price.adapters import journal_schema
-from gossip_price.adapters.format1_backlog import store_format1_backlog
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal import schema as journal_schema
+from gossip_price.adapters.journal.format1_backlog import store_format1_backlog
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.network_file import read_network
 from gossip_price.adapters.postgres.migrate import migrate

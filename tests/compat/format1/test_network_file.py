@@ -9,13 +9,13 @@ import pytest
 from compat.format1.recorded import EPOCH_1, EPOCH_2, NETWORK
 from gossip_price.adapters.network_file import parse_documents, read_network
 from gossip_price.cli import run
-from gossip_price.core.proof import UndecidedError, UnprovenError
 from gossip_price.legacy.documents import find_price_bounds, parse_network_file
 from gossip_price.legacy.trust import MixedEpochBook
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.network.document import DocumentError
 from gossip_price.network.planner import make_next
-from gossip_price.network.price_policy import PriceBounds
-from gossip_price.network.spec_parts import ConsensusPart
+from gossip_price.proofs.proof import UndecidedError, UnprovenError
+from gossip_price.spec.parts import ConsensusPart
 from support.api.reserialised import rewrite
 
 FILE = read_network(NETWORK)

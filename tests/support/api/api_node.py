@@ -13,7 +13,7 @@ from msgspec import structs
 from starlette.types import ASGIApp
 
 from gossip_price.adapters.clock import SystemClock
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.api import (
     AppServer,
@@ -27,15 +27,15 @@ from gossip_price.api import (
 )
 from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord, StoredRecord
 from gossip_price.core.handovers import Handover
-from gossip_price.core.proof import format_price
-from gossip_price.core.types import ClaimedRow, Key, SignedReport, StoredRow, unpack_prices
 from gossip_price.formats.price_json import make_observed
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import Source
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Source
 from gossip_price.ports import Clock, StoreUnavailableError
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import ClaimedRow, Key, SignedReport, StoredRow, unpack_prices
 from gossip_price.readmodel.archive import Archive, HistoryRow, ProvenPrices, RecentPrices
 from gossip_price.readmodel.live import EventRing, LiveBoard
 from support.protocol.networks import SampleNetwork

@@ -17,9 +17,9 @@ from gossip_price.api import (
     make_page_routes,
     make_status_routes,
 )
-from gossip_price.core.types import Now
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Connection
+from gossip_price.proofs.types import Now
 from gossip_price.readmodel.status import Self as Me
 from gossip_price.readmodel.status import StatusBoard
 from support.protocol.networks import START, make_network

@@ -8,13 +8,13 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.postgres.history import PostgresHistory
 from gossip_price.api import make_app
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.core.types import SignedReport, SourcePrice
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.proofs.types import SignedReport, SourcePrice
 from gossip_price.runtime.history_site import HistorySite
 from support.api.api_node import connect, make_diagnostic
 from support.protocol.networks import SampleNetwork

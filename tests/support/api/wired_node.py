@@ -6,9 +6,9 @@ from types import SimpleNamespace
 from typing import Any
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.types import SignedReport
-from gossip_price.network.presets import PRESETS
+from gossip_price.markets.presets import PRESETS
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.proofs.types import SignedReport
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.site import NodeContext

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from gossip_price.core.types import StoredRow
 from gossip_price.evm.calldata import encode_follow, encode_update
+from gossip_price.proofs.types import StoredRow
 from support.evm.evm_chain import GENESIS_TIME, Chain
 from support.protocol.crafted import hand_over
 from support.protocol.networks import SampleNetwork, make_network

@@ -5,9 +5,9 @@ import json
 
 from gossip_price.cli import run
 from gossip_price.cli.export.output import choose_writer
-from gossip_price.core.proof import Price
 from gossip_price.formats.export_rows import COLUMNS, attach_epochs, make_cells
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.proof import Price
 from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.core.events import ProvenRecord, VoteRecord
-from gossip_price.core.types import Observation, Report, Signature, SignedReport, pack_prices
+from gossip_price.proofs.types import Observation, Report, Signature, SignedReport, pack_prices
 
 ADDRESS = bytes(range(20))
 NETWORK_ID = bytes(range(32))

@@ -20,13 +20,13 @@ from starlette.responses import JSONResponse
 from starlette.routing import Route
 
 from gossip_price.api import make_app, make_status_routes
-from gossip_price.api.server import AppServer
+from gossip_price.api.http.server import AppServer
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.types import SourcePrice
 from gossip_price.network.document import Document, DocumentError, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_secret
 from gossip_price.network.protocols import advertise_protocol
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price_operator.resources.keys import read_identity
 from support.kube.kube_api import Api, Object

@@ -9,7 +9,7 @@ from typing import Any
 from gossip_price.crypto import get_address
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, format_address
-from gossip_price.network.spec import make_network_file, parse_network
+from gossip_price.spec.parse import make_network_file, parse_network
 from gossip_price_operator import names
 from gossip_price_operator.plan import Desired, make_plan
 from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import yaml
 
-from gossip_price.network.spec import load_yaml
+from gossip_price.spec.parse import load_yaml
 from gossip_price_operator.database_roles import ROLES
 from gossip_price_operator.plan import make_plan
 from gossip_price_operator.resources import render

@@ -7,14 +7,14 @@ from typing import Final
 
 from prometheus_client import CollectorRegistry
 
-from gossip_price.adapters.journal_space import JournalUsage
+from gossip_price.adapters.journal.space import JournalUsage
 from gossip_price.adapters.libp2p.counters import Counters
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.reachability import MemberPresence
-from gossip_price.core.types import Now, SourcePrice
-from gossip_price.core.write_queue import Backlog
+from gossip_price.core.storage.write_queue import Backlog
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Connection
+from gossip_price.proofs.types import Now, SourcePrice
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.storage import StorageStatus
 from gossip_price.telemetry.metrics import (

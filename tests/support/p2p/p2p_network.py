@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from gossip_price.adapters.libp2p import LibP2pConfig, LibP2pTransport, Tuning
-from gossip_price.adapters.libp2p.builtin_transport import BuiltinTransport
+from gossip_price.adapters.libp2p.builtin.transport import BuiltinTransport
 from gossip_price.adapters.libp2p.transport import Learned
 from gossip_price.network.keys import compute_peer_id
 from gossip_price.ports import Respond
@@ -40,7 +40,7 @@ def select_transports(name: str) -> list[type[LibP2pTransport]]:
     """Return `TRANSPORTS` for `builtin`, `py-libp2p`, or `mixed` (py-libp2p on odd numbers)."""
     if name == "builtin":
         return [BuiltinTransport, BuiltinTransport]
-    from gossip_price.adapters.pylibp2p import transport  # noqa: PLC0415  # slow to import
+    from gossip_price.adapters.libp2p.library import transport  # noqa: PLC0415  # slow to import
 
     library = transport.PyLibp2pTransport
     return [BuiltinTransport if name == "mixed" else library, library]

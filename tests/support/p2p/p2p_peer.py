@@ -12,10 +12,10 @@ from typing import Any
 from libp2p.pubsub.pb import rpc_pb2
 
 from gossip_price.adapters.libp2p.addresses import parse_bootstrap
+from gossip_price.adapters.libp2p.builtin.host import Host
+from gossip_price.adapters.libp2p.builtin.yamux import Session, Stream
 from gossip_price.adapters.libp2p.counters import Counters
-from gossip_price.adapters.libp2p.host import Host
 from gossip_price.adapters.libp2p.identity import Identity
-from gossip_price.adapters.libp2p.yamux import Session, Stream
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from support.p2p.p2p_network import QUICK, RunningNode, secret
 

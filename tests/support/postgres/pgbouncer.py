@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from gossip_price.localnet.postgres_user import grant_access
-from gossip_price.network.database_url import DatabaseUrl
+from gossip_price.parsing.database_url import DatabaseUrl
 
 PASSWORD = "made-up-password"
 _DEADLINE_S = 30

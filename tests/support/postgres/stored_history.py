@@ -7,8 +7,8 @@ from collections.abc import Iterable, Sequence
 
 from gossip_price.adapters.postgres.maintenance import Maintenance, Outcome, Policy
 from gossip_price.adapters.postgres.store import PostgresStore
-from gossip_price.core.types import StoredRow
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import StoredRow
 from gossip_price.readmodel.storage import StorageStatus
 
 

@@ -13,8 +13,6 @@ import msgspec
 
 from gossip_price import crypto
 from gossip_price.core.handovers import Handover, compute_handover_digest
-from gossip_price.core.leaders import order_leaders, order_writers
-from gossip_price.core.types import Observation, SignedReport, Vote
 from gossip_price.core.wire import (
     UNSIGNED,
     WIRE_VERSION,
@@ -25,6 +23,8 @@ from gossip_price.core.wire import (
     encode,
     encode_heard,
 )
+from gossip_price.proofs.leaders import order_leaders, order_writers
+from gossip_price.proofs.types import Observation, SignedReport, Vote
 from support.protocol.networks import SampleNetwork
 
 #: The store id of the simulated database.

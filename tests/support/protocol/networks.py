@@ -10,17 +10,6 @@ from typing import Final
 
 from gossip_price import crypto
 from gossip_price.core.events import ProvenRecord
-from gossip_price.core.proof import make_rows
-from gossip_price.core.types import (
-    Observation,
-    Report,
-    Signature,
-    SignedReport,
-    StoredRow,
-    Vote,
-    make_price_tree,
-    pack_prices,
-)
 from gossip_price.network.document import (
     ZERO_HASH,
     Document,
@@ -31,6 +20,17 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.protocols import PROTOCOL_VERSION
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.types import (
+    Observation,
+    Report,
+    Signature,
+    SignedReport,
+    StoredRow,
+    Vote,
+    make_price_tree,
+    pack_prices,
+)
 
 #: A midnight (UTC) in 2027, and therefore a multiple of every interval that divides a day.
 START: Final = 20_834 * 86_400

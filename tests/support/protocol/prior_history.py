@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
-from gossip_price.core.types import SignedReport
 from gossip_price.network.document import DAY_S
+from gossip_price.proofs.types import SignedReport
 from support.protocol.networks import PRICE, START, SampleNetwork
 from support.protocol.world import World
 

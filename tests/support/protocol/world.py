@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from gossip_price.core import events as ev
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.types import SignedReport, StoredRow
 from gossip_price.core.wire import decode, encode_open, encode_reports
 from gossip_price.engine import Outward, Stepper
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import SignedReport, StoredRow
 from gossip_price.simulator import world as simulated
 from gossip_price.simulator.clock import SimulatedClock
 from gossip_price.simulator.database import Table

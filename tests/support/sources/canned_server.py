@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 
 Respond = Callable[[str, asyncio.StreamWriter], object]
 

@@ -9,8 +9,8 @@ import httpx
 import pytest
 
 from gossip_price.adapters.sources import observer
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.source_mapping import parse_source
+from gossip_price.markets.source_mapping import parse_source
+from gossip_price.proofs.types import SourcePrice
 from support.sources.canned_server import ManualClock
 from support.sources.price_observer import NOW_S, make_observer
 

@@ -10,8 +10,8 @@ from unittest.mock import patch
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.adapters.sources import observer as observer_module
 from gossip_price.adapters.sources.fetch import make_tls
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.sources import Source
+from gossip_price.markets.sources import Source
+from gossip_price.proofs.types import SourcePrice
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 
 NOW_S = 1_700_000_000

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters import journal as journal_module
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal import store as journal_module
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.core.events import (
     EpochRecord,
     Forget,

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters import journal_latest
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal import latest
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.core.events import Forget, LeftToOthers, ProvenRecord, StoredRecord
-from gossip_price.core.types import Report, Signature, SignedReport, pack_prices, unpack_prices
+from gossip_price.proofs.types import Report, Signature, SignedReport, pack_prices, unpack_prices
 from support.journal.journal_cases import make_id, make_proven, open_journal
 
 EPOCH = make_id(1)
@@ -66,7 +66,7 @@ def test_latest_report_matches_a_scan_in_any_order_of_arrival(tmp_path: Path, se
 def test_old_price_is_found_beyond_the_rebuild_limit_until_it_expires(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(journal_latest, "REBUILD_BYTES_MAX", 0)
+    monkeypatch.setattr(latest, "REBUILD_BYTES_MAX", 0)
     first = make_report(1, 5, 5)
     with closing(open_journal(tmp_path / "journal")) as journal:
         journal.write(
@@ -93,7 +93,7 @@ def test_report_written_by_an_older_release_is_found(tmp_path: Path, round_: int
 def test_outdated_price_is_not_returned_if_the_rebuild_missed_a_newer_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(journal_latest, "REBUILD_BYTES_MAX", 1_000)
+    monkeypatch.setattr(latest, "REBUILD_BYTES_MAX", 1_000)
     path = tmp_path / "journal"
     open_journal(path).close()
     write_as_older_release(path, [make_report(n, 5, 5 * (n == 10)) for n in range(10, 50)])

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters.journal_rescue import rescue
+from gossip_price.adapters.journal.rescue import rescue
 from gossip_price.ports import JournalError
 from support.journal.journal_cases import make_proven, make_vote, open_journal
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters import journal_space, journal_volume
-from gossip_price.adapters.journal import LOAD_REPORTS_MAX, SqliteJournal
-from gossip_price.adapters.journal_space import STEP_ROWS_MAX, VOTES_KEPT
+from gossip_price.adapters.journal import space, volume
+from gossip_price.adapters.journal.space import STEP_ROWS_MAX, VOTES_KEPT
+from gossip_price.adapters.journal.store import LOAD_REPORTS_MAX, SqliteJournal
 from gossip_price.core.events import Forget, LeftToOthers, Record, RoundRecord, StoredRecord
 from gossip_price.core.limits import JOURNAL_AGE_S
 from gossip_price.ports import JournalError
@@ -23,7 +23,7 @@ MAX_BYTES = 2 * 1024 * 1024
 @pytest.fixture
 def journal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SqliteJournal]:
     """A journal with room for about 300 reports without observations, or 100 with them."""
-    monkeypatch.setattr(journal_space, "OBSERVED_KEPT", 20)
+    monkeypatch.setattr(space, "OBSERVED_KEPT", 20)
     with closing(open_journal(tmp_path / "journal", max_bytes=MAX_BYTES)) as opened:
         yield opened
 
@@ -99,11 +99,11 @@ def test_refused_report_outlasts_newer_finished_reports(
 def test_journal_stays_within_a_volume_that_is_smaller_than_its_limit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def measure(*_: object) -> journal_volume.Space:
+    def measure(*_: object) -> volume.Space:
         own = measure_files(tmp_path)
-        return journal_volume.Space(2 * MAX_BYTES, MAX_BYTES - own, own)
+        return volume.Space(2 * MAX_BYTES, MAX_BYTES - own, own)
 
-    monkeypatch.setattr(journal_volume, "measure_space", measure)
+    monkeypatch.setattr(volume, "measure_space", measure)
     with closing(open_journal(tmp_path / "journal")) as journal:
         write_rounds(journal, range(400))
         assert journal.get_usage().dropped_pending > 0

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.core.events import UNKNOWN_VOTE, Backdate, BootRecord, Forget
 from gossip_price.core.pruned_votes import RANGES_MAX, PrunedVotes
 from gossip_price.ports import JournalError

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from noise.connection import NoiseConnection
 
-from gossip_price.adapters.libp2p.channel import PLAINTEXT_MAX, Channel
+from gossip_price.adapters.libp2p.builtin.channel import PLAINTEXT_MAX, Channel
 from gossip_price.adapters.libp2p.limits import UNAUTHENTICATED_BYTES_MAX, ProtocolError
 
 

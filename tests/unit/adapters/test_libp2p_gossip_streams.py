@@ -10,9 +10,9 @@ import pytest
 
 from gossip_price.adapters.libp2p import gossip_streams
 from gossip_price.adapters.libp2p.announcement import make_message_topic
+from gossip_price.adapters.libp2p.builtin.yamux import Stream
 from gossip_price.adapters.libp2p.delimited import encode_delimited
 from gossip_price.adapters.libp2p.schemas import PubsubFrame
-from gossip_price.adapters.libp2p.yamux import Stream
 from support.p2p.p2p_network import NETWORK, run_node, until
 from support.p2p.p2p_peer import MESHSUB, listen, run_peer
 

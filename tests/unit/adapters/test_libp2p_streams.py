@@ -9,9 +9,14 @@ from typing import Any, cast
 
 import pytest
 
-from gossip_price.adapters.libp2p.channel import Channel
+from gossip_price.adapters.libp2p.builtin.channel import Channel
+from gossip_price.adapters.libp2p.builtin.yamux import (
+    FRAMES_MAX,
+    PIPED_WINDOW_BYTES,
+    Session,
+    Stream,
+)
 from gossip_price.adapters.libp2p.limits import WINDOW_BYTES, ProtocolError
-from gossip_price.adapters.libp2p.yamux import FRAMES_MAX, PIPED_WINDOW_BYTES, Session, Stream
 
 DATA, WINDOW, PING, GO_AWAY = range(4)
 SYN, ACK, FIN, RST = 1, 2, 4, 8

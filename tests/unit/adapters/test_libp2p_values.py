@@ -22,7 +22,7 @@ from gossip_price.adapters.libp2p.announcement import (
     parse_announcement,
 )
 from gossip_price.adapters.libp2p.base_host import PendingHandshakes
-from gossip_price.adapters.libp2p.channel import Channel
+from gossip_price.adapters.libp2p.builtin.channel import Channel
 from gossip_price.adapters.libp2p.config import LibP2pConfig
 from gossip_price.adapters.libp2p.gater import BANS_MAX, Gater
 from gossip_price.adapters.libp2p.peerstore import ADDRESSES_MAX, PEERS_MAX, PeerStore

@@ -12,9 +12,9 @@ import pytest
 
 from gossip_price.adapters import network_file
 from gossip_price.adapters.network_file import NetworkWatch, read_network, write_network
-from gossip_price.core.types import Now
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import Now
 from support.protocol.networks import START, SampleNetwork, make_network
 
 FOUR = make_network(4)

@@ -14,7 +14,7 @@ from gossip_price.adapters.postgres.errors import (
     describe_connecting,
     is_refusal,
 )
-from gossip_price.network.database_url import DatabaseUrlError
+from gossip_price.parsing.database_url import DatabaseUrlError
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from gossip_price import crypto
 from gossip_price.adapters.signer import awskms, remote
 from gossip_price.adapters.signer.opening import open_key
 from gossip_price.adapters.signer.remote import SignerSetupError
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from support.signers.aws_roles import RoleIssuer
 from support.signers.moto_kms import REGION, MotoKms, make_kms_error, use_dummy_credentials

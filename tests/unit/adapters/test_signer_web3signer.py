@@ -11,7 +11,7 @@ from gossip_price import crypto
 from gossip_price.adapters.signer import remote
 from gossip_price.adapters.signer.opening import open_key
 from gossip_price.adapters.signer.remote import SignerSetupError
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from support.signers.fake_web3signer import FakeWeb3Signer
 from support.sources.certificates import make_certificate, make_private_ca_certificates

@@ -6,9 +6,9 @@ import json
 
 import pytest
 
+from gossip_price.markets.price_bounds import parse_bounds
+from gossip_price.markets.source_mapping import format_source, parse_source
 from gossip_price.network.bands import name_edges
-from gossip_price.network.price_bounds import parse_bounds
-from gossip_price.network.source_mapping import format_source, parse_source
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S
 

@@ -9,12 +9,12 @@ from dataclasses import replace
 
 import pytest
 
-from gossip_price.network.conversions import order_derived
-from gossip_price.network.coverage import find_coverage_problem
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import parse_bounds
-from gossip_price.network.sources import Source
-from gossip_price.network.spec import find_provider_warnings, make_resource, parse_network
+from gossip_price.markets.conversions import order_derived
+from gossip_price.markets.coverage import find_coverage_problem
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_bounds import parse_bounds
+from gossip_price.markets.sources import Source
+from gossip_price.spec.parse import find_provider_warnings, make_resource, parse_network
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.price_observer import NOW_S, ONE, at, make_observer, observe_all
 

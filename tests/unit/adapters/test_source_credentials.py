@@ -15,9 +15,9 @@ from hypothesis import strategies as st
 
 from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.response import show
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.source_syntax import Credential
-from gossip_price.network.sources import Source
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.source_syntax import Credential
+from gossip_price.markets.sources import Source
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.price_observer import ONE, PAIR, make_observer, observe, priced
 

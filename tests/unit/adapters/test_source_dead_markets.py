@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from gossip_price.adapters.sources.response import ParsedResponse, SourceError
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.bands import name_edges
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.price_bounds import parse_bounds
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from gossip_price.network.preset_symbols import ALIASES
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.source_mapping import format_source, parse_source
-from gossip_price.network.spec import make_resource, parse_network
+from gossip_price.markets.preset_symbols import ALIASES
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.source_mapping import format_source, parse_source
+from gossip_price.spec.parse import make_resource, parse_network
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 

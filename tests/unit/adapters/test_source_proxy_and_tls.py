@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from gossip_price.adapters.sources.fetch import make_client
-from gossip_price.network.sources import Source
+from gossip_price.markets.sources import Source
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.certificates import make_private_ca_certificates
 from support.sources.price_observer import observe

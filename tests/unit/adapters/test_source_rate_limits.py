@@ -8,8 +8,8 @@ import pytest
 
 from gossip_price.adapters.sources.response import SourceError
 from gossip_price.adapters.sources.throttle import RECOVERY_MS, Throttle
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import RateLimit
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import RateLimit
 from support.sources.canned_server import ManualClock
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE

@@ -7,16 +7,16 @@ from decimal import Decimal
 import pytest
 from prometheus_client import CollectorRegistry
 
-from gossip_price.network.price_bounds import make_bounds_variables
-from gossip_price.network.spec import (
+from gossip_price.config.price_source import make_price_source
+from gossip_price.config.settings import SettingsError, load_source_settings
+from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.spec.parse import (
     SpecError,
     list_new_settings,
     make_price_variables,
     make_resource,
     parse_network,
 )
-from gossip_price.price_source import make_price_source
-from gossip_price.settings import SettingsError, load_source_settings
 from gossip_price.telemetry.metrics import SourceCollector
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE

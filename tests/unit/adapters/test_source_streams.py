@@ -17,10 +17,10 @@ from websockets.asyncio.server import ServerConnection, serve
 from websockets.exceptions import ConnectionClosed
 
 from gossip_price.adapters.sources import stream
+from gossip_price.markets.price_bounds import parse_bounds
+from gossip_price.markets.source_syntax import Credential
+from gossip_price.markets.sources import Source, Stream
 from gossip_price.network.bands import name_edges
-from gossip_price.network.price_bounds import parse_bounds
-from gossip_price.network.source_syntax import Credential
-from gossip_price.network.sources import Source, Stream
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.certificates import make_private_ca_certificates
 from support.sources.price_observer import NOW_S, ONE, make_observer

@@ -9,12 +9,12 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
 from gossip_price.api import NetworkFacts, NetworkPage, make_absent_routes, make_app
-from gossip_price.api.rate_limit import (
+from gossip_price.api.http.rate_limit import (
     BURST,
     find_client,
     make_client_buckets,
 )
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 from support.api.api_node import connect
 from support.protocol.networks import make_network
 

@@ -6,9 +6,9 @@ import httpx
 import pytest
 
 from gossip_price.api import make_app, make_price_routes
-from gossip_price.core.merkle import compute_leaf, compute_root
-from gossip_price.core.proof import parse_hash, parse_price
 from gossip_price.formats.rfc3339 import format_s
+from gossip_price.proofs.merkle import compute_leaf, compute_root
+from gossip_price.proofs.proof import parse_hash, parse_price
 from gossip_price.readmodel.archive import archive
 from support.api.api_node import ApiNode, connect
 from support.export.exported import export

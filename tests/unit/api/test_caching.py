@@ -12,13 +12,13 @@ import httpx
 import pytest
 from msgspec import json, structs
 
-from gossip_price.api import body_cache, cacheable
-from gossip_price.api.body_cache import BodyCache, Built
-from gossip_price.api.cacheable import make_body
-from gossip_price.api.price_list import encode_price, encode_prices
-from gossip_price.core.proof import make_rows
-from gossip_price.core.types import make_price_tree
+from gossip_price.api.http import body_cache, cacheable
+from gossip_price.api.http.body_cache import BodyCache, Built
+from gossip_price.api.http.cacheable import make_body
+from gossip_price.api.routes.price_list import encode_price, encode_prices
 from gossip_price.formats.rfc3339 import format_s
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.types import make_price_tree
 from gossip_price.readmodel.archive import SettledReport
 from support.api.api_node import ApiNode, connect
 from support.api.summary_node import SummaryNode

@@ -14,8 +14,9 @@ import httpx
 import msgspec
 import pytest
 
-from gossip_price.api import history_responses, make_app, network_responses, price_responses
+from gossip_price.api import make_app
 from gossip_price.api.dashboard import make_page_routes, read_assets
+from gossip_price.api.openapi import history_responses, network_responses, price_responses
 from support.api.fake_node import FakeNode
 
 ROOT = Path(__file__).parents[3]

@@ -12,7 +12,8 @@ import httpx
 import pytest
 from prometheus_client import CollectorRegistry
 
-from gossip_price.api import HttpServer, make_event_routes, streaming
+from gossip_price.api import HttpServer, make_event_routes
+from gossip_price.api.http import streaming
 from gossip_price.readmodel.live import EventRing, TooManySubscribersError
 from gossip_price.readmodel.live.events import SUBSCRIBERS_MAX
 

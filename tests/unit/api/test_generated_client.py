@@ -23,7 +23,7 @@ from starlette.types import Receive, Scope, Send
 
 from gossip_price.api import AppServer, make_app, make_metrics_routes
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.network.presets import PRESETS
+from gossip_price.markets.presets import PRESETS
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.node_site import NodeSite

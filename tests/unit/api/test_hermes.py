@@ -11,11 +11,11 @@ import pytest
 
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api import make_app, make_hermes_routes
+from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.evm.calldata import encode_update
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.pyth_feeds import make_pyth_feed, parse_pyth_feeds
-from gossip_price.network.spec_serving import ApiPart, list_api_settings, make_api_variables
-from gossip_price.settings import SettingsError, load_settings
+from gossip_price.parsing.pyth_feeds import make_pyth_feed, parse_pyth_feeds
+from gossip_price.spec.serving import ApiPart, list_api_settings, make_api_variables
 from support.api.api_node import ApiNode, connect
 from support.protocol.networks import make_network
 

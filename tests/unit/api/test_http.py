@@ -16,8 +16,9 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
-from gossip_price.api import HttpServer, server
-from gossip_price.api.rate_limit import Limits
+from gossip_price.api import HttpServer
+from gossip_price.api.http import server
+from gossip_price.api.http.rate_limit import Limits
 
 #: Larger than the kernel's socket buffers.
 LARGE = "x" * 16_000_000

@@ -10,11 +10,11 @@ import httpx
 import pytest
 from msgspec.structs import replace
 
-from gossip_price.api import routes_prices
-from gossip_price.core.proof import format_price
-from gossip_price.core.types import make_price_tree
+from gossip_price.api.routes import prices as routes_prices
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import make_price_tree
 from gossip_price.readmodel.archive import archive, latest, recent
 from gossip_price.verifier import verify
 from support.api.api_node import ApiNode, connect

@@ -11,10 +11,11 @@ import pytest
 from starlette.responses import PlainTextResponse, StreamingResponse
 from starlette.routing import Route
 
-from gossip_price.api import AppServer, make_app, pacing, rate_limit
-from gossip_price.api.rate_limit import Limits, find_client, make_client_buckets
+from gossip_price.api import AppServer, make_app
+from gossip_price.api.http import pacing, rate_limit
+from gossip_price.api.http.rate_limit import Limits, find_client, make_client_buckets
+from gossip_price.config.settings import Settings
 from gossip_price.runtime.open_files import fit_open_files
-from gossip_price.settings import Settings
 from support.api.api_node import connect
 
 PROXIES = ("10.0.0.0/8", "192.0.2.1", "fd00::/8")

@@ -30,10 +30,10 @@ from gossip_price.api import (
     make_source_routes,
     make_status_routes,
 )
-from gossip_price.api.openapi import EVENTS, make_openapi
+from gossip_price.api.openapi.document import EVENTS, make_openapi
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Source
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import Source
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live.board import LiveBoard
 from gossip_price.readmodel.status import Self, StatusBoard

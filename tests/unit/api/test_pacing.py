@@ -12,7 +12,8 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
-from gossip_price.api import make_app, pacer, pacing
+from gossip_price.api import make_app
+from gossip_price.api.http import pacer, pacing
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.agreement import AGREEING_MAX_MS, MARGIN_MS, Agreement

@@ -13,10 +13,11 @@ import httpx
 import pytest
 from starlette.types import Message
 
-from gossip_price.api import price_fanout, streaming
-from gossip_price.api.pacer import CLIENT_BURST_S, STREAMS, Pacer
-from gossip_price.core.types import SignedReport
+from gossip_price.api.http import streaming
+from gossip_price.api.http.pacer import CLIENT_BURST_S, STREAMS, Pacer
+from gossip_price.api.routes import price_fanout
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import SignedReport
 from gossip_price.readmodel.archive import ProvenPrices, ProvenReport
 from gossip_price.verifier import verify
 from support.api.api_node import ApiNode, connect
@@ -362,7 +363,7 @@ async def test_new_price_does_not_wait_for_an_exhausted_budget(
     node: ApiNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pacer = Pacer(now_s=lambda: 0.0)
-    monkeypatch.setattr("gossip_price.api.routes.Pacer", lambda: pacer)
+    monkeypatch.setattr("gossip_price.api.http.app.Pacer", lambda: pacer)
     node.prove(make_report(0))
     async with listen(node.make_app()) as listener:
         await listener.read()
@@ -380,7 +381,7 @@ async def test_large_stream_waits_for_the_budget_but_its_end_does_not(
     node: ApiNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pacer = Pacer(now_s=lambda: 0.0)
-    monkeypatch.setattr("gossip_price.api.routes.Pacer", lambda: pacer)
+    monkeypatch.setattr("gossip_price.api.http.app.Pacer", lambda: pacer)
     monkeypatch.setattr(price_fanout, "PRIORITY_PAIRS_MAX", 1)
     async with listen(node.make_app()) as listener:
         await settle_tasks()

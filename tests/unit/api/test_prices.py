@@ -13,9 +13,9 @@ from msgspec import structs
 
 from gossip_price.cli import verify
 from gossip_price.core.limits import JOURNAL_AGE_S
-from gossip_price.core.proof import format_price
-from gossip_price.core.types import Signature
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import Signature
 from gossip_price.readmodel.archive import PAGE_MAX
 from support.api.api_node import ApiNode, connect
 from support.evm.evm_chain import Chain

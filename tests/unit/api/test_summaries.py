@@ -9,10 +9,10 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from gossip_price.api.history_responses import UdfError
-from gossip_price.api.openapi_history import HISTORY_ENDPOINTS
-from gossip_price.api.price_responses import make_components
-from gossip_price.core.types import PRICE_MAX, SourcePrice
+from gossip_price.api.openapi.history import HISTORY_ENDPOINTS
+from gossip_price.api.openapi.history_responses import UdfError
+from gossip_price.api.openapi.price_responses import make_components
+from gossip_price.proofs.types import PRICE_MAX, SourcePrice
 from gossip_price.readmodel.candles import RESOLUTIONS, window
 from support.api.summary_node import SummaryNode, compute_candles, format_time, format_units
 from support.protocol.networks import PRICE, START, make_network

@@ -12,7 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from gossip_price.cli import COMMANDS, node, run
-from gossip_price.network.spec_transport import TransportName
+from gossip_price.network.transports import TransportName
 from gossip_price.ports import ForeignJournalError, JournalError
 from support.localnet.live_network import make_environment
 
@@ -93,7 +93,7 @@ def test_node_exit_code_shows_whether_a_restart_could_help(
     monkeypatch.setitem(
         sys.modules, "gossip_price.runtime.member", SimpleNamespace(run_member=run_member)
     )
-    monkeypatch.setattr("gossip_price.log_format.configure_logs", lambda *_given: None)
+    monkeypatch.setattr("gossip_price.system.log_format.configure_logs", lambda *_given: None)
     monkeypatch.setattr(node, "gc", Mock())  # freezing would alter this process
     assert node.run(argparse.Namespace(config=None)) == code
     assert capsys.readouterr().err == f"{error}\n"

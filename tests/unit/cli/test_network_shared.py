@@ -10,10 +10,10 @@ import pytest
 
 from gossip_price.adapters.network_file import read_network
 from gossip_price.cli import run
-from gossip_price.cli.network_options import read_members
+from gossip_price.cli.network.options import read_members
+from gossip_price.cli.network.review import compute_fingerprint
 from gossip_price.localnet.data_directory import DataDirectory, DataDirectoryError
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
-from gossip_price.network.review import compute_fingerprint
 from support.protocol.networks import make_network
 
 Capture = pytest.CaptureFixture[str]

@@ -13,7 +13,7 @@ import pytest
 
 from gossip_price.cli import run
 from gossip_price.network.document import NetworkFile
-from gossip_price.network.spec import make_resource
+from gossip_price.spec.parse import make_resource
 from support.protocol.networks import make_network
 from support.sources.canned_server import CannedServer, make_response
 

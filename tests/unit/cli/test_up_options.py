@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from gossip_price.cli import run, up
+from gossip_price.config.settings import load_settings
 from gossip_price.localnet.data_directory import DataDirectory, DataDirectoryError, LocalNetwork
 from gossip_price.localnet.display import Display
 from gossip_price.localnet.feed_choice import make_feed_source
@@ -29,15 +30,14 @@ from gossip_price.localnet.processes import (
 )
 from gossip_price.localnet.supervisor import Exited, Line
 from gossip_price.localnet.tcp_ports import choose_ports, is_free
+from gossip_price.markets.presets import PRESETS, make_coinbase_like
+from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.pairs import are_all_real, make_sample_pairs
-from gossip_price.network.presets import PRESETS, make_coinbase_like
-from gossip_price.network.price_bounds import parse_bounds
-from gossip_price.network.problems import ProblemsError
-from gossip_price.network.spec import make_price_variables
-from gossip_price.network.spec_history import make_history_variables
-from gossip_price.network.spec_parts import PriceNetwork, PricePart
-from gossip_price.network.spec_serving import make_api_variables
-from gossip_price.settings import load_settings
+from gossip_price.parsing.problems import ProblemsError
+from gossip_price.spec.history import make_history_variables
+from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.parts import PriceNetwork, PricePart
+from gossip_price.spec.serving import make_api_variables
 
 COMMAND = ("gossip-price",)
 LAYOUT = Layout(8080, (21_000, 21_001, 21_002, 21_003, 21_004), 21_005)

@@ -12,11 +12,11 @@ import pytest
 from gossip_price.cli import run, workers
 from gossip_price.cli.verify import files
 from gossip_price.cli.verify.reports import match_report
-from gossip_price.core.merkle import PriceTree, compute_leaves
-from gossip_price.core.notation import format_price
-from gossip_price.core.types import PRICE_MAX, Report, compute_price_id
 from gossip_price.formats import export_rows, records
 from gossip_price.formats.export_rows import COLUMNS
+from gossip_price.proofs.merkle import PriceTree, compute_leaves
+from gossip_price.proofs.notation import format_price
+from gossip_price.proofs.types import PRICE_MAX, Report, compute_price_id
 from support.export.exported import verify, write
 from support.protocol.networks import make_network
 

@@ -9,9 +9,7 @@ from unittest.mock import Mock
 import pytest
 from msgspec.structs import replace
 
-from gossip_price.core import audit_inspection, audit_rules, audit_scan, audit_sweep
 from gossip_price.core import events as ev
-from gossip_price.core.audit_pages import compute_page_reports, compute_page_rows
 from gossip_price.core.events import DiagnosticKind, ProvenRecord
 from gossip_price.core.limits import (
     AUDIT_FAILURES_MAX,
@@ -26,9 +24,11 @@ from gossip_price.core.limits import (
     WRITER_DISCOVERY_MS,
 )
 from gossip_price.core.quorum import estimate_bytes
-from gossip_price.core.types import ROUND_MAX, StoredRow
-from gossip_price.core.write_queue import Settled
+from gossip_price.core.storage.audit import inspection, rules, scan, sweep
+from gossip_price.core.storage.audit.pages import compute_page_reports, compute_page_rows
+from gossip_price.core.storage.write_queue import Settled
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import ROUND_MAX, StoredRow
 from gossip_price.simulator.compaction import compact
 from gossip_price.simulator.database import Packed, Table, make_claim
 from support.protocol.audit_rig import AuditRig, make_records
@@ -46,7 +46,7 @@ NEW_STORE = b"T" * 32
 @pytest.fixture
 def small_pages(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make a scan compare two reports per page."""
-    monkeypatch.setattr(audit_scan, "AUDIT_DIGEST_ROWS_MAX", 4)
+    monkeypatch.setattr(scan, "AUDIT_DIGEST_ROWS_MAX", 4)
 
 
 def make_rig(
@@ -87,8 +87,8 @@ async def test_digest_is_recomputed_only_if_the_rows_change(
 ) -> None:
     rig, table = make_rig()
     await rig.run()
-    matches = Mock(wraps=audit_rules.matches_digest)
-    monkeypatch.setattr(audit_inspection, "matches_digest", matches)
+    matches = Mock(wraps=rules.matches_digest)
+    monkeypatch.setattr(inspection, "matches_digest", matches)
     table.put_false(ROWS[0].id, replace(make_claim(ROWS[0]), first_signer="nobody"))
     rig.connect()
     await rig.run()
@@ -221,7 +221,7 @@ async def test_long_full_scan_blocks_neither_recent_scans_nor_receipt_checks(
 ) -> None:
     rig, table = make_rig(now_s=START + 86_400)
     # Each page of these rows ends in a failed correction, so the scan takes over an hour.
-    monkeypatch.setattr(audit_sweep, "compute_page_rows", lambda chain: 1)
+    monkeypatch.setattr(sweep, "compute_page_rows", lambda chain: 1)
     rig.fails = lambda one: isinstance(one, ev.Correct)
     invent(table, 200, START + 1)
     rig.connect(NEW_STORE)

@@ -6,7 +6,6 @@ from collections.abc import Iterable
 
 import pytest
 
-from gossip_price.core.catchup import Catchup
 from gossip_price.core.days import HOURS, ProvenDays
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.limits import (
@@ -17,6 +16,7 @@ from gossip_price.core.limits import (
     SEARCHES_MAX,
 )
 from gossip_price.core.step import StepEffects
+from gossip_price.core.sync.catchup import Catchup
 from gossip_price.core.wire import HourRequest, HoursRequest, ReportsRequest, SyncRequest
 from gossip_price.crypto import keccak256
 from gossip_price.network.document import DAY_S

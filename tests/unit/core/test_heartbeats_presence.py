@@ -7,8 +7,8 @@ import pytest
 from gossip_price.core.heartbeats import Presence
 from gossip_price.core.limits import HEARTBEAT_MISSED
 from gossip_price.core.reachability import MemberPresence
-from gossip_price.core.types import Now
 from gossip_price.core.wire import encode_heard
+from gossip_price.proofs.types import Now
 from support.protocol.crafted import make_heartbeat
 from support.protocol.networks import SampleNetwork, make_network
 

@@ -9,16 +9,16 @@ import pytest
 from msgspec.structs import replace
 
 from gossip_price.core import events as ev
-from gossip_price.core.audit_rules import RowStatus, classify_unknown
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import (
     AUDIT_RECENT_EVERY_MS,
     RECEIPT_CHECK_INTERVAL_MS,
 )
-from gossip_price.core.proof import make_rows
-from gossip_price.core.types import ROUND_MAX, Now, StoredRow
+from gossip_price.core.storage.audit.rules import RowStatus, classify_unknown
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.types import ROUND_MAX, Now, StoredRow
 from gossip_price.simulator.database import make_claim
 from gossip_price.simulator.scheme import REAL, installed
 from support.protocol.networks import START, SampleNetwork, make_network

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.core.types import Now
-from gossip_price.core.write_queue import Backlog
+from gossip_price.core.storage.write_queue import Backlog
+from gossip_price.proofs.types import Now
 from support.protocol.networks import START, make_network
 from support.protocol.world import World
 

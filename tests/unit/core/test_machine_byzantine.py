@@ -15,8 +15,8 @@ from gossip_price.core.limits import (
     VOTES_KEPT,
 )
 from gossip_price.core.observations import compute_report
-from gossip_price.core.types import SignedReport, Vote
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import SignedReport, Vote
 from support.protocol.crafted import (
     carries_proposals,
     carries_votes,

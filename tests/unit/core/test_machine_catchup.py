@@ -14,7 +14,6 @@ from gossip_price.core import events as ev
 from gossip_price.core.days import compute_day_hash, compute_hour_hash
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import CATCHUP_DELAY_MS, HOUR_REPORTS_MAX, SYNC_REQUEST_BYTES_MAX
-from gossip_price.core.types import SignedReport
 from gossip_price.core.wire import (
     Days,
     HourRequest,
@@ -37,6 +36,7 @@ from gossip_price.core.wire import (
 from gossip_price.crypto import keccak256
 from gossip_price.network.document import DAY_S
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import SignedReport
 from support.protocol.crafted import make_heartbeat, pack
 from support.protocol.networks import START, SampleNetwork, make_network
 from support.protocol.prior_history import (

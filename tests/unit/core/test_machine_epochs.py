@@ -9,8 +9,6 @@ import pytest
 
 from gossip_price.core import events as ev
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.core.proof import EpochBook, UnprovenError, verify_row
-from gossip_price.core.types import unpack_prices
 from gossip_price.core.wire import decode
 from gossip_price.network.document import (
     Document,
@@ -19,6 +17,8 @@ from gossip_price.network.document import (
     compute_minimum_signers,
 )
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.proof import EpochBook, UnprovenError, verify_row
+from gossip_price.proofs.types import unpack_prices
 from gossip_price.simulator.database import make_claim
 from support.protocol.crafted import make_heartbeat, make_receipt, pack
 from support.protocol.networks import START, SampleNetwork, make_network

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from gossip_price.core import events as ev
-from gossip_price.core import heartbeats, reqresp
+from gossip_price.core import heartbeats
 from gossip_price.core.limits import HEARTBEAT_EARLY_MS, HEARTBEAT_MS, HEARTBEAT_SHARE_MS
 from gossip_price.core.reachability import (
     MemberPresence,
@@ -17,6 +17,7 @@ from gossip_price.core.reachability import (
     find_deaf,
     find_isolated,
 )
+from gossip_price.core.sync import reqresp
 from gossip_price.core.wire import decode, decode_view, encode_heard
 from support.protocol.crafted import make_heartbeat, pack
 from support.protocol.networks import START, SampleNetwork, make_network

@@ -11,9 +11,9 @@ from msgspec.structs import replace
 from gossip_price.core import events as ev
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.proven_rounds import DAYS_MAX, ProvenRounds
-from gossip_price.core.types import ReportDigest
 from gossip_price.network.document import DAY_S
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import ReportDigest
 from gossip_price.simulator.compaction import compact
 from gossip_price.simulator.nodes import SignerService
 from gossip_price.simulator.rng import Rng

@@ -22,7 +22,6 @@ from gossip_price.core.limits import (
     REQUEST_RATE_MAX,
     SYNC_REQUEST_BYTES_MAX,
 )
-from gossip_price.core.types import SignedReport
 from gossip_price.core.wire import (
     ReportsRequest,
     ReportsResponse,
@@ -35,6 +34,7 @@ from gossip_price.core.wire import (
     encode_sync_request,
 )
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import SignedReport
 from support.protocol.crafted import (
     carries_proposals,
     carries_votes,

@@ -6,7 +6,7 @@ import pytest
 
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.rounds import is_over, is_too_early
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 from support.protocol.crafted import get_leaders, pack
 from support.protocol.networks import START, make_network
 from support.protocol.world import PRICE, World

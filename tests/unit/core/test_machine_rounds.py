@@ -10,8 +10,8 @@ from gossip_price import crypto
 from gossip_price.core import events as ev
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.machine import Machine
-from gossip_price.core.types import Now, Observation, SignedReport, SourcePrice, unpack_prices
 from gossip_price.core.wire import decode
+from gossip_price.proofs.types import Now, Observation, SignedReport, SourcePrice, unpack_prices
 from support.protocol.crafted import carries_proposals, carries_votes, get_leaders, pack
 from support.protocol.networks import PAIR, START, SampleNetwork, make_network
 from support.protocol.world import PRICE, Node, World

@@ -11,7 +11,7 @@ from gossip_price.core.limits import SIGN_BACKGROUND_MAX, SIGN_RECEIPTS_MAX, SIG
 from gossip_price.core.reachability import Obstacle, find_obstacles, is_present
 from gossip_price.core.signing import Signing
 from gossip_price.core.step import StepEffects
-from gossip_price.core.types import Now, Signature, Vote
+from gossip_price.proofs.types import Now, Signature, Vote
 from gossip_price.simulator.nodes import SignerService
 from gossip_price.simulator.rng import Rng
 from gossip_price.simulator.scheme import REAL

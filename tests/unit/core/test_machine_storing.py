@@ -6,8 +6,8 @@ from itertools import pairwise
 
 from gossip_price.core.events import DiagnosticKind, ReadDigests, StoreDown, StoreUp
 from gossip_price.core.limits import POISON_RETRY_MS, RECEIPT_CHECK_INTERVAL_MS
-from gossip_price.core.proof import make_rows
 from gossip_price.core.wire import decode
+from gossip_price.proofs.proof import make_rows
 from support.protocol.crafted import carries_receipts, get_leaders, get_writers, make_receipt, pack
 from support.protocol.networks import START, make_network
 from support.protocol.world import PRICE, STORE, World

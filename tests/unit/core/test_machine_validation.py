@@ -11,7 +11,8 @@ from gossip_price import crypto
 from gossip_price.core import validation
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import MESSAGE_BYTES_MAX
-from gossip_price.core.types import (
+from gossip_price.core.wire import WIRE_VERSION
+from gossip_price.proofs.types import (
     Observation,
     Signature,
     SignedReport,
@@ -19,7 +20,6 @@ from gossip_price.core.types import (
     pack_prices,
     unpack_prices,
 )
-from gossip_price.core.wire import WIRE_VERSION
 from support.protocol.crafted import Part, get_leaders, make_heartbeat, make_receipt, pack
 from support.protocol.networks import START, make_network
 from support.protocol.world import PRICE, STORE, Node, World

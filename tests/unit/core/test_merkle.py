@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.core.merkle import PriceTree, compute_leaf, compute_root, hash_pair
-from gossip_price.core.types import PRICE_MAX, make_price_tree, pack_prices
 from gossip_price.crypto import keccak256
+from gossip_price.proofs.merkle import PriceTree, compute_leaf, compute_root, hash_pair
+from gossip_price.proofs.types import PRICE_MAX, make_price_tree, pack_prices
 
 Prices = st.dictionaries(
     st.from_regex(r"[A-Z0-9]{2,12}-[A-Z0-9]{2,12}", fullmatch=True),

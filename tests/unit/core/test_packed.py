@@ -7,9 +7,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from gossip_price.core.packed import decode_cells, encode_cells, pack_report, unpack_report
-from gossip_price.core.proof import UnprovenError
-from gossip_price.core.types import PRICE_MAX
+from gossip_price.proofs.packed import decode_cells, encode_cells, pack_report, unpack_report
+from gossip_price.proofs.proof import UnprovenError
+from gossip_price.proofs.types import PRICE_MAX
 from support.protocol.networks import make_network
 
 NETWORK = make_network(4, pairs=("BTC-USD", "ETH-USD", "SOL-USD"))

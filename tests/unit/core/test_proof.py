@@ -10,11 +10,13 @@ import msgspec
 import pytest
 
 from gossip_price import crypto
-from gossip_price.core import proof
 from gossip_price.core.handovers import Handover
-from gossip_price.core.leaders import order_leaders
-from gossip_price.core.merkle import compute_leaf
-from gossip_price.core.proof import (
+from gossip_price.network.document import Document
+from gossip_price.network.keys import format_address
+from gossip_price.proofs import proof
+from gossip_price.proofs.leaders import order_leaders
+from gossip_price.proofs.merkle import compute_leaf
+from gossip_price.proofs.proof import (
     EpochBook,
     Price,
     UndecidedError,
@@ -25,9 +27,7 @@ from gossip_price.core.proof import (
     verify_price,
     verify_row,
 )
-from gossip_price.core.types import PRICE_MAX, ClaimedRow, StoredRow, compute_price_id
-from gossip_price.network.document import Document
-from gossip_price.network.keys import format_address
+from gossip_price.proofs.types import PRICE_MAX, ClaimedRow, StoredRow, compute_price_id
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PRICE, SampleNetwork, make_network
 

@@ -15,7 +15,7 @@ from gossip_price.core.reachability import (
     find_isolated,
     make_matrix,
 )
-from gossip_price.core.types import Now
+from gossip_price.proofs.types import Now
 
 STILL_HEARD = HEARTBEAT_MISSED
 #: Old enough that the member counts as not received and all peers have had time to report it.

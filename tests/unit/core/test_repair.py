@@ -10,7 +10,7 @@ from gossip_price.core.limits import (
     REPAIR_REQUESTS_MAX,
     REPAIR_RETRY_MS,
 )
-from gossip_price.core.repair import Repair
+from gossip_price.core.sync.repair import Repair
 
 ONE, TWO = b"1" * 32, b"2" * 32
 

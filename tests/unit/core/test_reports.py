@@ -7,7 +7,7 @@ import pytest
 
 from gossip_price.core import reports
 from gossip_price.core.quorum import estimate_bytes
-from gossip_price.core.types import SignedReport
+from gossip_price.proofs.types import SignedReport
 from support.protocol.networks import START, make_network
 from support.protocol.world import World
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import msgspec
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.leaders import order_leaders
 from gossip_price.core.quorum import Tally
 from gossip_price.core.step import StepEffects
-from gossip_price.core.types import Now
+from gossip_price.proofs.leaders import order_leaders
+from gossip_price.proofs.types import Now
 from support.protocol.networks import PRICE, make_network
 
 NETWORK = make_network(4)

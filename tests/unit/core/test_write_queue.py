@@ -13,8 +13,8 @@ from gossip_price.core.limits import (
     WRITER_STEP_MS,
 )
 from gossip_price.core.quorum import estimate_bytes
-from gossip_price.core.types import Now
-from gossip_price.core.write_queue import Settled, WriteQueue
+from gossip_price.core.storage.write_queue import Settled, WriteQueue
+from gossip_price.proofs.types import Now
 from support.protocol.networks import PRICE, START, SampleNetwork, make_network
 
 ME, OTHER = b"m" * 20, b"o" * 20

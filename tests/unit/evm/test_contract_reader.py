@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from gossip_price.evm.calldata import encode_update, hash_terms
-from gossip_price.evm.contract_reader import ContractReader
-from gossip_price.evm.push_status import ProblemError
 from gossip_price.evm.rpc import Rpc
+from gossip_price.pusher.contract_reader import ContractReader
+from gossip_price.pusher.status import ProblemError
 from support.evm.evm_chain import Chain, RevertedError
 from support.protocol.networks import PAIR, PRICE, make_network
 

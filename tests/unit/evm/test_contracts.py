@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from gossip_price import crypto
-from gossip_price.core.merkle import compute_leaf
-from gossip_price.core.types import Report, StoredRow
 from gossip_price.evm.calldata import encode_update
 from gossip_price.evm.contracts import read_contracts
+from gossip_price.proofs.merkle import compute_leaf
+from gossip_price.proofs.types import Report, StoredRow
 from support.evm.deployed import NETWORK, Deployed
 from support.evm.evm_chain import GENESIS_TIME, RevertedError
 from support.project.property_settings import examples

@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator
 import httpx
 import pytest
 
-from gossip_price.evm.node_reader import NodeReader, Wanted
+from gossip_price.pusher.node_reader import NodeReader, Wanted
 from support.evm.push_world import PushWorld
 from support.protocol.networks import PAIR
 

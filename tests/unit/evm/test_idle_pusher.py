@@ -7,11 +7,11 @@ from collections.abc import Callable
 
 import pytest
 
-from gossip_price.evm import pusher as pusher_module
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.fees import GWEI
-from gossip_price.evm.pusher import IDLE_S, Pusher
 from gossip_price.evm.wallet import STUCK_S
+from gossip_price.pusher import poll as pusher_module
+from gossip_price.pusher.poll import IDLE_S, Pusher
 from support.evm.push_world import E18, PushWorld
 from support.protocol.networks import PAIR
 

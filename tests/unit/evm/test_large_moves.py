@@ -7,8 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from gossip_price.evm.fees import GWEI
-from gossip_price.evm.pusher import Pusher
 from gossip_price.evm.wallet import STUCK_S
+from gossip_price.pusher.poll import Pusher
 from support.evm.push_world import FEE_MAX, LARGE_FEE_MAX, PushWorld, name_pairs
 
 PAIRS = name_pairs(2)

@@ -14,13 +14,13 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from gossip_price.evm.fees import GWEI
-from gossip_price.evm.node_reader import NodeReader, Wanted
-from gossip_price.evm.push_loop import PushLoop
-from gossip_price.evm.push_metrics import PushMetrics
-from gossip_price.evm.push_server import serve_status
-from gossip_price.evm.push_status import PROBLEMS, WARNINGS
-from gossip_price.evm.pusher import Pusher
 from gossip_price.evm.rpc_errors import Cause, RpcError
+from gossip_price.pusher.loop import PushLoop
+from gossip_price.pusher.metrics import PushMetrics
+from gossip_price.pusher.node_reader import NodeReader, Wanted
+from gossip_price.pusher.poll import Pusher
+from gossip_price.pusher.server import serve_status
+from gossip_price.pusher.status import PROBLEMS, WARNINGS
 from support.api.api_node import ApiNode
 from support.evm.model_contract import ModelContract
 from support.evm.push_world import PushWorld

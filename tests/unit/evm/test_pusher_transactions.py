@@ -6,8 +6,8 @@ import pytest
 
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.fees import GWEI, Offer, list_offers
-from gossip_price.evm.pusher import IDLE_S
 from gossip_price.evm.wallet import STUCK_S
+from gossip_price.pusher.poll import IDLE_S
 from support.evm.evm_rpc import RpcError
 from support.evm.push_world import FEE_MAX, PushWorld, name_pairs
 

@@ -9,7 +9,7 @@ from werkzeug import Response
 from gossip_price.adapters.signer import remote
 from gossip_price.evm.fees import Offer
 from gossip_price.evm.signing import Transaction, TransactionSigner
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.signer_uri import SignerUri
 from support.signers.fake_web3signer import FakeWeb3Signer
 
 SECRET = (1).to_bytes(32)

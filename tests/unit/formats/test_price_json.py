@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from gossip_price.core.proof import verify_price
 from gossip_price.formats.price_json import (
     PriceFormatError,
     make_epochs,
@@ -17,6 +16,7 @@ from gossip_price.formats.price_json import (
     read_observed,
     read_price,
 )
+from gossip_price.proofs.proof import verify_price
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PRICE, make_network
 

@@ -33,7 +33,7 @@ from gossip_price.localnet.data_directory import DataDirectory, LocalNetwork
 from gossip_price.localnet.processes import Layout
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import shorten
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parts import NetworkSpec
 
 LAYOUT = Layout(8080, (21_000, 21_001, 21_002, 21_003, 21_004), 21_005)
 PROGRAM = ".venv/bin/gossip-price"

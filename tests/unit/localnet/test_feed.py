@@ -15,7 +15,7 @@ from gossip_price.localnet.feed import (
     make_feed_server,
     parse_start,
 )
-from gossip_price.network.presets import make_coinbase_like
+from gossip_price.markets.presets import make_coinbase_like
 from support.sources.canned_server import ManualClock
 
 NOW_S = 1_700_000_000

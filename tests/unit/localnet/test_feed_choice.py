@@ -12,13 +12,13 @@ import pytest
 
 from gossip_price.localnet.feed_choice import NoLivePricesError, choose_prices
 from gossip_price.localnet.price_kind import PriceKind
+from gossip_price.markets.presets import PRESETS, make_coinbase_like
+from gossip_price.markets.price_bounds import parse_bounds
+from gossip_price.markets.source_mapping import parse_sources
+from gossip_price.markets.sources import Source
 from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.network.presets import PRESETS, make_coinbase_like
-from gossip_price.network.price_bounds import parse_bounds
-from gossip_price.network.source_mapping import parse_sources
-from gossip_price.network.sources import Source
-from gossip_price.network.spec import make_price_variables
-from gossip_price.network.spec_parts import PricePart
+from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.parts import PricePart
 from support.sources.canned_server import CannedServer, make_response
 
 PAIRS = ("ETH-USD",)

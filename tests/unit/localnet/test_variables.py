@@ -8,14 +8,14 @@ import re
 import pytest
 
 from gossip_price.cli import up
+from gossip_price.config.settings import CONFIG_FILE, Settings, SettingsError
 from gossip_price.localnet.variables import (
     PASSED,
     REMEDIES,
     describe_ignored,
     select_variables,
 )
-from gossip_price.network.problems import get_field_names
-from gossip_price.settings import CONFIG_FILE, Settings, SettingsError
+from gossip_price.parsing.problems import get_field_names
 
 SECRET = "hunter2"
 

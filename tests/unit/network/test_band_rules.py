@@ -3,7 +3,7 @@
 import pytest
 
 from gossip_price.network.pairs import format_pairs, make_sample_pairs
-from gossip_price.network.spec import SpecError, make_document, parse_network
+from gossip_price.spec.parse import SpecError, make_document, parse_network
 from support.kube.pusher_cases import make_pusher
 from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw
 

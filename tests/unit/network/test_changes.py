@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 from msgspec.structs import asdict, replace
 
-from gossip_price.network.changes import Change, find_target
+from gossip_price.cli.network.changes import Change, find_target
 from gossip_price.network.document import Document, DocumentError, Member
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import plan_next

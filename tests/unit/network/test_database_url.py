@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from asyncpg import connect_utils
 
-from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError, hide_password
+from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError, hide_password
 
 SECRET = "hunter2"
 URLS = {

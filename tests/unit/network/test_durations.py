@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from gossip_price.network.durations import format_duration, parse_duration
+from gossip_price.parsing.durations import format_duration, parse_duration
 
 
 @pytest.mark.parametrize(

@@ -16,8 +16,8 @@ from gossip_price.localnet.overrides import Overrides, read_resource
 from gossip_price.network.document import Peers
 from gossip_price.network.epochs import EpochChain, Role, find_role
 from gossip_price.network.keys import compute_peer_id, format_address, parse_address
-from gossip_price.network.spec import SpecError
-from gossip_price.network.spec_parts import NetworkSpec
+from gossip_price.spec.parse import SpecError
+from gossip_price.spec.parts import NetworkSpec
 
 SECRET = bytes.fromhex("4c0883a69102937d6231471b5dbb6204fe5129617082792ae468d01a3f362318")
 

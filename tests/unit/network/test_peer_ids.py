@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.cli.network_options import read_members
+from gossip_price.cli.network.options import read_members
 from gossip_price.network.admission import get_admitted
 from gossip_price.network.document import Document, DocumentError, Peers
 from gossip_price.network.epochs import EpochChain
@@ -19,7 +19,7 @@ from gossip_price.network.keys import (
     parse_peer_id,
 )
 from gossip_price.network.multiaddrs import parse_multiaddr
-from gossip_price.network.spec_access import PeersPart
+from gossip_price.spec.access import PeersPart
 from support.protocol.networks import make_network
 
 #: Each id in base58, then as a CID in base32, base36 and base58, as py-cid encodes them.

@@ -5,19 +5,19 @@ from decimal import Decimal
 
 import pytest
 
+from gossip_price.config.price_source import make_price_source
+from gossip_price.config.settings import SettingsError, load_source_settings
 from gossip_price.localnet.overrides import Overrides
-from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.network.price_bounds import (
+from gossip_price.markets.price_bounds import (
     BOUNDED_PAIRS_MAX,
     describe_bounds,
     format_bounds,
     parse_bounds,
 )
-from gossip_price.network.price_policy import PriceBounds
-from gossip_price.network.sources import Source
-from gossip_price.network.spec import SpecError, make_document, parse_network
-from gossip_price.price_source import make_price_source
-from gossip_price.settings import SettingsError, load_source_settings
+from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.markets.sources import Source
+from gossip_price.network.pairs import make_sample_pairs
+from gossip_price.spec.parse import SpecError, make_document, parse_network
 from gossip_price_operator.resources.node import make_node
 from support.kube.operator_cases import make_inputs
 from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw

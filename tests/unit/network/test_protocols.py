@@ -8,8 +8,8 @@ import msgspec
 import pytest
 
 from gossip_price.localnet.feed import Walk, parse_currencies, parse_start
+from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.document import DocumentError
-from gossip_price.network.price_bounds import parse_bounds
 from gossip_price.network.protocols import (
     advertise_protocol,
     compute_protocol,

@@ -1,6 +1,6 @@
 import pytest
 
-from gossip_price.network.pyth_feeds import parse_pyth_feeds
+from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 
 ID = "ab" * 32
 

@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import pytest
 
-from gossip_price.network.redaction import redact_url, show_url
+from gossip_price.parsing.redaction import redact_url, show_url
 
 
 @pytest.mark.parametrize("key", ["zqxj", "zqxjKey-withoutDigs", "zqxj+é/ \\'<key"])

@@ -4,7 +4,7 @@ import pytest
 from coincurve import PrivateKey
 
 from gossip_price.crypto import get_address
-from gossip_price.network.signer_uri import SignerUri, SignerUriError
+from gossip_price.parsing.signer_uri import SignerUri, SignerUriError
 
 SECRET = bytes.fromhex("7a" * 32)
 PUBLIC = PrivateKey(SECRET).public_key.format(compressed=False)

@@ -11,8 +11,10 @@ import msgspec
 import pytest
 
 from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.network.quantities import GIB, parse_quantity
-from gossip_price.network.sizing import (
+from gossip_price.parsing.quantities import GIB, parse_quantity
+from gossip_price.spec.history import HistoryPart
+from gossip_price.spec.parse import make_resource, parse_network, parse_yaml
+from gossip_price.spec.sizing import (
     Shape,
     compute_journal_limit,
     estimate_database_volume,
@@ -20,9 +22,7 @@ from gossip_price.network.sizing import (
     estimate_row_bytes,
     find_days_until_full,
 )
-from gossip_price.network.space_warnings import find_disk_warning, find_volume_warnings
-from gossip_price.network.spec import make_resource, parse_network, parse_yaml
-from gossip_price.network.spec_history import HistoryPart
+from gossip_price.spec.space_warnings import find_disk_warning, find_volume_warnings
 from gossip_price_operator.conditions import Truth
 from gossip_price_operator.events import make_events
 from gossip_price_operator.plan import make_plan

@@ -7,17 +7,17 @@ from pathlib import Path
 import pytest
 import yaml
 
+from gossip_price.markets.presets import PRESETS
 from gossip_price.network.document import Document, DocumentError, compute_skew
 from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.spec import (
+from gossip_price.spec.access import Access
+from gossip_price.spec.parse import (
     SpecError,
     make_document,
     parse_network,
     parse_yaml,
 )
-from gossip_price.network.spec_access import Access
-from gossip_price.network.spec_parts import DeletionPolicy
+from gossip_price.spec.parts import DeletionPolicy
 from support.protocol.spec_cases import (
     EMPTY_SECTIONS,
     NETWORK_ID,

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.network.spec import SpecError, make_resource, parse_network, parse_yaml
+from gossip_price.spec.parse import SpecError, make_resource, parse_network, parse_yaml
 from support.kube.pusher_cases import ACCEPTED, CONTRACT, KEY, REJECTED, URL, make_pusher
 
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from gossip_price.network.problems import ProblemsError
-from gossip_price.network.strict_yaml import VALUES_MAX, load_mapping, load_resource
-from gossip_price.network.yaml_scalars import BOOLEAN_FIELDS
+from gossip_price.parsing.problems import ProblemsError
+from gossip_price.parsing.strict_yaml import VALUES_MAX, load_mapping, load_resource
+from gossip_price.parsing.yaml_scalars import BOOLEAN_FIELDS
 
 RESOURCE = {"kind": "PriceNetwork", "metadata": {"name": "a"}, "spec": {"note": "\U0001f680"}}
 ONE = yaml.safe_dump(RESOURCE)

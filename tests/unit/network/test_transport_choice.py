@@ -17,7 +17,7 @@ from gossip_price.cli import up
 from gossip_price.localnet.data_directory import DataDirectory
 from gossip_price.localnet.launch import Launch
 from gossip_price.localnet.processes import Layout, make_node_children
-from gossip_price.network.spec import SpecError, make_resource, parse_network
+from gossip_price.spec.parse import SpecError, make_resource, parse_network
 from gossip_price_operator.resources.bootstrap import make_bootstrap
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.node import make_node
@@ -95,7 +95,7 @@ def test_operator_restarts_only_the_pods_that_move_to_the_library(
 def load_in_subprocess(name: str, *, before: str = "", after: str = "") -> str:
     script = (
         "import sys\n"
-        "from gossip_price.network.spec_transport import TransportName\n"
+        "from gossip_price.network.transports import TransportName\n"
         "from gossip_price.runtime.app import load_transport\n"
         f"{before}\nload_transport(TransportName({name!r}))\n{after}"
     )

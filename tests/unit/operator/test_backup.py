@@ -6,8 +6,8 @@ from typing import Any, cast
 
 import pytest
 
-from gossip_price.network.schedule import compute_longest_gap
-from gossip_price.network.spec import SpecError
+from gossip_price.parsing.schedule import compute_longest_gap
+from gossip_price.spec.parse import SpecError
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.applying import Memory

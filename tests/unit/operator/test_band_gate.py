@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from gossip_price.network.planner import make_next
-from gossip_price.network.spec import make_network_file
+from gossip_price.spec.parse import make_network_file
 from gossip_price_operator import kube as k
 from gossip_price_operator.plan import make_plan
 from gossip_price_operator.resources.keys import read_identity

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip_price.network.spec import parse_network, parse_yaml
+from gossip_price.spec.parse import parse_network, parse_yaml
 from gossip_price_operator.crd import format_crd, make_crd, make_spec_schema
 
 ROOT = Path(__file__).parents[3]

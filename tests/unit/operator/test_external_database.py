@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.network.database_url import DatabaseUrl, set_options
+from gossip_price.parsing.database_url import DatabaseUrl, set_options
 from gossip_price_operator import kube as k
 from gossip_price_operator.kube import RefusedError
 from support.kube.fake_api_server import FakeCluster

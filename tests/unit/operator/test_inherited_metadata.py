@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.network.spec import SpecError
+from gossip_price.spec.parse import SpecError
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.resources.backup import make_first_dump

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.network.spec import make_network_file
+from gossip_price.spec.parse import make_network_file
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.kube import Kind, UnreachableError

@@ -12,9 +12,9 @@ import pytest
 
 from gossip_price.adapters.signer import remote, web3signer
 from gossip_price.adapters.signer.opening import open_key
-from gossip_price.network.signer_uri import SignerUri
-from gossip_price.network.spec import SpecError
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
+from gossip_price.spec.parse import SpecError
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX, Condition, Truth

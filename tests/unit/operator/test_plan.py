@@ -6,7 +6,7 @@ import pytest
 
 import gossip_price_operator.plan
 from gossip_price.network.document import NetworkFile, Peers
-from gossip_price.network.spec import make_network_file
+from gossip_price.spec.parse import make_network_file
 from gossip_price_operator import names
 from gossip_price_operator.plan import LEAD_S, Desired, make_plan, replace_peers
 from gossip_price_operator.resources.disruption import make_nodes_budget

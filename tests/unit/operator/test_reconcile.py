@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.network.spec import make_network_file
+from gossip_price.spec.parse import make_network_file
 from gossip_price_operator import applying, identities, names
 from gossip_price_operator import kube as k
 from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX

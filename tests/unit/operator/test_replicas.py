@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from gossip_price.config.settings import Settings, load_source_settings
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, parse_secret
-from gossip_price.network.spec import SpecError, list_new_settings
-from gossip_price.settings import Settings, load_source_settings
+from gossip_price.spec.parse import SpecError, list_new_settings
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.kube import RefusedError

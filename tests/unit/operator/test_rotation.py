@@ -13,7 +13,7 @@ import pytest
 from gossip_price.network.document import compute_faulty_default, compute_minimum_signers
 from gossip_price.network.overlap import Quorum
 from gossip_price.network.planner import plan_path
-from gossip_price.network.spec import make_network_file
+from gossip_price.spec.parse import make_network_file
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.resources.journal import JOURNAL_PATH

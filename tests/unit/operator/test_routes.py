@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import gossip_price.api
-from gossip_price.network.spec import SpecError
+from gossip_price.spec.parse import SpecError
 from gossip_price_operator import kube as k
 from gossip_price_operator.applying import Memory
 from gossip_price_operator.kube import Kind, RefusedError

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.network.spec import SpecError, parse_network
+from gossip_price.spec.parse import SpecError, parse_network
 from gossip_price_operator import kube as k
 from gossip_price_operator import names
 from gossip_price_operator.resources.node import make_node

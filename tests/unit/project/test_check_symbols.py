@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from check_symbols import find_differences, read_table
-from gossip_price.network.presets import PRESETS
+from gossip_price.markets.presets import PRESETS
 
 
 def test_only_entries_that_could_price_another_asset_are_reported(tmp_path: Path) -> None:

@@ -14,15 +14,13 @@ from gossip_price.adapters.libp2p import (
     exchange,
     forwarding,
     gossip_rules,
-    host,
     identify,
     limits,
     mesh,
     message_cache,
-    noise,
     peerstore,
-    yamux,
 )
+from gossip_price.adapters.libp2p.builtin import host, noise, yamux
 from gossip_price.core.limits import MESSAGE_BYTES_MAX, SYNC_REQUEST_BYTES_MAX
 
 DOCS = Path(__file__).parents[3] / "docs"

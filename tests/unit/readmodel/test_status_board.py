@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.types import SourcePrice
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import DUPLICATE_REPORTED_S, Self, StatusBoard
 from support.protocol.networks import START, make_network
 

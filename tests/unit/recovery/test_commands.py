@@ -13,7 +13,6 @@ from typing import Any
 import pytest
 
 from gossip_price.cli import run
-from gossip_price.network import object_names as names
 from gossip_price.recovery.archive import read_archive
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object
@@ -21,6 +20,7 @@ from gossip_price.recovery.objects import KINDS, get_key, read_peer_id
 from gossip_price.recovery.references import list_references
 from gossip_price.recovery.scheduled import LATEST, choose_dump
 from gossip_price.recovery.waiting import explain_pods
+from gossip_price.spec import object_names as names
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import make_raw
 from support.recovery.saved_network import list_objects, save, select

@@ -12,8 +12,8 @@ from prometheus_client import CollectorRegistry, generate_latest
 from starlette.requests import Request
 
 from gossip_price.api import make_app
-from gossip_price.api.parameters import Parameters
-from gossip_price.api.routes_rounds import select_pair
+from gossip_price.api.http.parameters import Parameters
+from gossip_price.api.routes.rounds import select_pair
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.bands import name_edges
 from gossip_price.runtime import node_site

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from gossip_price.api import make_app, make_source_routes
-from gossip_price.core.types import Now
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.types import Now
 from gossip_price.runtime.listener import NoSources, Reception
 from support.api.api_node import connect
 from support.protocol.networks import PAIR, make_network

@@ -5,18 +5,18 @@ from dataclasses import dataclass
 
 import pytest
 
-from gossip_price.adapters.journal import SqliteJournal
+from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.signer import remote
 from gossip_price.cli import run
+from gossip_price.config.settings import load_settings
 from gossip_price.crypto import get_address
 from gossip_price.localnet.data_directory import DataDirectory
+from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.presets import make_coinbase_like
-from gossip_price.network.spec import make_price_variables, make_resource, parse_network
-from gossip_price.network.spec_parts import PricePart
 from gossip_price.runtime.signing_key import open_signing_key
-from gossip_price.settings import load_settings
+from gossip_price.spec.parse import make_price_variables, make_resource, parse_network
+from gossip_price.spec.parts import PricePart
 from support.signers.fake_web3signer import FakeWeb3Signer
 from support.signers.keystores import write_keystore
 
@@ -57,7 +57,7 @@ def node(tmp_path, service):
 @pytest.fixture
 def start(node, monkeypatch, capsys):
     monkeypatch.setattr(remote, "RETRY_DELAYS_S", ())
-    monkeypatch.setattr("gossip_price.log_format.configure_logs", lambda *_: None)
+    monkeypatch.setattr("gossip_price.system.log_format.configure_logs", lambda *_: None)
 
     def run_node(**variables):
         with monkeypatch.context() as patch:

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.log_format import configure_logs
-from gossip_price.network.redaction import hide_passwords
+from gossip_price.parsing.redaction import hide_passwords
+from gossip_price.system.log_format import configure_logs
 from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from support.protocol.networks import PRICE, make_network
 from support.protocol.world import World

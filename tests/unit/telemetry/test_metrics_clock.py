@@ -7,7 +7,7 @@ from typing import Any
 from prometheus_client import CollectorRegistry
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.write_queue import Backlog
+from gossip_price.core.storage.write_queue import Backlog
 from gossip_price.network.epochs import EpochChain
 from gossip_price.telemetry.metrics import BacklogCollector, EpochCollector, NodeMetrics
 from support.protocol.networks import PAIR, START, make_network

@@ -10,12 +10,12 @@ import pytest
 from prometheus_client import CollectorRegistry
 from prometheus_client.registry import Collector
 
-from gossip_price.adapters.journal_space import JournalUsage
+from gossip_price.adapters.journal.space import JournalUsage
 from gossip_price.core.reachability import MemberPresence
-from gossip_price.core.types import Now
-from gossip_price.core.write_queue import Backlog
+from gossip_price.core.storage.write_queue import Backlog
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Connection
+from gossip_price.proofs.types import Now
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.storage import StorageStatus
 from gossip_price.telemetry.metrics import (

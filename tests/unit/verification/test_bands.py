@@ -5,10 +5,10 @@ from itertools import combinations
 
 import pytest
 
-from gossip_price.core.merkle import compute_leaf, hash_pair
-from gossip_price.core.types import Report, compute_price_id
 from gossip_price.formats.price_json import make_price
 from gossip_price.network.bands import find_bands, name_edges, omit_edges
+from gossip_price.proofs.merkle import compute_leaf, hash_pair
+from gossip_price.proofs.types import Report, compute_price_id
 from gossip_price.verifier import Band, PriceFormatError, verify
 from support.client.scripted_nodes import attach_bands, get_hash, list_banded
 from support.client.vectors import sign_digest

@@ -13,11 +13,11 @@ from msgspec.structs import replace
 
 from compat.format1.recorded import NETWORK
 from gossip_price.adapters.network_file import read_network
-from gossip_price.core.proof import UnprovenError
 from gossip_price.formats.export_rows import read_epochs_cell
 from gossip_price.formats.price_json import read_epochs
 from gossip_price.legacy.documents import Format1Document, list_format1
 from gossip_price.legacy.trust import Epochs, MixedEpochBook
+from gossip_price.proofs.proof import UnprovenError
 from support.protocol.crafted import hand_over
 from support.protocol.networks import SampleNetwork, make_network
 from support.verification.rotation import (

@@ -11,8 +11,8 @@ import pytest
 from gossip_price.client import ClientError
 from gossip_price.client.chain import TrustedChain
 from gossip_price.evm.calldata import hash_terms
-from gossip_price.evm.lineage import LineageTracker, NodeEpochs
 from gossip_price.formats.price_json import read_epochs
+from gossip_price.pusher.lineage import LineageTracker, NodeEpochs
 from support.protocol.networks import SampleNetwork
 from support.verification.rotation import (
     NEW,

@@ -7,7 +7,7 @@ import os
 from collections.abc import Mapping
 from typing import Final
 
-from gossip_price.network.database_url import DatabaseUrlError
+from gossip_price.parsing.database_url import DatabaseUrlError
 
 #: The options that decide how a connection is protected, with their environment variables.
 SECURITY_OPTIONS: Final = {

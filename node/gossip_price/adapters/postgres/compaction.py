@@ -18,11 +18,13 @@ from gossip_price.adapters.postgres.packed import read_packed, to_ms_sql
 from gossip_price.adapters.postgres.packed_ids import IdBatch
 from gossip_price.adapters.postgres.read import SIGN_DATA_MAX, read_epochs
 from gossip_price.core.events import ProvenRecord
-from gossip_price.core.leaders import order_leaders
-from gossip_price.core.packed import PackedReport, pack_report, unpack_report
-from gossip_price.core.proof import parse_hash, parse_price, read_signatures, verify_signatures
-from gossip_price.core.row_digest import compute_rows_digest
-from gossip_price.core.types import (
+from gossip_price.network.document import Document
+from gossip_price.network.keys import KeyFormatError, format_address, parse_address
+from gossip_price.proofs.leaders import order_leaders
+from gossip_price.proofs.packed import PackedReport, pack_report, unpack_report
+from gossip_price.proofs.proof import parse_hash, parse_price, read_signatures, verify_signatures
+from gossip_price.proofs.row_digest import compute_rows_digest
+from gossip_price.proofs.types import (
     Report,
     Signature,
     SignedReport,
@@ -31,8 +33,6 @@ from gossip_price.core.types import (
     pack_prices,
     unpack_prices,
 )
-from gossip_price.network.document import Document
-from gossip_price.network.keys import KeyFormatError, format_address, parse_address
 
 #: Limits of one batch, which is one transaction. A report has at most 16,666 rows.
 BATCH_ROWS: Final = 50_000

@@ -12,7 +12,7 @@ import asyncpg
 
 from gossip_price.adapters.postgres.errors import WRITE_ERRORS, describe_connecting
 from gossip_price.adapters.postgres.tls import choose_tls
-from gossip_price.network.database_url import (
+from gossip_price.parsing.database_url import (
     VERSION_MIN,
     DatabaseUrl,
     DatabaseUrlError,

@@ -1,4 +1,4 @@
-"""The SQL counterpart of `core.row_digest`."""
+"""The SQL counterpart of `proofs.row_digest`."""
 
 from __future__ import annotations
 

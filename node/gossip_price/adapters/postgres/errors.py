@@ -9,7 +9,7 @@ from typing import Final
 
 import asyncpg
 
-from gossip_price.network.database_url import DatabaseUrlError
+from gossip_price.parsing.database_url import DatabaseUrlError
 
 #: Exceptions that a read may raise because of the database, the network or the URL.
 READ_ERRORS: Final = (

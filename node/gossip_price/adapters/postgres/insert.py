@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import Final
 
-from gossip_price.core.notation import format_price
-from gossip_price.core.types import StoredRow
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.notation import format_price
+from gossip_price.proofs.types import StoredRow
 
 # All parameters are text[] because asyncpg has that type built in. For other array types it queries
 # the catalog on each new connection. The server's casts are lossless.

@@ -30,7 +30,7 @@ from gossip_price.adapters.postgres.retention import expire_batch, find_horizon
 from gossip_price.adapters.postgres.rounds import find_newest, find_oldest
 from gossip_price.adapters.postgres.schema import has_history
 from gossip_price.network.document import DAY_S
-from gossip_price.network.history_limits import format_age
+from gossip_price.parsing.history_limits import format_age
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.storage import StorageStatus
 

@@ -9,7 +9,7 @@ import asyncpg
 
 from gossip_price.adapters.postgres.connection import Connection
 from gossip_price.adapters.postgres.planner import USE_INDEXES
-from gossip_price.core.packed import PackedReport
+from gossip_price.proofs.packed import PackedReport
 
 #: Rows per cursor fetch. A row takes under 3 KB with 200 pairs and never more than 670 KB.
 _BATCH_ROWS: Final = 100

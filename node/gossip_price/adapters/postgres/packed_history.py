@@ -10,12 +10,12 @@ from gossip_price.adapters.postgres.insert import format_signatures
 from gossip_price.adapters.postgres.packed import PACKED, read_packed, to_packed
 from gossip_price.adapters.postgres.packed_ids import WINDOW_S, find_windows
 from gossip_price.adapters.postgres.planner import USE_INDEXES
-from gossip_price.core.packed import PackedReport, unpack_report
-from gossip_price.core.proof import UnprovenError, format_price, make_rows
-from gossip_price.core.types import ClaimedRow, Key, Report, StoredRow
 from gossip_price.crypto import keccak256
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.packed import PackedReport, unpack_report
+from gossip_price.proofs.proof import UnprovenError, format_price, make_rows
+from gossip_price.proofs.types import ClaimedRow, Key, Report, StoredRow
 from gossip_price.readmodel.archive.found import HistoryRow
 
 _OF_ALL: Final = f"""

@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 from gossip_price.adapters.postgres.client_options import ClientOptions
 from gossip_price.adapters.postgres.errors import TLS_CA_REMEDY
-from gossip_price.authorities import load_authorities
-from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError, find_identity_option
+from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError, find_identity_option
+from gossip_price.system.authorities import load_authorities
 
 #: The values of `sslmode`, weakest first.
 _MODES: Final = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")

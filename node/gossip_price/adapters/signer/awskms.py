@@ -21,10 +21,10 @@ from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 from gossip_price.adapters.signer.remote import TIMEOUT_S, CheckedSigner, SignerSetupError
 from gossip_price.crypto import compute_address, keccak256
-from gossip_price.network.redaction import show_url
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.redaction import show_url
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
-from gossip_price.user_files import UserFileError, read_secret
+from gossip_price.system.user_files import UserFileError, read_secret
 
 #: The most requests in flight, including those that their callers have given up.
 THREADS = 32

@@ -22,8 +22,8 @@ from msgspec import Meta, Struct
 from gossip_price.adapters.keyfiles import KeyFileError, check_mode
 from gossip_price.crypto import get_address
 from gossip_price.network.keys import KeyFormatError, parse_secret
-from gossip_price.network.quantities import MIB
-from gossip_price.user_files import SECRET_BYTES_MAX, UserFileError, read_secret, read_text
+from gossip_price.parsing.quantities import MIB
+from gossip_price.system.user_files import SECRET_BYTES_MAX, UserFileError, read_secret, read_text
 
 # Importing eth-keyfile raises the limit so high that deeply nested JSON, such as a price source's
 # response, would crash the process.

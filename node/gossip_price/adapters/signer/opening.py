@@ -9,7 +9,7 @@ from pathlib import Path
 from gossip_price.adapters.keyfiles import KeyFileError, read_key
 from gossip_price.adapters.signer.remote import CheckedSigner, SignerSetupError, check_address
 from gossip_price.crypto import get_address
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.signer_uri import SignerUri
 
 
 async def open_key(uri: SignerUri, expected: bytes | None) -> bytes | CheckedSigner:
@@ -42,7 +42,7 @@ def needing_extra(scheme: str, extra: str) -> Iterator[None]:
     try:
         yield
     except ModuleNotFoundError as error:
-        from gossip_price.extras import describe_missing  # noqa: PLC0415  # rarely needed
+        from gossip_price.system.extras import describe_missing  # noqa: PLC0415  # rarely needed
 
         raise SignerSetupError(describe_missing(error, f"{scheme} signer", [extra])) from None
 

@@ -13,13 +13,13 @@ import msgspec
 from gossip_price.adapters.signer.remote import TIMEOUT_S, CheckedSigner, SignerSetupError
 from gossip_price.adapters.sources.fetch import fetch, make_client, make_tls
 from gossip_price.adapters.sources.response import SourceError
-from gossip_price.authorities import load_authorities
 from gossip_price.crypto import compute_address
 from gossip_price.network.keys import format_address
-from gossip_price.network.redaction import redact_url, show_url
-from gossip_price.network.signer_uri import SignerUri
+from gossip_price.parsing.redaction import redact_url, show_url
+from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
-from gossip_price.user_files import UserFileError
+from gossip_price.system.authorities import load_authorities
+from gossip_price.system.user_files import UserFileError
 
 #: A public key as 64 bytes. The lower bound allows for a server that omits leading zeros.
 _IDENTIFIER: Final = re.compile(r"(?:0x)?([0-9a-fA-F]{120,130})")

@@ -9,9 +9,9 @@ from decimal import Decimal
 from gossip_price.adapters.sources.plan import Plan
 from gossip_price.adapters.sources.pricing import Aggregate, is_thin
 from gossip_price.adapters.sources.response import Quote, get_live_quote
-from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
-from gossip_price.network.conversions import ARITHMETIC, multiply
-from gossip_price.network.price_policy import BAND_FLOOR_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.conversions import ARITHMETIC, multiply
+from gossip_price.markets.price_policy import BAND_FLOOR_BP, UNBOUNDED, PriceBounds
+from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
 
 
 def observe_edges(

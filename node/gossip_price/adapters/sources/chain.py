@@ -31,15 +31,15 @@ from gossip_price.adapters.sources.response import (
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.crypto import keccak256
-from gossip_price.network.chain_markets import (
+from gossip_price.markets.chain_markets import (
     Chain,
     ChainMarket,
     ContractRate,
     UniswapV3,
     parse_word,
 )
-from gossip_price.network.conversions import ARITHMETIC
-from gossip_price.network.sources import Source
+from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.markets.sources import Source
 from gossip_price.ports import Clock
 
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")

@@ -32,11 +32,11 @@ from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
-from gossip_price.core.types import Now
-from gossip_price.network.durations import format_duration
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
-from gossip_price.network.sources import Request, Source
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.sources import Request, Source
+from gossip_price.parsing.durations import format_duration
 from gossip_price.ports import Clock
+from gossip_price.proofs.types import Now
 
 #: Maximum concurrent requests to one source, which matters when each pair has its own URL.
 REQUESTS_MAX: Final = 16

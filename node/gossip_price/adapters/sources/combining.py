@@ -10,7 +10,7 @@ from typing import Final
 from gossip_price.adapters.sources.plan import Plan
 from gossip_price.adapters.sources.pricing import Aggregate, aggregate, convert, derive
 from gossip_price.adapters.sources.response import Quote, QuoteResult, is_unlisted
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2

@@ -11,10 +11,10 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from gossip_price.adapters.sources.response import SourceError
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.redaction import redact_url
-from gossip_price.network.source_syntax import Credential
-from gossip_price.user_files import UserFileError, read_secret, require_regular
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.source_syntax import Credential
+from gossip_price.parsing.redaction import redact_url
+from gossip_price.system.user_files import UserFileError, read_secret, require_regular
 
 #: These contain no key, and their words, such as `symbol`, are common in useful error messages.
 _PUBLIC_URLS: Final = {

@@ -10,11 +10,11 @@ from statistics import median
 from typing import Final, NamedTuple
 
 from gossip_price.adapters.sources.observer import SourceAnswer
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.conversions import Derived
-from gossip_price.network.coverage import list_requested_pairs
-from gossip_price.network.presets import PRESETS
-from gossip_price.network.sources import Source
+from gossip_price.markets.conversions import Derived
+from gossip_price.markets.coverage import list_requested_pairs
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.sources import Source
+from gossip_price.proofs.types import SourcePrice
 
 #: A price is far from the rest if it differs from their median by more than this fraction.
 TOLERANCE: Final = 0.02

@@ -30,7 +30,7 @@ from gossip_price.adapters.http_body import (
     read_date,
 )
 from gossip_price.adapters.sources.response import SourceError, show
-from gossip_price.authorities import load_authorities
+from gossip_price.system.authorities import load_authorities
 
 #: The largest expected response, all markets of one exchange, is about 1.5 MB.
 BODY_BYTES_MAX: Final = 4 * 1024 * 1024

@@ -40,18 +40,18 @@ from gossip_price.adapters.sources.response import (
 )
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.sources.stream import StreamClient
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.bands import omit_edges
-from gossip_price.network.conversions import ARITHMETIC, Derived
-from gossip_price.network.coverage import (
+from gossip_price.markets.conversions import ARITHMETIC, Derived
+from gossip_price.markets.coverage import (
     explain_sole_rate,
     find_coverage_problem,
     list_requested_pairs,
     resolve_derived,
 )
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
-from gossip_price.network.sources import Source
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.sources import Source
+from gossip_price.network.bands import omit_edges
 from gossip_price.ports import Clock
+from gossip_price.proofs.types import SourcePrice
 
 #: Attempts per request that take about a second and cover a dropped connection. More are made only
 #: for a pair without a price, so that a source that is down does not delay every round.

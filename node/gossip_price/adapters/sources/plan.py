@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from gossip_price.adapters.sources.response import SourceError
+from gossip_price.markets.conversions import Derived, find_factors, order_derived
+from gossip_price.markets.coverage import list_provider_warnings, list_requested_pairs
+from gossip_price.markets.sources import Source
 from gossip_price.network.bands import find_bands, omit_edges
-from gossip_price.network.conversions import Derived, find_factors, order_derived
-from gossip_price.network.coverage import list_provider_warnings, list_requested_pairs
-from gossip_price.network.sources import Source
 
 
 class SourcePlan(NamedTuple):

@@ -7,8 +7,8 @@ from typing import Final
 
 from gossip_price.adapters.sources.response import Quote, QuoteResult, get_quote, is_unlisted
 from gossip_price.adapters.sources.retries import Retries
-from gossip_price.core.types import Now
 from gossip_price.ports import Clock
+from gossip_price.proofs.types import Now
 
 #: The longest delay before a failed poll is repeated.
 REPEAT_MS_MAX: Final = 3_600_000

@@ -22,9 +22,9 @@ from gossip_price.adapters.sources.response import (
     check_range,
     to_units,
 )
-from gossip_price.core.types import SourcePrice
-from gossip_price.network.conversions import ARITHMETIC, Factor, multiply
-from gossip_price.network.price_policy import OUTLIER_LIMIT_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply
+from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, UNBOUNDED, PriceBounds
+from gossip_price.proofs.types import SourcePrice
 
 #: The smallest number of sources in which the others outvote a wrong quote.
 OUTVOTING: Final = 3

@@ -16,11 +16,11 @@ from typing import Final
 from msgspec import Struct
 
 from gossip_price.adapters.sources.table import Table
-from gossip_price.core.types import PRICE_DECIMALS, PRICE_MAX
-from gossip_price.network.conversions import ARITHMETIC
-from gossip_price.network.price_policy import SPREAD_MAX_BP, UNBOUNDED, PriceBounds
-from gossip_price.network.redaction import CUT
-from gossip_price.network.sources import ONLY, Reading
+from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.markets.price_policy import SPREAD_MAX_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.sources import ONLY, Reading
+from gossip_price.parsing.redaction import CUT
+from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
 #: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.

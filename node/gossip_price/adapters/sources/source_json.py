@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from gossip_price.adapters.sources import HttpPriceSource, SourceAnswer
-from gossip_price.core.proof import format_price
 from gossip_price.formats.rfc3339 import format_ms
+from gossip_price.proofs.proof import format_price
 
 
 def describe_sources(source: HttpPriceSource, pair: str | None = None) -> Mapping[str, Any]:

@@ -24,8 +24,8 @@ from gossip_price.adapters.http_body import USER_AGENT
 from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.fetch import explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, show
-from gossip_price.network.price_policy import UNBOUNDED, PriceBounds
-from gossip_price.network.sources import Reading, Source, Stream
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.sources import Reading, Source, Stream
 from gossip_price.ports import Clock
 
 #: Streams are used for rounds of up to 30 s. The extra 3 s allow for a round that starts late.

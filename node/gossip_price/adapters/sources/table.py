@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from gossip_price.network.sources import Reading
+from gossip_price.markets.sources import Reading
 
 
 class Table(NamedTuple):

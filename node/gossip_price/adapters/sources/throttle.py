@@ -9,7 +9,7 @@ from math import ceil
 from typing import Final
 
 from gossip_price.adapters.sources.response import SourceError
-from gossip_price.network.sources import RateLimit
+from gossip_price.markets.sources import RateLimit
 from gossip_price.ports import Clock
 
 #: Limits apply per IP address, and the four nodes of a default network often share one. Each node

@@ -1,4 +1,4 @@
-// Which epochs a verifier trusts, and for which rounds, by the rules of core/epoch_book.py.
+// Which epochs a verifier trusts, and for which rounds, by the rules of proofs/epoch_book.py.
 //
 // The epoch list may come from an attacker who holds retired keys. More entries can supply a missing
 // link, but never undo an expiry or a conflict.

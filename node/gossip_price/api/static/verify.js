@@ -1,4 +1,4 @@
-// Verifies a signed price offline, in a browser or Node.js. It applies the rules of core/proof.py
+// Verifies a signed price offline, in a browser or Node.js. It applies the rules of proofs/proof.py
 // and makes no network requests. A copy needs every verify*.js file and vendor/noble-*.
 
 import { findBands } from "./verify-bands.js";

@@ -23,11 +23,11 @@ from gossip_price.cli.verify.result import Failure, Proven, StopError, Uncheckab
 from gossip_price.cli.verify.stored import Selection, verify_stored
 from gossip_price.cli.verify.trust import Trust, add_trust_options, read_trust
 from gossip_price.cli.workers import WorkerError, add_jobs_option, count_cpus, exiting_cleanly
-from gossip_price.core.epoch_book import merge_epochs
-from gossip_price.core.proof import UnprovenError
 from gossip_price.formats.export_rows import COLUMNS, VALUE_COLUMNS, Cells, attach_epochs
 from gossip_price.legacy.trust import Epochs
 from gossip_price.network.document import Document
+from gossip_price.proofs.epoch_book import merge_epochs
+from gossip_price.proofs.proof import UnprovenError
 
 if TYPE_CHECKING:
     from gossip_price.cli.export.node import NodeReader

@@ -19,7 +19,7 @@ from gossip_price.formats import rfc3339
 from gossip_price.formats.json_values import decode_json
 from gossip_price.formats.price_json import read_epochs, read_price
 from gossip_price.legacy.trust import Epochs
-from gossip_price.user_files import JSON_BYTES_MAX
+from gossip_price.system.user_files import JSON_BYTES_MAX
 
 TIMEOUT_S: Final = 30.0
 #: How often to send a request that the node answers with 429 or 503.

@@ -1,6 +1,6 @@
 """`gossip-price verify`: verify prices without a running network, as history or as current.
 
-This package reads the prices and reports the result; `core.proof` implements the checks. By default
+This package reads the prices and reports the result; `proofs.proof` implements the checks. By default
 the command stops at the first invalid or undecided price, because one is enough to distrust the
 rest. With `--all` or `--json` it continues and lists the failures.
 """

@@ -24,11 +24,11 @@ from gossip_price.adapters.postgres.schema import has_history
 from gossip_price.cli.verify.result import Check, Failure, StopError, UncheckableError
 from gossip_price.cli.verify.stored import Selection, Stored, name_row, verify_stored
 from gossip_price.cli.verify.trust import Trust, require_trust
-from gossip_price.core.proof import UnprovenError
 from gossip_price.legacy import rows as format1
 from gossip_price.legacy.trust import Epochs
-from gossip_price.network.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.network.document import DAY_S
+from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError
+from gossip_price.proofs.proof import UnprovenError
 from gossip_price.readmodel.storage import DERIVED_TABLES
 
 _READ_TIMEOUT_S: Final = 120.0

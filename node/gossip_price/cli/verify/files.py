@@ -22,7 +22,6 @@ from gossip_price.cli.verify.result import (
 )
 from gossip_price.cli.verify.trust import Trust, collect_epochs
 from gossip_price.cli.workers import make_batches, map_in_order
-from gossip_price.core.proof import Price, UnprovenError, verify_price
 from gossip_price.formats.export_rows import GivenRow, check_shown, read_epochs_cell, read_row
 from gossip_price.formats.format1_json import read_any_price
 from gossip_price.formats.json_values import get_field, normalize_hex
@@ -32,6 +31,7 @@ from gossip_price.formats.records import Record, open_records
 from gossip_price.legacy.prices import Format1Price, verify_format1
 from gossip_price.legacy.trust import AnyDocument, Epochs, MixedEpochBook
 from gossip_price.network.document import Document
+from gossip_price.proofs.proof import Price, UnprovenError, verify_price
 
 BATCH_ROWS: Final = 500
 _BATCH_CHARS: Final = 4 << 20

@@ -9,11 +9,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from gossip_price.core.merkle import PriceTree, compute_leaves, compute_price_ids
-from gossip_price.core.notation import parse_price
-from gossip_price.core.types import PRICE_MAX, Report
 from gossip_price.formats.export_rows import is_amount
 from gossip_price.network.document import Document
+from gossip_price.proofs.merkle import PriceTree, compute_leaves, compute_price_ids
+from gossip_price.proofs.notation import parse_price
+from gossip_price.proofs.types import PRICE_MAX, Report
 
 
 def match_report(

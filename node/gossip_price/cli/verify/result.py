@@ -7,10 +7,10 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple, Self
 
-from gossip_price.core.proof import UndecidedError, UnprovenError
 from gossip_price.formats.export_rows import Cells
 from gossip_price.formats.price_json import LOSS_REASONS
 from gossip_price.legacy.trust import MixedEpochBook
+from gossip_price.proofs.proof import UndecidedError, UnprovenError
 
 PROVEN: Final = 0
 UNPROVEN: Final = 1

@@ -10,10 +10,6 @@ from typing import Final, Literal, NamedTuple
 
 from gossip_price.cli.verify.result import Failure, Proven
 from gossip_price.cli.workers import make_batches, map_in_order
-from gossip_price.core.merkle import compute_price_ids
-from gossip_price.core.packed import PackedReport, unpack_report
-from gossip_price.core.proof import Price, UnprovenError, check_first_signer, read_row, verify_price
-from gossip_price.core.types import ClaimedRow, make_price_tree, unpack_prices
 from gossip_price.formats.export_rows import (
     Cells,
     get_value,
@@ -26,6 +22,16 @@ from gossip_price.legacy.documents import Format1Document
 from gossip_price.legacy.prices import Format1Price, verify_format1
 from gossip_price.legacy.trust import MixedEpochBook
 from gossip_price.network.document import Document
+from gossip_price.proofs.merkle import compute_price_ids
+from gossip_price.proofs.packed import PackedReport, unpack_report
+from gossip_price.proofs.proof import (
+    Price,
+    UnprovenError,
+    check_first_signer,
+    read_row,
+    verify_price,
+)
+from gossip_price.proofs.types import ClaimedRow, make_price_tree, unpack_prices
 
 #: The weight of a batch, in rows of `prices` with a few signatures.
 BATCH_ROWS: Final = 500

@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from gossip_price.cli.verify.result import UncheckableError
-from gossip_price.core.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
-from gossip_price.core.proof import UnprovenError
 from gossip_price.formats.export_rows import ExportError, read_epochs_cell
 from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.price_json import PriceFormatError, read_epochs
 from gossip_price.formats.records import open_records
 from gossip_price.legacy.trust import Epochs, MixedEpochBook
-from gossip_price.user_files import JSON_BYTES_MAX, UserFileError, read_text
+from gossip_price.proofs.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
+from gossip_price.proofs.proof import UnprovenError
+from gossip_price.system.user_files import JSON_BYTES_MAX, UserFileError, read_text
 
 EPOCHS_MAX: Final = 10_000
 

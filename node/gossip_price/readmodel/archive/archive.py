@@ -17,12 +17,12 @@ from typing import Final, NamedTuple, Protocol
 from msgspec import structs
 
 from gossip_price.core.handovers import Handover
-from gossip_price.core.proof import EpochBook, UnprovenError
-from gossip_price.core.types import Key, Report, StoredRow
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.proofs.proof import EpochBook, UnprovenError
+from gossip_price.proofs.types import Key, Report, StoredRow
 from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow, make_band
 from gossip_price.readmodel.archive.older import read_verified_row, try_read_verified_row

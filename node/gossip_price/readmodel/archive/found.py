@@ -7,13 +7,13 @@ from typing import Any
 
 from msgspec import Struct
 
-from gossip_price.core.proof import Price, UnprovenError, format_price, verify_price
-from gossip_price.core.types import ClaimedRow, Key, StoredRow
 from gossip_price.formats.price_json import make_brief_price, make_price
 from gossip_price.formats.rfc3339 import format_ms
 from gossip_price.network.bands import compute_confidence
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.proof import Price, UnprovenError, format_price, verify_price
+from gossip_price.proofs.types import ClaimedRow, Key, StoredRow
 
 Rank = tuple[int, int]
 """The start of a price's epoch, and its round. As in the contract, the higher rank is newer."""

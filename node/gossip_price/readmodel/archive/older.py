@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from gossip_price.core.proof import (
+from gossip_price.formats.price_json import read_observed
+from gossip_price.network.keys import KeyFormatError, parse_address
+from gossip_price.proofs.proof import (
     EpochBook,
     Signatures,
     UnprovenError,
@@ -12,9 +14,7 @@ from gossip_price.core.proof import (
     read_row,
     verify_price,
 )
-from gossip_price.core.types import StoredRow
-from gossip_price.formats.price_json import read_observed
-from gossip_price.network.keys import KeyFormatError, parse_address
+from gossip_price.proofs.types import StoredRow
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
 
 

@@ -7,17 +7,17 @@ from functools import lru_cache
 from typing import Final, NamedTuple
 
 from gossip_price.core.events import ProvenRecord
-from gossip_price.core.leaders import order_leaders
-from gossip_price.core.merkle import PackedTree, compute_leaf
-from gossip_price.core.proof import make_rows
-from gossip_price.core.types import (
+from gossip_price.network.document import Document
+from gossip_price.proofs.leaders import order_leaders
+from gossip_price.proofs.merkle import PackedTree, compute_leaf
+from gossip_price.proofs.proof import make_rows
+from gossip_price.proofs.types import (
     PRICE_BYTES,
     StoredRow,
     compute_price_id,
     make_price_tree,
     unpack_prices,
 )
-from gossip_price.network.document import Document
 from gossip_price.readmodel.archive.found import FoundPrice, make_band
 
 #: Maximum total size of the Merkle trees built for one request or at startup. A proof needs the

@@ -6,10 +6,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from gossip_price.core.types import SourcePrice
 from gossip_price.network.document import DAY_S, INTEGER_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.candles.values import Point
 from gossip_price.readmodel.candles.window import PriceWindow
 

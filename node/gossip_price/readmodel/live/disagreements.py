@@ -17,14 +17,14 @@ from gossip_price.core.observations import (
     count_agreeing,
     unpack_listed,
 )
-from gossip_price.core.proof import format_price
-from gossip_price.core.types import list_unpriced
 from gossip_price.network.disagreement import REMEDY, format_basis_points, format_spread
 from gossip_price.network.status_response import (
     DISAGREEING_PAIRS_MAX,
     DisagreeingPair,
     Disagreement,
 )
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import list_unpriced
 from gossip_price.readmodel.live.rounds import RoundSeen
 
 #: Minimum time between two warnings.

@@ -15,8 +15,8 @@ from typing import Final
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.observations import select_listed
-from gossip_price.core.proof import format_price
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.proof import format_price
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.horizon import NewestRound
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from gossip_price.core.rounds import compute_close_ms
-from gossip_price.core.types import PRICE_BYTES
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import PRICE_BYTES
 
 #: Maximum rounds kept: two hours at a 15 s interval, or three days at 10 minutes.
 ROUNDS_MAX: Final = 512

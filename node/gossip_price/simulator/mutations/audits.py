@@ -8,16 +8,17 @@ from typing import Any
 
 import msgspec
 
-from gossip_price.core import audit_inspection, audit_rules, audit_scan, write_queue
 from gossip_price.core import events as ev
-from gossip_price.core.audit import Audit
-from gossip_price.core.audit_inspection import Inspection
-from gossip_price.core.audit_rules import Classification, RowStatus
-from gossip_price.core.audit_scan import Scan
 from gossip_price.core.limits import AUDIT_READ_MS, JOURNAL_AGE_S
-from gossip_price.core.storing import Storing
-from gossip_price.core.types import Now
-from gossip_price.core.write_queue import WriteQueue
+from gossip_price.core.storage import write_queue
+from gossip_price.core.storage.audit import inspection, rules, scan
+from gossip_price.core.storage.audit.inspection import Inspection
+from gossip_price.core.storage.audit.rules import Classification, RowStatus
+from gossip_price.core.storage.audit.scan import Scan
+from gossip_price.core.storage.audit.scheduler import Audit
+from gossip_price.core.storage.storing import Storing
+from gossip_price.core.storage.write_queue import WriteQueue
+from gossip_price.proofs.types import Now
 from gossip_price.simulator.database import Table
 from gossip_price.simulator.mutations.patching import change_all, changed
 
@@ -40,15 +41,15 @@ def trust_existing_rows() -> AbstractContextManager[None]:
     """Treat every existing row as valid."""
     true = Classification(RowStatus.VALID)
     return change_all(
-        changed(audit_inspection, "classify_known", lambda *given: true),
-        changed(audit_inspection, "classify_unknown", lambda *given: true),
+        changed(inspection, "classify_known", lambda *given: true),
+        changed(inspection, "classify_unknown", lambda *given: true),
     )
 
 
 def trust_row_count() -> AbstractContextManager[None]:
     """Accept any digest of the right number of rows."""
     return changed(
-        audit_inspection,
+        inspection,
         "matches_digest",
         lambda digest, record, document: digest.rows == len(document.pairs),
     )
@@ -56,16 +57,16 @@ def trust_row_count() -> AbstractContextManager[None]:
 
 def trust_quorums() -> AbstractContextManager[None]:
     """Compare digests without verifying `sign_data`."""
-    original = audit_rules.matches_digest
+    original = rules.matches_digest
     return changed(
-        audit_inspection,
+        inspection,
         "matches_digest",
         lambda digest, *given: original(msgspec.structs.replace(digest, quorums=()), *given),
     )
 
 
 def read_every_row() -> AbstractContextManager[None]:
-    return changed(audit_inspection, "matches_digest", lambda *given: False)
+    return changed(inspection, "matches_digest", lambda *given: False)
 
 
 def never_sweep() -> AbstractContextManager[None]:
@@ -76,9 +77,9 @@ def stop_at_flood() -> AbstractContextManager[None]:
     """End a scan at the first page that reaches its limit."""
 
     def choose_end(known: Any, first: int, cut: int) -> Any:
-        raise audit_inspection.AbandonedError
+        raise inspection.AbandonedError
 
-    return changed(audit_scan, "_choose_end", choose_end)
+    return changed(scan, "_choose_end", choose_end)
 
 
 def scan_oldest_first() -> AbstractContextManager[None]:
@@ -127,12 +128,12 @@ def scan_without_turns() -> AbstractContextManager[None]:
 
 
 def restore_expired() -> AbstractContextManager[None]:
-    modules = (audit_inspection, audit_scan, write_queue)
+    modules = (inspection, scan, write_queue)
     return change_all(*(changed(one, "JOURNAL_AGE_S", 2 * JOURNAL_AGE_S) for one in modules))
 
 
 def trust_packed_rows() -> AbstractContextManager[None]:
-    return changed(audit_inspection, "matches_packed", lambda *given: True)
+    return changed(inspection, "matches_packed", lambda *given: True)
 
 
 def ignore_packed_tier() -> AbstractContextManager[None]:
@@ -175,7 +176,7 @@ def trust_range() -> AbstractContextManager[None]:
 def quarantine_unknown_epochs() -> AbstractContextManager[None]:
     """Treat every row of an unknown epoch as invalid, even if the epoch may be a newer one."""
     false = Classification(RowStatus.INVALID, "epoch_foreign")
-    return changed(audit_rules, "_classify_foreign", lambda *given: false)
+    return changed(rules, "_classify_foreign", lambda *given: false)
 
 
 def read_while_writing() -> AbstractContextManager[None]:

@@ -6,15 +6,15 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from gossip_price.core import reachability
-from gossip_price.core.audit import Audit
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.heartbeats import Heartbeats
 from gossip_price.core.proven_rounds import ProvenRounds
 from gossip_price.core.pruned_votes import PrunedVotes
 from gossip_price.core.reports import Reports
 from gossip_price.core.round_clock import RoundClock
-from gossip_price.core.types import Now
+from gossip_price.core.storage.audit.scheduler import Audit
 from gossip_price.core.votes import Votes
+from gossip_price.proofs.types import Now
 from gossip_price.simulator.disk import SimulatedJournal
 from gossip_price.simulator.mutations.patching import change_all, changed
 from gossip_price.simulator.mutations.votes import let_votes_pass, repeat_proven_rounds

@@ -6,10 +6,10 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from gossip_price.core import consensus
-from gossip_price.core.catchup import Catchup
 from gossip_price.core.days import ProvenDays
-from gossip_price.core.reqresp import Requests
-from gossip_price.core.types import ACCEPT
+from gossip_price.core.sync.catchup import Catchup
+from gossip_price.core.sync.reqresp import Requests
+from gossip_price.proofs.types import ACCEPT
 from gossip_price.simulator.mutations.patching import change_all, changed
 
 

@@ -11,8 +11,8 @@ from gossip_price.core import events as ev
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.handovers import Handovers
 from gossip_price.core.quorum import Tally
-from gossip_price.core.types import ACCEPT, Now, Signature
 from gossip_price.crypto import SignatureError
+from gossip_price.proofs.types import ACCEPT, Now, Signature
 from gossip_price.simulator.mutations.patching import change_all, changed
 
 _HALF_ORDER: Final = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0

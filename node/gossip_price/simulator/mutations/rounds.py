@@ -14,7 +14,7 @@ from gossip_price.core.consensus import Consensus
 from gossip_price.core.heartbeats import HeartbeatTimer
 from gossip_price.core.observations import compute_report
 from gossip_price.core.rounds import Round
-from gossip_price.core.types import ACCEPT, Now
+from gossip_price.proofs.types import ACCEPT, Now
 from gossip_price.simulator.mutations.patching import change_all, changed
 
 

@@ -9,7 +9,7 @@ from gossip_price.core import events as ev
 from gossip_price.core import signing
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.signing import Signing
-from gossip_price.core.types import Now, Vote
+from gossip_price.proofs.types import Now, Vote
 from gossip_price.simulator.mutations.patching import change_all, changed
 
 

@@ -9,17 +9,17 @@ from typing import Any
 
 from gossip_price.core import events as ev
 from gossip_price.core import rounds
-from gossip_price.core.audit import Audit
 from gossip_price.core.consensus import Consensus
 from gossip_price.core.heartbeats import Presence
 from gossip_price.core.limits import POISON_RETRY_MS
 from gossip_price.core.machine import Machine
-from gossip_price.core.overflow import Overflow
 from gossip_price.core.quorum import Tally
 from gossip_price.core.reports import Reports
 from gossip_price.core.step import StepEffects
-from gossip_price.core.types import Now, Signature, Vote
-from gossip_price.core.write_queue import WriteQueue
+from gossip_price.core.storage.audit.scheduler import Audit
+from gossip_price.core.storage.overflow import Overflow
+from gossip_price.core.storage.write_queue import WriteQueue
+from gossip_price.proofs.types import Now, Signature, Vote
 from gossip_price.simulator.mutations.patching import change_all, changed
 
 

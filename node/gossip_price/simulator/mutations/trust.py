@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import Any
 
-from gossip_price.core import epoch_book
-from gossip_price.core.epoch_book import EpochBook
+from gossip_price.proofs import epoch_book
+from gossip_price.proofs.epoch_book import EpochBook
 from gossip_price.simulator.mutations.patching import changed
 
 

@@ -16,11 +16,11 @@ from gossip_price.core.machine import Machine
 from gossip_price.core.proven_rounds import ProvenRounds
 from gossip_price.core.quorum import Tally
 from gossip_price.core.round_clock import RoundClock
-from gossip_price.core.types import Now
 from gossip_price.core.votes import Votes
 from gossip_price.engine import Stepper
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
+from gossip_price.proofs.types import Now
 from gossip_price.simulator.disk import SimulatedJournal
 from gossip_price.simulator.mutations.patching import change_all, changed
 

@@ -10,7 +10,7 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.core.write_queue import Backlog
+from gossip_price.core.storage.write_queue import Backlog
 from gossip_price.readmodel.horizon import NewestRound
 from gossip_price.telemetry.metrics.families import Family
 

@@ -21,10 +21,10 @@ from gossip_price.core.reachability import (
     find_obstacles,
     is_present,
 )
-from gossip_price.core.types import Now
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
+from gossip_price.proofs.types import Now
 from gossip_price.readmodel.live import Deviation
 from gossip_price.telemetry.metrics.families import Family
 

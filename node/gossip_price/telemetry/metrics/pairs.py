@@ -10,8 +10,8 @@ from prometheus_client.core import Metric
 
 from gossip_price.core.events import Diagnostic
 from gossip_price.core.observations import select_listed
-from gossip_price.core.types import PRICE_DECIMALS
 from gossip_price.network.document import Document
+from gossip_price.proofs.types import PRICE_DECIMALS
 from gossip_price.readmodel.horizon import NewestRound
 from gossip_price.telemetry.metrics.families import Family
 

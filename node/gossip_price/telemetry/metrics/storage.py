@@ -9,7 +9,7 @@ from typing import Final
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
-from gossip_price.adapters.journal_space import JournalUsage
+from gossip_price.adapters.journal.space import JournalUsage
 from gossip_price.readmodel.storage import DERIVED_TABLES, StorageStatus
 from gossip_price.telemetry.metrics.families import Family
 

@@ -22,10 +22,10 @@ from gossip_price.adapters.postgres.packed_ids import (
     ROW_BYTES,
     make_entry,
 )
-from gossip_price.core.merkle import PriceTree, compute_leaves
-from gossip_price.core.packed import PackedReport, decode_cells
-from gossip_price.core.types import compute_price_id
 from gossip_price.network.document import DAY_S, Document
+from gossip_price.proofs.merkle import PriceTree, compute_leaves
+from gossip_price.proofs.packed import PackedReport, decode_cells
+from gossip_price.proofs.types import compute_price_id
 
 #: Entries held in memory, which is 20 MB. A larger day is read once for each share of the buckets.
 ENTRIES_MAX: Final = 4_000_000

@@ -16,7 +16,7 @@ from gossip_price.adapters.postgres.connection import Connection
 from gossip_price.adapters.postgres.derived.fault import Fault, format_day
 from gossip_price.adapters.postgres.rounds import find_newest, find_oldest
 from gossip_price.network.document import DAY_S
-from gossip_price.network.history_limits import RETENTION_MIN_S
+from gossip_price.parsing.history_limits import RETENTION_MIN_S
 
 _READ: Final = "SELECT expired_before FROM maintenance"
 _CREATE: Final = "INSERT INTO maintenance DEFAULT VALUES"

@@ -1,0 +1,1 @@
+"""The SQLite journal of a member's votes and proven reports."""

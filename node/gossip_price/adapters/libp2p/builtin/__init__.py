@@ -1,0 +1,1 @@
+"""The built-in libp2p stack on asyncio: Noise, yamux, gossipsub and the DHT."""

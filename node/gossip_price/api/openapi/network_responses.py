@@ -1,0 +1,185 @@
+"""Types of the `/api/v1/network` response, used only to generate the OpenAPI schema."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal
+
+from msgspec import Meta, field
+
+from gossip_price.api.openapi.price_responses import Time
+from gossip_price.network.status_response import (
+    Address,
+    Count,
+    Decimal,
+    EpochName,
+    Hash,
+    LatestDisagreement,
+    Pair,
+    ResponseBody,
+    Role,
+    Round,
+    deprecated,
+)
+
+
+class EpochStart(EpochName):
+    """The number, hash and start time of an epoch."""
+
+    start: Time
+
+
+class Deviation(ResponseBody):
+    """A member's largest deviation from the agreed prices in the latest settled round."""
+
+    pair: Annotated[Pair, Meta(description="The pair with the largest deviation.")]
+    ratio: Annotated[float, Meta(description="Signed relative deviation: 0.05 is 5% above.")]
+    rounds_off: Annotated[
+        int,
+        Meta(
+            ge=0, description="Consecutive rounds in which the deviation exceeded `maxDeviation`."
+        ),
+    ]
+
+
+class MemberSeen(ResponseBody):
+    """A member's latest observation of a pair."""
+
+    pair: Pair
+    round: Round
+    price: Decimal
+
+
+class NetworkMember(ResponseBody):
+    """A member, as described by its latest heartbeat and by this node's own measurements."""
+
+    index: Count
+    address: Address
+    peer_id: str
+    me: bool
+    connected: Annotated[bool, Meta(description="Whether it is directly connected to this node.")]
+    version: Annotated[str | None, Meta(description="Self-reported. Treat it as untrusted text.")]
+    boot: Time | None
+    last_seen: Time | None
+    silent_ms: Count | None
+    state: Annotated[
+        Literal["alive", "late", "silent", "never"] | None,
+        Meta(description="Null on a bootstrap node, which receives no heartbeats."),
+    ]
+    cannot_sign: Annotated[
+        Literal["journal", "clock", "signer", "protocol", "not_voting"] | None,
+        Meta(description="Why an online member cannot sign. Null if it can, or if it is offline."),
+    ]
+    clock_offset_ms: int | None
+    peers: Annotated[
+        list[Count] | None, Meta(description="Indices of the members that it is connected to.")
+    ]
+    database: bool | None
+    deviation: Annotated[
+        Deviation | None, Meta(description="Null if the member observed no price.")
+    ]
+    observations: Annotated[list[MemberSeen], deprecated("use `observed` of `/api/v1/rounds`")]
+
+
+class MatrixRow(ResponseBody):
+    """The number of messages that one member reports receiving from each member since it
+    started.
+    """
+
+    member: Address
+    heard: list[Count | None]
+    hears: Annotated[
+        list[bool | None],
+        Meta(description="Whether it is currently receiving messages from each member."),
+    ]
+
+
+class Matrix(ResponseBody):
+    """The connectivity matrix. Each row is a receiver and each column a sender."""
+
+    members: list[Address]
+    rows: list[MatrixRow]
+
+
+class Connection(ResponseBody):
+    """An open libp2p connection of this node."""
+
+    peer_id: str
+    member: Annotated[
+        int | None, Meta(description="The peer's member index. Null for a non-member.")
+    ]
+    direction: Literal["inbound", "outbound"]
+    since: Time | None
+    ping_ms: float | None
+
+
+class Connections(ResponseBody):
+    """Counts of this node's open libp2p connections, and a list of at most 512 of them."""
+
+    peers: Count
+    members: Count
+    inbound: Count
+    outbound: Count
+    listed: list[Connection] = field(name="list")
+
+
+class Quorum(ResponseBody):
+    """The members that are online, those of them that can sign, and the signatures required.
+
+    `margin` is `able` minus `needed`.
+    """
+
+    alive: Count | None
+    able: Count | None
+    needed: Count
+    margin: int | None
+
+
+class Network(ResponseBody):
+    """The active epoch, its members and their connectivity, as seen by this node."""
+
+    now: Time
+    network_id: Hash
+    me: Address | None
+    role: Role
+    simulated: Annotated[
+        bool | None,
+        Meta(description="Whether this node uses simulated prices. Null if it has no sources."),
+    ]
+    epoch: EpochStart
+    mode: Annotated[Literal["Rounds"], deprecated("there is only one mode")]
+    interval: Annotated[int, Meta(ge=1, description="Seconds between rounds.")]
+    minimum_signers: Annotated[int, Meta(ge=1)]
+    settle: Annotated[int, Meta(ge=1, description="Seconds to wait for more signatures.")]
+    skew: Annotated[int, Meta(ge=1, description="Permitted clock skew in seconds.")]
+    max_deviation: Annotated[
+        int,
+        Meta(
+            ge=1,
+            description="Permitted deviation of an observation from the price, in basis points.",
+        ),
+    ]
+    jump_ratio: Annotated[
+        float,
+        Meta(
+            description="Relative change between consecutive prices above which a jump is reported."
+        ),
+    ]
+    pairs: list[Pair]
+    bands: Annotated[list[Pair], Meta(description="The pairs that have a band.")]
+    members: list[NetworkMember]
+    matrix: Matrix
+    isolated: Annotated[
+        list[Address],
+        Meta(description="Members from which most other members receive no messages."),
+    ]
+    deaf: Annotated[
+        list[Address],
+        Meta(
+            description="Members that receive no messages at all, or none from a member that "
+            "most others receive from."
+        ),
+    ]
+    connections: Connections
+    quorum: Quorum
+    problems: Annotated[dict[str, str], Meta(description="The reasons why `/readyz` returns 503.")]
+    disagreement: LatestDisagreement = None

@@ -1,0 +1,41 @@
+"""`/api/v1/epochs`: the epoch documents and their handover signatures.
+
+Clients poll this route for handovers, so the response is encoded once per change and has an ETag.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+import msgspec
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import Route
+
+from gossip_price.api.http.cacheable import REVALIDATE, JsonBody, respond
+from gossip_price.api.http.etags import make_etag
+from gossip_price.api.http.parameters import Parameters
+from gossip_price.core.handovers import Handover
+from gossip_price.formats.price_json import make_epochs
+from gossip_price.network.document import Document
+from gossip_price.readmodel.archive import KnownEpochs
+
+
+def make_epochs_route(known: KnownEpochs) -> Route:
+    """Return the `/api/v1/epochs` route."""
+    encode = lru_cache(maxsize=1)(_encode)
+
+    async def epochs(request: Request) -> Response:
+        Parameters(request, ())
+        found = await known.read_list()
+        body = encode(tuple(found.epochs.items()), is_partial=found.is_partial)
+        return await respond(request, body, REVALIDATE)
+
+    return Route("/api/v1/epochs", epochs, methods=["GET"])
+
+
+def _encode(epochs: tuple[tuple[Document, Handover | None], ...], *, is_partial: bool) -> JsonBody:
+    body = msgspec.json.encode(
+        make_epochs(dict(epochs)) | ({"partial": True} if is_partial else {})
+    )
+    return JsonBody((body,), make_etag(body), len(body))

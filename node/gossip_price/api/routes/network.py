@@ -1,0 +1,67 @@
+"""`/api/v1/network`: members and their connectivity, cached to limit CPU use."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+import msgspec
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from gossip_price.api.http.parameters import Parameters
+from gossip_price.readmodel.network_view import (
+    NetworkFacts,
+    describe_network,
+    find_degraded,
+)
+
+#: A response is cached for this multiple of the time it took to build (0.1 s for 256 members).
+#: Building therefore uses at most a twentieth of the event loop, regardless of the request rate.
+CACHE_FACTOR: Final = 20
+
+
+class NetworkPage:
+    """A short-lived cache of the `/api/v1/network` response. `mono_s` is a monotonic clock."""
+
+    def __init__(
+        self, gather: Callable[[], NetworkFacts], mono_s: Callable[[], float] = time.monotonic
+    ) -> None:
+        self._gather = gather
+        self._mono_s = mono_s
+        self._body = b""
+        self._degraded: Sequence[Mapping[str, str]] = ()
+        self._fresh_until_s = 0.0
+
+    def read(self) -> bytes:
+        """Return the JSON body, rebuilding it if the cache has expired."""
+        self._refresh()
+        return self._body
+
+    def find_degraded(self) -> Sequence[Mapping[str, str]]:
+        """Return the members' problems, from the same cached snapshot as the response."""
+        self._refresh()
+        return self._degraded
+
+    def _refresh(self) -> None:
+        began_s = self._mono_s()
+        if self._body and began_s < self._fresh_until_s:
+            return
+        described = describe_network(self._gather())
+        self._body = msgspec.json.encode(described)
+        self._degraded = find_degraded(described)
+        ended_s = self._mono_s()
+        self._fresh_until_s = ended_s + CACHE_FACTOR * (ended_s - began_s)
+
+
+def make_network_routes(page: NetworkPage) -> list[BaseRoute]:
+    """Return the `/api/v1/network` route, served from `page`."""
+
+    async def network(request: Request) -> Response:
+        Parameters(request, ())
+        headers = {"cache-control": "no-store"}
+        return Response(page.read(), media_type="application/json", headers=headers)
+
+    return [Route("/api/v1/network", network, methods=["GET"])]

@@ -1,0 +1,54 @@
+"""`/api/v1/sources`: the latest results from this node's price sources."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import Final
+
+import msgspec
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.adapters.sources.source_json import describe_sources
+from gossip_price.api.http.parameters import Parameters
+
+#: The response of a node without sources. It has every field that released clients require.
+_NO_SOURCES: Final = msgspec.json.encode(
+    {"askedAt": None, "needed": 1, "answers": [], "counted": {}, "warnings": [], "available": False}
+)
+
+
+class SourcesPage:
+    """Caches the `/api/v1/sources` response for each pair until the sources are queried again."""
+
+    def __init__(self, source: HttpPriceSource) -> None:
+        self._source = source
+        self._queried_ms: int | None = None
+        self._bodies: dict[str | None, bytes] = {}
+
+    def read(self, pair: str | None) -> bytes:
+        """Return the JSON body for `pair`, or for all pairs if it is None."""
+        if self._source.observed_ms != self._queried_ms:
+            self._queried_ms = self._source.observed_ms
+            self._bodies.clear()
+        body = self._bodies.get(pair)
+        if body is None:
+            described = {**describe_sources(self._source, pair), "available": True}
+            body = self._bodies[pair] = msgspec.json.encode(described)
+        return body
+
+
+def make_source_routes(
+    source: HttpPriceSource | None, list_pairs: Callable[[], Collection[str]]
+) -> list[BaseRoute]:
+    """Return the `/api/v1/sources` route. `source` is None on a node without a signing key."""
+    page = None if source is None else SourcesPage(source)
+
+    async def sources(request: Request) -> Response:
+        pair = Parameters(request, ("pair",)).get_pair(list_pairs())
+        body = _NO_SOURCES if page is None else page.read(pair)
+        return Response(body, media_type="application/json", headers={"cache-control": "no-store"})
+
+    return [Route("/api/v1/sources", sources, methods=["GET"])]

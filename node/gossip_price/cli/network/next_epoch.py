@@ -1,0 +1,267 @@
+"""`gossip-price network next`: append the next epoch of a safe transition to a network file."""
+
+from __future__ import annotations
+
+import argparse
+import fcntl
+import os
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+from typing import Final
+
+from msgspec.structs import replace
+
+from gossip_price.adapters.network_file import read_network, write_network
+from gossip_price.cli.network.change import add_change_options, change_peers, read_change, read_time
+from gossip_price.cli.network.changes import Target, find_target
+from gossip_price.cli.network.options import report_error, warn
+from gossip_price.cli.network.review import (
+    compute_fingerprint,
+    format_start,
+    list_differences,
+    list_peer_differences,
+    list_risks,
+)
+from gossip_price.network.disagreement import format_basis_points
+from gossip_price.network.document import Document, DocumentError, NetworkFile
+from gossip_price.network.epochs import EpochChain
+from gossip_price.network.pairs import format_pairs
+from gossip_price.network.planner import LEAD_S, Plan, plan_next
+from gossip_price.network.protocols import (
+    compute_level,
+    has_short_symbol,
+    parse_advertised_protocol,
+)
+from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.redaction import show_url
+
+_BAND_RISK: Final = "a member of version 0.1.0 takes a band for markets, and may sign a wrong one"
+
+
+def configure(parser: argparse.ArgumentParser) -> None:
+    """Add the command's options to its parser."""
+    add = parser.add_argument
+    add("file", type=Path, metavar="FILE",
+        help="network file to update; distribute it to all members afterwards")  # fmt: skip
+    add_change_options(parser)
+    add("--url",
+        help="HTTP address of a member, whose heartbeats must show that all members support a new"
+        " protocol version or band before it is activated (default: no check)")  # fmt: skip
+    add("--all-upgraded", action="store_true",
+        help="confirm that all members support bands, to add one without --url")  # fmt: skip
+    add("--lead", default=f"{LEAD_S}s", metavar="DURATION",
+        help="minimum delay before the new epoch starts, so that all members can receive the file"
+        f" (default: {format_duration(LEAD_S)})")  # fmt: skip
+    add("--proven", action="store_true",
+        help="confirm that the members have adopted the newest epoch, as shown by a round proven"
+        " in it; without this flag, no epoch is appended")  # fmt: skip
+    add("--dry-run", action="store_true",
+        help="print the differences and the plan, and leave the file unchanged")  # fmt: skip
+    parser.epilog = (
+        "Values that you do not name are kept; docs/organisations.md lists the exceptions, which"
+        " the output explains. Exit codes: 0 the file was updated, needs no change, or --dry-run"
+        " found a plan; 1 the next epoch cannot be appended yet; 2 the request or the file is"
+        " invalid."
+    )
+
+
+def run(options: argparse.Namespace) -> int:
+    """Print the differences and the plan, and append the next epoch if that is safe now."""
+    try:
+        with (
+            nullcontext() if options.dry_run or not options.file.is_file() else _lock(options.file)
+        ):
+            return _change(options)
+    except (DocumentError, OSError) as error:
+        return report_error(error)
+
+
+@contextmanager
+def _lock(path: Path) -> Iterator[None]:
+    """Lock the file's directory, so that two commands cannot overwrite each other's epoch."""
+    descriptor = os.open(path.resolve().parent, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise DocumentError(
+                f"{path}: another command is changing a file in this directory; retry when it ends"
+            ) from None
+        except OSError:
+            pass  # NFS cannot lock a directory. The write is atomic even so.
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def _change(options: argparse.Namespace) -> int:
+    change, lead_s = read_change(options), read_time("--lead", options.lead)
+    network = read_network(options.file)
+    newest = network.epochs[-1]
+    target = find_target(network.epochs, change)
+    _require_protocol_consent(target, options.url)
+    adds_band = _adds_band(target.origin, target.document)
+    if adds_band and options.url is None and not options.all_upgraded:
+        raise DocumentError(
+            f"--add-band: {_BAND_RISK}; upgrade all members, then pass --url with a member's HTTP"
+            " address to check them, or --all-upgraded to skip the check"
+        )
+    plan = plan_next(
+        newest,
+        target.document,
+        is_proven=options.proven or options.dry_run,
+        now_s=int(time.time()),
+        lead_s=lead_s,
+        is_resumable=True,
+    )
+    if plan.document is not None:
+        plan = _check_support(plan, newest, plan.document, options.url)
+    peers = change_peers(network.peers, options)
+
+    updated = network
+    if plan.document is not None:
+        updated = replace(updated, epochs=EpochChain((*network.epochs, plan.document)).documents)
+    # Like the pairs, the peers change with the last step.
+    if len(plan.steps) == (plan.document is not None):
+        updated = replace(updated, peers=peers)
+    if updated != network and not options.dry_run:
+        _write(options.file, updated)
+
+    print(f"current    {_describe(newest)}")
+    if target.origin != newest:
+        print(f"continuing the change from epoch {target.origin.epoch}")
+    for line in (
+        *list_differences(target.origin, target.document, target.reasons),
+        *list_peer_differences(network.peers, peers),
+    ):
+        print(f"change     {line}")
+    _print_outcome(plan, None if updated == network else updated, options)
+    warn(target.warnings)
+    if adds_band:
+        warn(["pushers of version 0.1.0 push a band's edges as pairs; upgrade them first"])
+    if target.document.bands and set(target.document.members) - set(target.origin.members):
+        warn([f"{_BAND_RISK}; check a new member's version, which --url cannot do"])
+    removed = [pair for pair in target.origin.listed_pairs if pair not in target.document.pair_set]
+    if options.pairs is not None and removed:
+        warn([f"--pairs removes {format_pairs(removed)}; --add-pair keeps the current pairs"])
+    known = set(list_risks(network, target.origin))
+    risks = list_risks(replace(network, peers=peers), target.document)
+    warn(risk for risk in risks if risk not in known)
+    return 0 if options.dry_run or plan.document is not None or not plan.steps else 1
+
+
+def _adds_band(before: Document, after: Document) -> bool:
+    return not after.bands.keys() <= before.bands.keys()
+
+
+def _require_protocol_consent(target: Target, url: str | None) -> None:
+    """Raise DocumentError if the pairs raise the protocol and nothing checks the members."""
+    if "protocol" in target.reasons and url is None:
+        needed, pairs = target.document.protocol, target.document.listed_pairs
+        raise DocumentError(
+            f"pairs: {format_pairs(list(filter(has_short_symbol, pairs)))} needs protocol"
+            f" {needed}, and older nodes reject a network file with a one-character symbol; upgrade"
+            " all nodes, then pass --url with a member's HTTP address to check them, or"
+            f" --protocol {needed} to skip the check"
+        )
+
+
+def _write(path: Path, network: NetworkFile) -> None:
+    if not path.is_file():
+        raise DocumentError(f"{path}: not a regular file; save it to one, or pass --dry-run")
+    try:
+        write_network(path, network)
+    except OSError as error:
+        raise DocumentError(
+            f"cannot replace {path} ({error.strerror}); check the permissions and free space of"
+            " its directory"
+        ) from error
+
+
+def _check_support(plan: Plan, newest: Document, document: Document, url: str | None) -> Plan:
+    """Return `plan`, without its document if a member may not support its new protocol or bands.
+
+    Without `url`, this only prints a warning. Raises DocumentError.
+    """
+    raises_protocol, adds_band = document.protocol > newest.protocol, _adds_band(newest, document)
+    if url is None and raises_protocol:
+        risk = (
+            f"nodes that do not support protocol {document.protocol} stop signing and may reject"
+            " this file; upgrade all of them before you distribute it"
+        )
+        warn([risk])
+    if url is None or not (raises_protocol or adds_band):
+        return plan
+    # Imported here so that offline use of the command does not need the HTTP client.
+    from gossip_price.cli.overview import UnreachableError, fetch_overview  # noqa: PLC0415
+
+    try:
+        network = fetch_overview(url).network
+    except UnreachableError as error:
+        raise DocumentError(f"--url: {error}") from error
+    if network.network_id != document.network_id or network.role == "bootstrap":
+        raise DocumentError(
+            f"--url: {show_url(url)} is not a member of this network; use a member's address"
+        )
+    # A silent member may have been rolled back since its last heartbeat.
+    protocols = {
+        member.address: parse_advertised_protocol(member.version)
+        for member in network.members
+        if member.version is not None and member.state in ("alive", "late")
+    }
+    level = compute_level(document.protocol, has_bands=adds_band)
+    problems = [
+        f"upgrade {member.address}"
+        if member.address in protocols
+        else f"no recent heartbeat from {member.address}"
+        for member in document.members
+        if protocols.get(member.address, 0) < level
+    ]
+    if not problems:
+        return plan
+    feature = "a band" if adds_band else f"protocol {document.protocol}"
+    reason = (
+        f"{feature} needs every member to be upgraded, online and in the active epoch:"
+        f" {'; '.join(problems)}"
+    )
+    return Plan(None, reason, plan.steps)
+
+
+def _print_outcome(plan: Plan, updated: NetworkFile | None, options: argparse.Namespace) -> None:
+    for step in plan.steps:
+        print(f"planned    {_describe(step)}")
+    document = plan.document
+    if document is None and plan.steps:
+        hint = "" if options.proven or options.dry_run else " (confirm with --proven)"
+        print(f"not yet    {plan.reason}{hint}")
+    elif updated is None:
+        print(f"no change  {plan.reason}")
+    if options.dry_run:
+        start = (
+            f"; epoch {document.epoch} would start at {format_start(document)}" if document else ""
+        )
+        print(f"dry run    {options.file} is unchanged{start}")
+        return
+    if document is not None:
+        print(
+            f"appended   epoch {document.epoch}, 0x{document.hash.hex()}, start {document.start}"
+            f" ({format_start(document)})"
+        )
+    if updated is not None:
+        print(f"fingerprint {compute_fingerprint(updated)}")
+    if document is not None and len(plan.steps) > 1:
+        print(
+            f"remaining  {len(plan.steps) - 1}: repeat this command once all members have adopted"
+            " this epoch"
+        )
+
+
+def _describe(document: Document) -> str:
+    signers = f"{document.minimum_signers} of {len(document.members)} must sign"
+    return (
+        f"{signers}, one round every {format_duration(document.interval)}, protocol"
+        f" {document.protocol}, maxDeviation {format_basis_points(document.max_deviation)}:"
+        f" {format_pairs(document.pairs)}"
+    )

@@ -1,0 +1,1 @@
+"""A node's `GP_*` settings, and the price source that they configure."""

@@ -1,0 +1,1 @@
+"""Compares the database's rows with the proven reports."""

@@ -1,0 +1,1 @@
+"""Recovery of the reports and signatures that gossip did not deliver."""

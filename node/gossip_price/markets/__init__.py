@@ -1,0 +1,1 @@
+"""Price sources as configuration: presets, custom sources, conversions and the rules for prices."""

@@ -1,0 +1,168 @@
+"""Configuration of an on-chain price source: Uniswap v3 pools and contract rates."""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated, Any, Final, Self
+
+from pydantic import AfterValidator, BeforeValidator, Field, StrictInt, StrictStr, model_validator
+
+from gossip_price.network.keys import KeyFormatError, format_address, parse_address
+from gossip_price.parsing.fields import Interval, Listed, Pair, Part
+from gossip_price.parsing.problems import make_hidden_error
+
+MARKETS_MAX: Final = 32
+ARGUMENTS_MAX: Final = 4
+RESULTS_MAX: Final = 64
+#: Chainlink's functions, whose first result is a round id that looks like a price.
+_ROUND_DATA: Final = ("latestRoundData(", "getRoundData(")
+
+_ADDRESS: Final = "^0x[0-9a-fA-F]{40}$"
+#: Only types that are encoded as one 32-byte word.
+_TYPE: Final = "(uint[0-9]{1,3}|address|bytes32)"
+_FUNCTION: Final = rf"^[A-Za-z_][A-Za-z0-9_]{{0,63}}\(({_TYPE}(,{_TYPE}){{0,3}})?\)$"
+_WORD: Final = "^([0-9]{1,77}|0x[0-9a-fA-F]{1,64})$"
+
+
+def _check_address(value: object) -> str:
+    if not isinstance(value, str):
+        raise ValueError('an address in quotes, such as "0x88e6…5640"')
+    try:
+        return format_address(parse_address(value))
+    except KeyFormatError as error:
+        raise ValueError(f"an address ({error})") from error
+
+
+def _check_function(text: str) -> str:
+    if not re.fullmatch(_FUNCTION, text):
+        raise ValueError(
+            f"a signature such as convertToAssets(uint256), with at most {ARGUMENTS_MAX}"
+            " parameters of type uintN, address or bytes32"
+        )
+    return text
+
+
+def _check_word(text: str) -> str:
+    if not re.fullmatch(_WORD, text):
+        raise ValueError("a decimal number, or 0x and up to 64 hex digits")
+    return text
+
+
+def _pattern(pattern: str) -> Any:
+    return Field(json_schema_extra={"pattern": pattern, "maxLength": 128})
+
+
+Address = Annotated[StrictStr, BeforeValidator(_check_address), _pattern(_ADDRESS)]
+Word = Annotated[StrictStr, AfterValidator(_check_word), _pattern(_WORD)]
+Position = Annotated[StrictInt, Field(ge=0, lt=RESULTS_MAX)]
+
+
+def parse_word(text: str) -> int:
+    """Return the value of a `Word`."""
+    return int(text, 16 if text.startswith("0x") else 10)
+
+
+class UniswapV3(Part):
+    """The time-weighted average price (TWAP) of a Uniswap v3 pool."""
+
+    pool: Address = Field(description="Address of the pool.")
+    base: Address = Field(description="Address of the pair's base token.")
+    quote: Address = Field(description="Address of the pair's quote token.")
+    window: Interval = Field(
+        default=1_800,
+        description="Averaging period. A shorter one is cheaper to manipulate.",
+    )
+    min_liquidity: Word = Field(
+        default="1",
+        description="Minimum in-range liquidity, both now and as the harmonic mean over the"
+        " window, in the units of the pool's `liquidity()`.",
+    )
+
+
+class ContractRate(Part):
+    """A rate that a contract returns from `eth_call`, such as an ERC-4626 share price."""
+
+    address: Address = Field(description="Address of the contract.")
+    function: Annotated[StrictStr, AfterValidator(_check_function), _pattern(_FUNCTION)] = Field(
+        description="Signature of a view function that returns the rate, such as `stEthPerToken()`."
+    )
+    arguments: Annotated[tuple[Word, ...], Listed, Field(max_length=ARGUMENTS_MAX)] = Field(
+        default=(), description="The function's arguments, as quoted decimal or hex numbers."
+    )
+    decimals: Annotated[StrictInt, Field(ge=0, le=36)] = Field(
+        description="Number of decimal places in the result."
+    )
+    result: Position | None = Field(
+        default=None,
+        description="Position of the rate among the function's results, counted from 0. Defaults to"
+        " the first, but is required for `latestRoundData` and `getRoundData`, where it is 1.",
+    )
+    time_result: Position | None = Field(
+        default=None,
+        description="Position of the result with the rate's Unix time, which the source's `maxAge`"
+        " limits: 3 for `latestRoundData`. By default, the rate is as recent as the block.",
+    )
+
+    @property
+    def is_round_data(self) -> bool:
+        """Whether the function is that of a Chainlink feed."""
+        return self.function.startswith(_ROUND_DATA)
+
+    @model_validator(mode="after")
+    def _check_arguments(self) -> Self:
+        expected = len(re.findall(r"\w+", self.function)) - 1
+        if len(self.arguments) != expected:
+            raise ValueError(f"one argument for each parameter of {self.function}")
+        if self.result is None and self.is_round_data:
+            raise make_hidden_error(
+                f"the first result of {self.function} is a round id, not a price; set result: 1"
+                " and timeResult: 3",
+                is_sentence=True,
+            )
+        if self.time_result == (self.result or 0):
+            raise ValueError("different positions for result and timeResult")
+        return self
+
+
+class ChainMarket(Part):
+    """A pair and the contract that prices it."""
+
+    pair: Pair = Field(description="The pair that the contract prices.")
+    uniswap_v3: UniswapV3 | None = Field(
+        default=None, description="Prices the pair with a Uniswap v3 TWAP."
+    )
+    call: ContractRate | None = Field(
+        default=None, description="Prices the pair with the result of a view function."
+    )
+
+    @model_validator(mode="after")
+    def _check_kind(self) -> Self:
+        if (self.uniswap_v3 is None) == (self.call is None):
+            raise ValueError("exactly one of uniswapV3 and call")
+        return self
+
+
+class Chain(Part):
+    """The chain behind a JSON-RPC URL, and the markets to read from it."""
+
+    id: Annotated[StrictInt, Field(ge=1, le=2**53 - 1)] = Field(
+        description="Chain id that the endpoint must report, such as 1 for Ethereum."
+    )
+    max_block_age: Interval = Field(
+        default=60,
+        description="Maximum age of the latest block. Beyond it, the endpoint or the chain has"
+        " stalled and the source gives no prices.",
+    )
+    markets: Annotated[
+        tuple[ChainMarket, ...], Listed, Field(min_length=1, max_length=MARKETS_MAX)
+    ] = Field(description="The pairs that this source provides.")
+
+    @model_validator(mode="after")
+    def _check_pairs(self) -> Self:
+        if len({market.pair for market in self.markets}) < len(self.markets):
+            raise ValueError("one market for each pair")
+        return self
+
+    def find_market(self, pair: str) -> ChainMarket | None:
+        """Return the market for `pair`, or None if there is none."""
+        return next((market for market in self.markets if market.pair == pair), None)

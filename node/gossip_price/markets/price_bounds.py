@@ -1,0 +1,164 @@
+"""Per-pair limits on the prices that a node observes and on its sources' quotes.
+
+They are a node setting (GP_PRICE_BOUNDS) and not part of the epoch document, so changing them needs
+no new epoch.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from decimal import Decimal, InvalidOperation
+from typing import Final, Self
+
+from pydantic import Field, StrictBool, TypeAdapter, ValidationError, model_validator
+from pydantic.alias_generators import to_camel
+
+from gossip_price.markets.conversions import Derived
+from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.parsing.fields import Deviation, Number, Pair, Part, SourceCount
+from gossip_price.parsing.problems import collect_problems, make_hidden_error
+
+BOUNDED_PAIRS_MAX: Final = 512
+#: Keeps GP_PRICE_BOUNDS below the 128 KiB that Linux allows for one environment variable.
+BOUNDS_BYTES_MAX: Final = 120 * 1024
+_DESCRIBED_MAX: Final = 3
+
+
+class BoundsSpec(Part):
+    """A pair's limits as written in a manifest or a setting."""
+
+    min_price: Number | None = Field(
+        default=None,
+        description="Lowest price that a node observes, in the quote currency: an integer, or a"
+        " decimal number in quotes.",
+    )
+    max_price: Number | None = Field(
+        default=None, description="Highest price that a node observes, in the format of `minPrice`."
+    )
+    min_sources: SourceCount | None = Field(
+        default=None,
+        description="Number of live sources that this pair needs. Defaults to `price.minSources`.",
+    )
+    min_volume: Number | None = Field(
+        default=None,
+        description="Ignores a source that reports a lower daily volume, in the base currency.",
+    )
+    outlier_limit: Deviation | None = Field(
+        default=None,
+        description="Distance from the sources' median beyond which a quote is an outlier."
+        " Defaults to 5%.",
+    )
+    drop_outliers: StrictBool | None = Field(
+        default=None,
+        description="Whether to remove outliers before counting the sources, so that the pair has"
+        " no price while they disagree. By default, outliers among three or more sources are only"
+        " reported.",
+    )
+    max_spread: Deviation | None = Field(
+        default=None,
+        description="Ignores a source whose bid and ask are further apart than this plus one tick."
+        " Defaults to 5%.",
+    )
+    band_floor: Deviation | None = Field(
+        default=None,
+        description="Smallest distance from a member's price to each edge of the pair's `band`."
+        " Defaults to 0.05%.",
+    )
+
+    @property
+    def bounds(self) -> PriceBounds:
+        """The limits as a plain value."""
+        return PriceBounds(*(getattr(self, name) for name in PriceBounds._fields))
+
+    @model_validator(mode="after")
+    def _check_order(self) -> Self:
+        low, high = self.min_price, self.max_price
+        if high is not None and (high == 0 or high < (low or 0)):
+            raise make_hidden_error(
+                f"maxPrice {high:f} excludes every price: it must be above 0 and at least minPrice",
+                is_sentence=True,
+            )
+        return self
+
+
+_BY_PAIR: Final = TypeAdapter(dict[Pair, BoundsSpec])
+
+
+def parse_bounds(value: object) -> dict[str, PriceBounds]:
+    """Parse a mapping from pair to a `BoundsSpec`, or its JSON text. Raises ValueError."""
+    if isinstance(value, str):
+        with suppress(ValueError, RecursionError, InvalidOperation):
+            value = json.loads(value, parse_float=Decimal)
+    if not isinstance(value, Mapping):
+        raise ValueError('JSON such as {"ETH-USD": {"minPrice": "0.01", "maxPrice": 100000}}')
+    try:
+        return {pair: spec.bounds for pair, spec in _BY_PAIR.validate_python(value).items()}
+    except ValidationError as error:
+        message = "; ".join(map(str, collect_problems(error, BoundsSpec)))
+        raise make_hidden_error(message, is_sentence=True) from None
+
+
+def find_bounds_problems(
+    bounds: Mapping[str, PriceBounds], source_count: int, derived: Derived
+) -> Iterator[str]:
+    """Yield an error for each limit that the sources can never meet, or that has no effect."""
+    for pair, limits in bounds.items():
+        if pair in derived and (names := list_quote_limits(limits._replace(band_floor=None))):
+            yield (
+                f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"
+                f" components ({', '.join(derived[pair])}) instead"
+            )
+        elif (limits.min_sources or 0) > source_count:
+            yield (
+                f"{pair} has minSources {limits.min_sources}; expected at most the number of"
+                f" sources ({source_count})"
+            )
+
+
+def list_quote_limits(bounds: PriceBounds) -> list[str]:
+    """Return the names of the limits that are set, other than minPrice and maxPrice."""
+    return list(_format_limits(bounds.quotes_only))
+
+
+def format_bounds(bounds: Mapping[str, PriceBounds]) -> str:
+    """Return the JSON text that `parse_bounds` reads, sorted so that it is stable."""
+    return json.dumps({pair: _format_limits(bounds[pair]) for pair in sorted(bounds)})
+
+
+def make_bounds_variables(
+    bounds: Mapping[str, PriceBounds], *, even_if_empty: bool = False
+) -> dict[str, str]:
+    """Return the environment variables that configure a node with `bounds`.
+
+    An empty setting overrides the bounds in a format 1 network file; otherwise it is not needed.
+    """
+    return {"GP_PRICE_BOUNDS": format_bounds(bounds)} if bounds or even_if_empty else {}
+
+
+def describe_bounds(bounds: Mapping[str, PriceBounds]) -> str:
+    """Summarise `bounds` in one line."""
+    shown = "; ".join(
+        f"{pair} " + ", ".join(map(_describe_limit, _format_limits(bounds[pair]).items()))
+        for pair in sorted(bounds)[:_DESCRIBED_MAX]
+    )
+    omitted = len(bounds) - _DESCRIBED_MAX
+    return f"{shown}; and {omitted} more" if omitted > 0 else shown
+
+
+def _describe_limit(limit: tuple[str, object]) -> str:
+    name, value = limit
+    return f"{name} {str(value).lower()}"
+
+
+def _format_limits(bounds: PriceBounds) -> dict[str, object]:
+    """Return the limits that are set, as JSON values. Released nodes reject the newer names."""
+    limits: dict[str, object] = {}
+    for name, value in bounds._asdict().items():
+        if isinstance(value, Decimal):
+            limits[to_camel(name)] = f"{value:f}"
+        elif value is not None:
+            is_share = name in ("outlier_limit", "max_spread", "band_floor")
+            limits[to_camel(name)] = f"{value / 100:g}%" if is_share else value
+    return limits

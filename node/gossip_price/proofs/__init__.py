@@ -1,0 +1,1 @@
+"""Reports, their proofs and trust in epochs: the rules that members share with verifiers."""

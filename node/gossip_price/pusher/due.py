@@ -1,0 +1,208 @@
+"""Pure rules that decide which prices a contract needs, and what keeps it from being served."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from gossip_price.evm.calldata import hash_terms
+from gossip_price.evm.state import TERMS_MAX, Answer, ContractState
+from gossip_price.network.document import Document
+from gossip_price.parsing.durations import format_duration
+from gossip_price.proofs.epoch_book import AHEAD_MAX_S
+from gossip_price.proofs.proof import Price, format_price
+from gossip_price.pusher.lineage import Lineage
+from gossip_price.pusher.node_reader import Wanted
+from gossip_price.pusher.status import Status, list_names
+
+#: The default threshold of a large move, in basis points.
+LARGE_MOVE_BP: Final = 500
+#: An epoch's prices are not sent this close to its end, because they might be mined after it.
+_END_MARGIN_S: Final = 15
+#: Time that the nodes get, beyond two intervals and settling, before their prices count as stale.
+_STALE_MARGIN_S: Final = 60
+
+
+@dataclass(frozen=True)
+class UpdatePolicy:
+    """The conditions under which a pusher updates a price.
+
+    An update is due when the price has moved by `deviation_bp` basis points or is `heartbeat_s`
+    seconds newer than the contract's. It is sent after it has been due for `standby_s` seconds.
+    A move that also reaches `large_move_bp` may pay up to `large_move_fee_max` wei per gas if the
+    wallet's own limit is too low.
+    """
+
+    deviation_bp: int
+    heartbeat_s: int
+    standby_s: int = 0
+    large_move_bp: int = LARGE_MOVE_BP
+    large_move_fee_max: int | None = None
+
+    def is_large(self, old: Answer, price: int) -> bool:
+        """Return whether `price` is a large move from the contract's. A first price is not."""
+        threshold_bp = max(self.large_move_bp, self.deviation_bp)
+        return old.round != 0 and abs(price - old.price) * 10_000 >= threshold_bp * old.price
+
+
+class Update(NamedTuple):
+    """A verified price of epoch `document` that should replace the contract's answer `old`."""
+
+    price: Price
+    document: Document
+    old: Answer
+    new: Answer
+    why: str
+    is_large: bool
+
+
+@dataclass(frozen=True)
+class Situation:
+    """One poll's inputs. `now_s` is the later of the wall clock `wall_s` and the block time.
+
+    `pairs` are those that the user selected, if any.
+    """
+
+    lineage: Lineage
+    state: ContractState
+    version: int
+    prices: Mapping[tuple[bytes, str], Price]
+    pairs: Sequence[str]
+    now_s: float
+    wall_s: float
+
+
+def rank(answer: Answer) -> tuple[int, int]:
+    """Return the key by which the contract orders a pair's answers."""
+    return answer.epoch_start, answer.round
+
+
+def select_wanted(lineage: Lineage, pairs: Sequence[str], now_s: float) -> Wanted:
+    """Return the active and imminent epochs, and those of their pairs that the user selected."""
+    live = [one for one, end in lineage.list_ends() if end > now_s] or [lineage.documents[-1]]
+    documents = [live[0], *(one for one in live[1:TERMS_MAX] if one.start <= now_s + AHEAD_MAX_S)]
+    known = {pair for document in documents for pair in document.listed_pairs}
+    return Wanted(tuple(sorted(known.intersection(pairs or known))), tuple(documents))
+
+
+def explain_due(old: Answer, new: Answer, policy: UpdatePolicy) -> str:
+    """Return why `new` should replace `old`, or an empty string if it should not."""
+    if rank(new) <= rank(old):
+        return ""
+    price = format_price(new.price)
+    if old.round == 0:
+        return f"{price}, first price"
+    if old.epoch_start and old.epoch_start < new.epoch_start <= old.round:
+        return f"{price}, previous price was signed after its epoch ended"
+    if abs(new.price - old.price) * 10_000 >= policy.deviation_bp * old.price:
+        return f"{price}, moved by {(new.price - old.price) / old.price:+.2%}"
+    if new.round - old.round >= policy.heartbeat_s:
+        return f"{price}, previous price is {format_duration(new.round - old.round)} old"
+    return ""
+
+
+def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list[Update]:
+    """Return the due updates, oldest on-chain price first, and add any problems to `status`."""
+    lineage, state, now_s = situation.lineage, situation.state, situation.now_s
+    _check_epochs(lineage, now_s, status)
+    wanted = select_wanted(lineage, situation.pairs, now_s)
+    ends = dict(lineage.list_ends())
+    if ends[wanted.documents[0]] <= now_s:
+        return []
+    _check_prices(situation, wanted.documents[0], status)
+    # The pusher ends an epoch when its successor starts, even though version 1 does not.
+    usable = {
+        one: end
+        for one in wanted.documents
+        for end in [min(ends[one], state.ends.get(hash_terms(one), 0))]
+        if now_s < end - min(_END_MARGIN_S, one.interval / 2)
+    }
+    due = []
+    for pair in wanted.pairs:
+        for document, end in reversed(usable.items()):
+            price = situation.prices.get((document.hash, pair))
+            if price is None or price.report.round >= end:
+                continue
+            start = document.start if situation.version > 1 else 0
+            old, new = state.answers[pair], Answer(price.price, price.report.round, start)
+            if why := explain_due(old, new, policy):
+                is_large = policy.is_large(old, new.price)
+                due.append(Update(price, document, old, new, f"{pair} {why}", is_large))
+            break
+    return sorted(due, key=lambda update: (update.old.round, update.price.pair))
+
+
+def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
+    """Return whether a large move is signed by an active epoch that the contract does not know."""
+    lineage = situation.lineage
+    wanted = select_wanted(lineage, situation.pairs, situation.now_s)
+    active = wanted.documents[0]
+    return active.epoch > lineage.documents[lineage.position].epoch and any(
+        policy.is_large(situation.state.answers[pair], price.price)
+        for pair in wanted.pairs
+        if (price := situation.prices.get((active.hash, pair)))
+    )
+
+
+def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:
+    last = lineage.documents[-1]
+    if conflict := lineage.conflict:
+        status.add(
+            "epoch_conflict",
+            f"{conflict}, so the pusher submits no handover from that epoch; treat its keys as"
+            " compromised and deploy a new contract",
+        )
+    elif lineage.unsigned is not None and lineage.unsigned.start <= now_s:
+        status.add(
+            "left_behind",
+            f"epoch {last.epoch + 1} has started, but no node has a handover signed by a quorum of"
+            f" epoch {last.epoch}; bring those members online, or deploy a new contract",
+        )
+
+
+def _check_prices(situation: Situation, active: Document, status: Status) -> None:
+    """Report the pairs of the active epoch that have no usable price."""
+    state, wall_s = situation.state, situation.wall_s
+    known = set(active.listed_pairs)
+    if unknown := [pair for pair in situation.pairs if pair not in known]:
+        edges = [pair for pair in unknown if pair in active.pair_set]
+        names = list_names([ascii(pair[:40]) for pair in edges or unknown])
+        cause = (
+            f"the edge of a band is not pushed: {names}"
+            if edges
+            else f"epoch {active.epoch} has no pair {names}"
+        )
+        status.add(
+            "unknown_pair", f"{cause}; give --pairs one of {list_names(active.listed_pairs)}"
+        )
+    trusted = situation.lineage.documents[situation.lineage.position]
+    if active.epoch < trusted.epoch and not state.ends.get(hash_terms(active)):
+        detail = f"the contract's first epoch is later than the active epoch {active.epoch}"
+        status.add("no_prices", f"{detail}; wait for it to start")
+        return
+    age_max = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
+    start = active.start if situation.version > 1 else 0
+    missing, future, ages = [], [], {}
+    for pair in (pair for pair in situation.pairs or active.listed_pairs if pair in known):
+        price, old = situation.prices.get((active.hash, pair)), state.answers[pair]
+        if price is not None:
+            if wall_s - price.report.round > age_max:
+                ages[pair] = int(wall_s - price.report.round)
+        elif not (old.round and abs(wall_s - active.start) <= age_max):
+            missing.append(pair)  # a new epoch gets some time for its first price
+        if old.round > situation.now_s + AHEAD_MAX_S and old.epoch_start >= start:
+            future.append(pair)
+    fix = "check the network with `gossip-price status`"
+    if missing:
+        status.add("no_prices", f"no node has a proven price of {list_names(missing)}; {fix}")
+    if ages:
+        age = format_duration(max(ages.values()))
+        status.add("stale_prices", f"the nodes' prices of {list_names(ages)} are {age} old; {fix}")
+    if future:
+        status.add(
+            "future_round",
+            f"the contract's price of {list_names(future)} is dated in the future and blocks"
+            " updates until then; check the clocks of this host and the members, or suspect stolen"
+            " keys",
+        )

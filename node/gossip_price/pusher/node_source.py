@@ -1,0 +1,152 @@
+"""What the pusher requests from one node. Nothing that it returns is verified here."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import AsyncGenerator, Callable, Mapping, Sequence
+from contextlib import aclosing
+from functools import partial
+from typing import Final
+
+import httpx
+import msgspec
+
+from gossip_price.adapters.node_api import NodeApi, NodeDisconnectError, NodeError
+from gossip_price.formats.price_json import read_epochs
+from gossip_price.pusher.lineage import NodeEpochs
+
+_TIMEOUT_S: Final = 10.0
+_BYTES_MAX: Final = 4 << 20
+#: An older release serves at most this many pairs per request.
+PAIRS_MAX: Final = 100
+#: Limits on the extra requests per refresh that isolate failing pairs, and that retry them.
+_SEARCHES_MAX: Final = 32
+_RETRIES_MAX: Final = 2
+#: How often a node without proven prices is asked for them again, in case it was upgraded.
+_PROBE_S: Final = 300
+#: Errors of a node that is down or sends junk.
+NODE_ERRORS: Final = (NodeError, ValueError, RecursionError)
+
+Accept = Callable[[Sequence[msgspec.Raw]], None]
+
+
+class _Prices(msgspec.Struct, frozen=True):
+    prices: tuple[msgspec.Raw, ...]
+
+
+class NodeSource:
+    """One node. `name` is its URL without the parts that could be credentials.
+
+    The errors describe the latest request of each kind. They are None before the first, and empty
+    after a success.
+    """
+
+    def __init__(self, url: str, client: httpx.AsyncClient, mono_s: Callable[[], float]) -> None:
+        self._api = NodeApi(url, partial(client.send, stream=True), _TIMEOUT_S, _BYTES_MAX)
+        self.name, self._mono_s = self._api.origin, mono_s
+        self.epochs: NodeEpochs | None = None
+        self.epochs_error: str | None = None
+        self.prices_error: str | None = None
+        #: Why a price in the latest response that had a newer one failed verification.
+        self.unproven = ""
+        #: The node's Retry-After delay from the latest refresh.
+        self.retry_after_s = 0
+        self._epochs_body = b""
+        self._settled_until = float("-inf")
+        #: Pairs that fail a request, and groups that may contain one. They are requested apart.
+        self._failing: deque[str] = deque()
+        self._suspects: list[list[str]] = []
+
+    async def refresh_epochs(self) -> None:
+        """Fetch the node's epochs. After a failure, the previous ones are kept."""
+        self.retry_after_s = 0
+        try:
+            body = await self._get("epochs", {})
+            if body != self._epochs_body or self.epochs is None:
+                self.epochs, self._epochs_body = NodeEpochs(read_epochs(body)), body
+            self.epochs_error = ""
+        except NODE_ERRORS as error:
+            self.epochs_error = self.explain(error)
+
+    async def refresh_prices(self, pairs: Sequence[str], accept: Accept) -> None:
+        """Fetch the newest price of each pair, and pass each response's prices to `accept`."""
+        try:
+            await self._fetch_all(pairs, accept)
+            self.prices_error = ""
+        except NODE_ERRORS as error:
+            self.prices_error = self.explain(error)
+
+    async def stream(self, pairs: Sequence[str]) -> AsyncGenerator[Sequence[msgspec.Raw], None]:
+        """Yield the prices of each event in the node's stream. Raises one of NODE_ERRORS."""
+        async with aclosing(self._api.stream_prices(pairs)) as events:
+            async for event in events:
+                yield _read_prices(event)
+
+    def explain(self, error: Exception) -> str:
+        """Describe a failure without credentials from the node's URL."""
+        self.retry_after_s = error.retry_after_s if isinstance(error, NodeError) else 0
+        return self._api.describe(error)
+
+    async def _fetch_all(self, pairs: Sequence[str], accept: Accept) -> None:
+        wanted = set(pairs)
+        groups = ([pair for pair in group if pair in wanted] for group in self._suspects)
+        self._suspects = list(filter(None, groups))
+        self._failing = deque(pair for pair in self._failing if pair in wanted)
+        for _ in range(min(_RETRIES_MAX, len(self._failing))):
+            if await self._fetch([self._failing[0]], accept):
+                self._failing.clear()  # the others have probably recovered as well
+                break
+            self._failing.rotate(-1)
+        excluded = set(self._failing).union(*self._suspects)
+        healthy = [pair for pair in pairs if pair not in excluded]
+        for at in range(0, len(healthy), PAIRS_MAX):
+            if not await self._fetch(healthy[at : at + PAIRS_MAX], accept):
+                self._suspect(healthy[at : at + PAIRS_MAX])
+        for _ in range(_SEARCHES_MAX):
+            if self._suspects and not await self._fetch(group := self._suspects.pop(), accept):
+                self._suspect(group)
+
+    def _suspect(self, group: list[str]) -> None:
+        if len(group) == 1:
+            self._failing += group
+        else:
+            self._suspects += (group[len(group) // 2 :], group[: len(group) // 2])
+
+    async def _fetch(self, pairs: Sequence[str], accept: Accept) -> bool:
+        """Fetch some pairs' prices. Return False if one pair may have failed the request."""
+        query = {"pair": ",".join(pairs)}
+        is_probe = self._mono_s() >= self._settled_until
+        if is_probe:
+            proven = query | {"state": "proven", "brief": "true"}
+            status = await self._try(proven, accept, (400, 404))
+            if status != 400:
+                return True  # 404 means that none of the pairs has a price
+        # The 400 came from an unknown pair, or from a node that has only settled prices.
+        status = await self._try(query, accept, (400, 404, 500, 503))
+        if is_probe and status != 400:
+            self._settled_until = self._mono_s() + _PROBE_S
+        return status == 200
+
+    async def _try(self, query: Mapping[str, str], accept: Accept, expected: Sequence[int]) -> int:
+        """Request prices and return the HTTP status, which must be 200 or `expected`."""
+        try:
+            accept(_read_prices(await self._get("prices/latest", query)))
+        except NodeError as error:
+            if error.status is None or error.status not in expected:
+                raise
+            return error.status
+        return 200
+
+    async def _get(self, path: str, query: Mapping[str, str]) -> bytes:
+        try:
+            body, _ = await self._api.request(path, query)
+        except NodeDisconnectError:
+            body, _ = await self._api.request(path, query)
+        return body
+
+
+def _read_prices(body: bytes) -> Sequence[msgspec.Raw]:
+    try:
+        return msgspec.json.decode(body, type=_Prices).prices[:PAIRS_MAX]
+    except msgspec.MsgspecError as error:
+        raise ValueError(str(error)) from None

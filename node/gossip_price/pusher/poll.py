@@ -1,0 +1,447 @@
+"""The pusher, which compares the nodes' prices with a contract's and submits due updates.
+
+    node_reader → lineage ─┐
+                           ├→ due → attempts → batching → sender → wallet
+    contract_reader ───────┘
+
+Nodes are untrusted: a price is used only if a quorum of an authentic epoch signed it. The contract
+and the wallet's nonce are read at the same mined block, so a transaction is planned on a state that
+includes all earlier ones. While nothing is due or pending, a poll compares the nodes' prices with
+the state that was last read, and makes no request to the chain.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from typing import Final
+
+import httpx
+
+from gossip_price.adapters.sources.fetch import make_client
+from gossip_price.evm.calldata import hash_terms
+from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
+from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address
+from gossip_price.evm.rpc_errors import Cause, RpcError
+from gossip_price.evm.state import Answer, ContractState
+from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
+from gossip_price.parsing.durations import format_duration
+from gossip_price.pusher.attempts import HANDOVER, Attempts, Rank, Step
+from gossip_price.pusher.batching import (
+    AHEAD_OF_BLOCK_S,
+    Batcher,
+    PlannedCall,
+    make_handover_step,
+    make_step,
+)
+from gossip_price.pusher.contract_reader import ContractReader
+from gossip_price.pusher.due import (
+    Situation,
+    Update,
+    UpdatePolicy,
+    find_due,
+    is_handover_urgent,
+    rank,
+    select_wanted,
+)
+from gossip_price.pusher.lineage import Lineage, LineageTracker
+from gossip_price.pusher.node_reader import NodeReader, Wanted
+from gossip_price.pusher.sender import UPDATE_GAS, Sender
+from gossip_price.pusher.status import ProblemError, Status, StatusLog, list_names
+
+#: How long an idle pusher relies on the state that it last read.
+IDLE_S: Final = 30
+_CHAIN_CHECK_S: Final = 60
+#: How long a head below an earlier one counts as a lagging backend rather than a reorganisation.
+_LAG_MAX_S: Final = 15
+#: How far a block's timestamp may be ahead of this host's clock without a warning.
+_SKEW_MAX_S: Final = 60
+_STARTING: Final = "the first poll has not finished"
+_LARGE_OPTION: Final = "--large-move-fee-max"
+
+
+@dataclass(frozen=True)
+class _Work:
+    """What the contract needs as of block `head`."""
+
+    head: Head
+    lineage: Lineage
+    updates: Sequence[Update]
+    steps: Mapping[str, Step]
+
+
+class Pusher:
+    """Keeps the prices in one PriceNetwork contract up to date.
+
+    `nodes` are the base URLs of the nodes' HTTP APIs. If `pairs` is empty, all pairs of the active
+    epoch are updated. Other threads may read the public attributes, which polls replace whole.
+    """
+
+    def __init__(
+        self,
+        chain: Provider,
+        contract: str,
+        wallet: Wallet,
+        policy: UpdatePolicy,
+        *,
+        nodes: Sequence[str],
+        pairs: Sequence[str] = (),
+        client: httpx.AsyncClient | None = None,
+        mono_s: Callable[[], float] = time.monotonic,
+        wall_s: Callable[[], float] = time.time,
+    ) -> None:
+        address = normalize_address(contract)
+        self._rpc, self.wallet, self._policy = Rpc(chain), wallet, policy
+        self.pairs, self._mono_s, self.wall_s = tuple(dict.fromkeys(pairs)), mono_s, wall_s
+        self.contract = ContractReader(self._rpc, address)
+        self.reader = NodeReader(nodes, client or make_client(), self._now_s, mono_s)
+        self._tracker, self._attempts, self._log = LineageTracker(), Attempts(), StatusLog()
+        self._batcher = Batcher(self._rpc, wallet.address, address, self._attempts, mono_s)
+        self.sender = Sender(
+            self._rpc,
+            wallet,
+            address,
+            attempts=self._attempts,
+            batcher=self._batcher,
+            mono_s=mono_s,
+        )
+        self._wanted = Wanted()
+        self._has_large_move = False
+        self._head: Head | None = None
+        self._head_at = self._chain_checked_at = float("-inf")
+        self._behind_since: float | None = None
+        #: The state at `_head`, if nothing could be sent then.
+        self._idle_state: ContractState | None = None
+        self._is_unfunded = False
+        self.status = Status({"starting": _STARTING})
+        #: The contract's price of each served pair, and the wallet's balance, as last read.
+        self.on_chain: Mapping[str, Answer] = {}
+        self.balance: int | None = None
+        #: The failure of the RPC endpoint that ended the last poll, if any.
+        self.rpc_error: RpcError | None = None
+
+    def close(self) -> None:
+        """Close the connections to the nodes."""
+        self.reader.close()
+
+    def poll(self) -> None:
+        """Send the next due transaction, unless an earlier one is pending and not yet stuck.
+
+        Failures of the nodes and the chain are reported in `status` and the log.
+        """
+        with self._reporting() as status:
+            if (work := self._observe(status)) is not None:
+                self._push(work, status)
+                if work.steps:
+                    self.sender.check_acknowledged(status)
+        self.report(self.status)
+
+    def plan(self) -> list[tuple[PlannedCall, int]]:
+        """Return the due calls, each with its maximum cost in wei, and update `status`."""
+        planned: list[tuple[PlannedCall, int]] = []
+        with self._reporting() as status:
+            work = self._observe(status)
+            if work is not None and work.steps:
+                with self._choosing_limit(work.steps, work.head, status) as (steps, limit):
+                    market = self.wallet.find_offer(work.head, limit)
+                    for call in self._plan(work, steps, market, status):
+                        planned.append((call, call.gas_limit * market.fee))  # noqa: PERF401  # may raise
+                if any(cost > (self.balance or 0) for _, cost in planned):
+                    self._report_funds(status)
+        return planned
+
+    def report(self, status: Status) -> None:
+        """Publish a status and log what has changed."""
+        self.status = status
+        self._log.write(status, self._mono_s())
+
+    def compute_age_max(self) -> int:
+        """Return the age in seconds above which an on-chain price is considered stale."""
+        interval = max((document.interval for document in self._wanted.documents), default=0)
+        return 2 * (self._policy.heartbeat_s + interval)
+
+    def count_updates(self, balance: int) -> float:
+        """Estimate how many updates `balance` (in wei) pays for at the maximum fee."""
+        return balance / (max(1, self.sender.gas) * self.wallet.fee_max)
+
+    @contextmanager
+    def _reporting(self) -> Iterator[Status]:
+        """Collect one poll's findings, including the failure that ends it."""
+        status, self.rpc_error, self._has_large_move = Status(), None, False
+        try:
+            yield status
+        except RpcError as error:
+            self.rpc_error = error
+            fix = "check the RPC URL, its credentials and the provider"
+            if error.cause is Cause.RATE_LIMITED:
+                fix = "raise --every or the provider's quota"
+            status.add("rpc_unavailable", f"the RPC endpoint failed ({error}); {fix}")
+        except WrongChainError as error:
+            status.add("wrong_chain", str(error))
+        except FeeLimitError as error:
+            status.add("fee_limit", str(error))
+        except ProblemError as error:
+            status.add(error.reason, str(error))
+        is_delayed = self._has_large_move and "fee_limit" in status.problems
+        if is_delayed and self._policy.large_move_fee_max is None:
+            status.problems["fee_limit"] += (
+                f"; a large move is waiting: set {_LARGE_OPTION} to pay more only for such moves"
+            )
+        self._check_nodes(status)
+        if self.contract.version == 1:
+            status.add(
+                "contract_outdated",
+                f"contract {self.contract.address} is version 1, which accepts prices signed by"
+                " retired keys; replace it with `gossip-price deploy`",
+            )
+        self.status = status
+
+    def _now_s(self) -> float:
+        head = self._head
+        return max(self.wall_s(), head.time + self._mono_s() - self._head_at if head else 0)
+
+    # --- reading ----------------------------------------------------------------------------
+
+    def _observe(self, status: Status) -> _Work | None:
+        """Read the chain and the nodes. Return None if there is no basis for a transaction."""
+        self.reader.refresh_epochs()
+        if self._check_idle(status):
+            return None
+        self._idle_state = None
+        head = self._read_head()
+        if head is None:
+            status.problems |= self.status.problems
+            status.warnings |= self.status.warnings
+            return None
+        self.balance = self.wallet.read_balance(head)
+        self.sender.collect(head)
+        now_s = self._now_s()
+        state = self._read_state(head.number)
+        lineage = self._trace(state, status)
+        if lineage is None:
+            self._idle_state = state
+            return None
+        wanted = select_wanted(lineage, self.pairs, now_s)
+        if wanted != self._wanted:
+            self._wanted = wanted
+            state = self._read_state(head.number)
+        self.reader.refresh_prices(wanted)
+        ranks = {pair: rank(answer) for pair, answer in state.answers.items()}
+        ranks[HANDOVER] = lineage.documents[lineage.position].epoch, 0
+        self._attempts.observe(ranks)
+        hidden = self.sender.find_hidden(ranks, head, status)
+        delivered = {pair: one.step.answer for pair, one in hidden.items() if one.step.answer}
+        state = state._replace(answers={**state.answers, **delivered})
+        self.on_chain = {
+            pair: state.answers[pair] for pair in wanted.documents[0].pairs if pair in state.answers
+        }
+        situation = self._make_situation(lineage, state, now_s)
+        updates = find_due(situation, self._policy, status)
+        steps = {update.price.pair: make_step(update) for update in updates}
+        if (handover := make_handover_step(lineage)) and HANDOVER not in hidden:
+            is_urgent = is_handover_urgent(situation, self._policy)
+            steps[HANDOVER] = handover._replace(is_large=is_urgent)
+        self._has_large_move = any(step.is_large for step in steps.values())
+        self._is_unfunded = not self._can_pay(self.balance, head)
+        self._check_readiness(head, status)
+        if not (steps or hidden):
+            self._idle_state = state
+        return _Work(head, lineage, updates, steps)
+
+    def _check_idle(self, status: Status) -> bool:
+        """Return whether a recent state shows that nothing is due, and if so, fill in `status`."""
+        head, state, now_s = self._head, self._idle_state, self._now_s()
+        # A stuck transaction that nothing depends on may never be mined.
+        is_pending = self.wallet.sent is not None and not self.wallet.is_stuck
+        if head is None or state is None or is_pending or self._mono_s() - self._head_at >= IDLE_S:
+            return False
+        lineage = self._trace(state, status)
+        if lineage is None:
+            return True
+        if lineage.handover or select_wanted(lineage, self.pairs, now_s) != self._wanted:
+            return False
+        self.reader.refresh_prices(self._wanted)
+        found = Status()
+        if find_due(self._make_situation(lineage, state, now_s), self._policy, found):
+            return False
+        status.problems, status.warnings = found.problems, found.warnings
+        self._check_readiness(head, status)
+        return True
+
+    def _make_situation(self, lineage: Lineage, state: ContractState, now_s: float) -> Situation:
+        version, prices = self.contract.version or 1, self.reader.prices
+        return Situation(lineage, state, version, prices, self.pairs, now_s, self.wall_s())
+
+    def _read_head(self) -> Head | None:
+        now = self._mono_s()
+        if now - self._chain_checked_at >= _CHAIN_CHECK_S:
+            self.wallet.check_chain()
+            self._chain_checked_at = now
+        before, head = self._head, self._rpc.read_head()
+        if before is not None and head.number < before.number:
+            if self._behind_since is None:
+                self._behind_since = now
+            if now - self._behind_since < _LAG_MAX_S:
+                return None
+        if before is not None and head.number != before.number:
+            # A block that appeared since the last poll shows the chain's current time.
+            lag_s = self.wall_s() - head.time - (now - self._head_at)
+            self._batcher.is_clock_behind = lag_s > AHEAD_OF_BLOCK_S / 2
+        self._head, self._head_at, self._behind_since = head, now, None
+        return head
+
+    def _read_state(self, block: Block) -> ContractState:
+        terms = [hash_terms(document) for document in self._wanted.documents]
+        return self.contract.read(terms, self._wanted.pairs, block)
+
+    def _trace(self, state: ContractState, status: Status) -> Lineage | None:
+        """Return the lineage of the contract's epoch, or report why it is unknown."""
+        nodes = self.reader.nodes
+        responding = [node for node in nodes if not node.epochs_error] or nodes
+        views = [node.epochs for node in responding if node.epochs is not None]
+        lineage = self._tracker.trace(state.newest, views)
+        if lineage is not None:
+            return lineage
+        if any(node.epochs_error is None for node in nodes):
+            status.add("starting", _STARTING)
+        elif not views:
+            status.add("nodes_unavailable", self._describe_failing_nodes())
+        else:
+            status.add(
+                "wrong_network",
+                f"no node knows the epoch trusted by contract {self.contract.address}; check that"
+                " the contract and the nodes belong to the same network",
+            )
+        return None
+
+    def _can_pay(self, balance: int, head: Head) -> bool:
+        """Return whether `balance` covers the smallest update. Raises RpcError."""
+        if balance >= UPDATE_GAS * self.wallet.fee_max:
+            return True
+        return balance >= UPDATE_GAS * (head.base_fee or self._rpc.read_gas_price())
+
+    def _check_readiness(self, head: Head, status: Status) -> None:
+        """Report what would keep the next update from being sent, even if none is due."""
+        is_waiting = any(node.prices_error is None for node in self.reader.nodes)
+        if is_waiting and "no_prices" in status.problems:
+            del status.problems["no_prices"]
+            status.add("starting", _STARTING)
+        if empty := [pair for pair, answer in self.on_chain.items() if not answer.round]:
+            status.add("never_pushed", f"the contract has no price of {list_names(empty)} yet")
+        if (ahead_s := int(head.time - self.wall_s())) > _SKEW_MAX_S:
+            status.add(
+                "chain_ahead",
+                f"the chain's clock is {format_duration(ahead_s)} ahead of this host's, so prices"
+                " may look that much older to consumers; check both clocks",
+            )
+        if self._is_unfunded:
+            self._report_funds(status)
+        balance = self.balance or 0
+        if balance < (cost := self.sender.gas * (self._policy.large_move_fee_max or 0)):
+            status.add(
+                "low_balance",
+                f"wallet {self.wallet.address} has {balance / ETHER:.6f} ether, but one update at"
+                f" {_LARGE_OPTION} needs about {cost / ETHER:.6f}; fund it",
+            )
+
+    def _check_nodes(self, status: Status) -> None:
+        nodes = self.reader.nodes
+        if all(node.epochs_error for node in nodes) or all(node.prices_error for node in nodes):
+            status.add("nodes_unavailable", self._describe_failing_nodes())
+        elif any(node.epochs_error or node.prices_error for node in nodes):
+            status.add("node_failing", self._describe_failing_nodes())
+        if unproven := [f"{node.name}: {node.unproven}" for node in nodes if node.unproven]:
+            status.add("unproven", f"{list_names(unproven, '; ')}; such prices are ignored")
+
+    def _describe_failing_nodes(self) -> str:
+        errors = [
+            f"{node.name}: {error}"
+            for node in self.reader.nodes
+            if (error := node.epochs_error or node.prices_error)
+        ]
+        return f"{list_names(errors, '; ')}; check --node and the nodes"
+
+    def _report_funds(self, status: Status) -> None:
+        ether = (self.balance or 0) / ETHER
+        detail = f"wallet {self.wallet.address} has {ether:.6f} ether, too little for an update"
+        status.add("insufficient_funds", f"{detail}; fund it")
+
+    # --- sending ----------------------------------------------------------------------------
+
+    def _push(self, work: _Work, status: Status) -> None:
+        now = self._mono_s()
+        waits = self._attempts.measure_waits(work.steps, now)
+        delay_s = self._policy.standby_s + self._attempts.yield_s
+        ready: dict[str, Step] = {}
+        for subject, step in work.steps.items():
+            waits[subject] -= 0 if subject == HANDOVER else delay_s
+            if hold := self._attempts.find_hold(subject, step, now):
+                status.add(hold.reason, hold.detail)
+            elif waits[subject] >= 0:
+                ready[subject] = step
+        with self._choosing_limit(ready, work.head, status) as (steps, limit):
+            if not self.sender.check_pending(work.steps, status, limit) or not steps:
+                return
+            recent = {subject for subject in steps if waits[subject] < STUCK_S}
+            if recent and self.wallet.sent is None:
+                pending = self._read_pending(work)
+                for subject in recent:
+                    if pending.get(subject, ()) >= steps[subject].new:
+                        del steps[subject]
+            if steps:
+                market = self.wallet.find_offer(work.head, limit)
+                calls = self._plan(work, steps, market, status)
+                self.sender.send_first(calls, work.head, market, status, limit)
+
+    @contextmanager
+    def _choosing_limit(
+        self, ready: Mapping[str, Step], head: Head, status: Status
+    ) -> Iterator[tuple[dict[str, Step], Limit | None]]:
+        """Yield the steps to send, and their fee limit if it is not the wallet's.
+
+        The higher limit applies only while the normal one is too low, and only to large moves. The
+        other steps are reported afterwards, so that a problem of the large moves takes precedence.
+        """
+        large = {subject: step for subject, step in ready.items() if step.is_large}
+        fee_max = self._policy.large_move_fee_max
+        if not (large and fee_max and (problem := self._find_fee_problem(head))):
+            yield dict(ready), None
+            return
+        has_others = len(large) < len(ready)
+        yield large, Limit(fee_max, _LARGE_OPTION)
+        if has_others:
+            status.add("fee_limit", problem)
+
+    def _find_fee_problem(self, head: Head) -> str:
+        """Return why the wallet's own limit is too low, or an empty string if it may suffice."""
+        try:
+            self.wallet.find_offer(head)
+        except FeeLimitError as error:
+            return str(error)
+        return self.sender.fee_rejection
+
+    def _read_pending(self, work: _Work) -> dict[str, Rank]:
+        """Return the ranks in the pending block, where another pusher's transaction may show.
+
+        Such a transaction may never be mined, so it only delays ours, by at most STUCK_S.
+        """
+        with suppress(RpcError, ValueError):
+            state = self.contract.peek(self._wanted.pairs)
+            ranks = {pair: rank(answer) for pair, answer in state.answers.items()}
+            for document in work.lineage.documents[work.lineage.position :]:
+                if hash_terms(document) == state.newest:
+                    ranks[HANDOVER] = document.epoch, 0
+            return ranks
+        return {}
+
+    def _plan(
+        self, work: _Work, ready: Mapping[str, Step], market: Offer, status: Status
+    ) -> Iterator[PlannedCall]:
+        """Yield the calls for the `ready` subjects: the handover first, then price updates."""
+        if HANDOVER in ready:
+            yield from self._batcher.plan_handover(work.lineage, ready[HANDOVER], work.head, status)
+        updates = [update for update in work.updates if update.price.pair in ready]
+        gas_paid = (self.balance or 0) / market.fee if market.fee else float("inf")
+        yield from self._batcher.plan_updates(updates, work.head, gas_paid, status)

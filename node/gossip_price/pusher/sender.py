@@ -1,0 +1,235 @@
+"""Sends planned calls through the wallet and learns from their outcomes."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from typing import Final
+
+from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
+from gossip_price.evm.rpc import Head, Rpc
+from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
+from gossip_price.evm.wallet import STUCK_S, NonceTakenError, Wallet
+from gossip_price.ports import SignerError
+from gossip_price.pusher.attempts import Attempts, Delivery, Rank, Step
+from gossip_price.pusher.batching import Batcher, PlannedCall
+from gossip_price.pusher.status import Status, list_names
+
+log = logging.getLogger(__name__)
+
+#: Gas of the smallest update.
+UPDATE_GAS: Final = 60_000
+#: The first and the longest pause after the endpoint rejects a transaction.
+_PAUSE_S: Final = (2, 60)
+#: How long a receipt outweighs contradicting state before it is checked again.
+_DOUBT_S: Final = 30
+
+
+class Sender:
+    """The pending transaction of one pusher, and the totals of its finished ones."""
+
+    def __init__(
+        self,
+        rpc: Rpc,
+        wallet: Wallet,
+        contract: str,
+        *,
+        attempts: Attempts,
+        batcher: Batcher,
+        mono_s: Callable[[], float],
+    ) -> None:
+        self._rpc, self._wallet, self._contract = rpc, wallet, contract
+        self._attempts, self._batcher, self._mono_s = attempts, batcher, mono_s
+        self._calls: dict[bytes, PlannedCall] = {}
+        self._waiting_since: float | None = None
+        self._rejection, self._pause_s, self._paused_until = ("", ""), 0, float("-inf")
+        self._is_limit_raised = False
+        #: Gas used by the last successful transaction.
+        self.gas = UPDATE_GAS
+        #: Finished transactions by outcome, and their cost in wei.
+        self.outcomes = Counter({"succeeded": 0, "reverted": 0, "unknown": 0})
+        self.spent = 0
+
+    @property
+    def fee_rejection(self) -> str:
+        """Why the pool refused the last transaction at every fee up to its limit, if it did."""
+        reason, detail = self._rejection
+        return detail if reason == "fee_limit" else ""
+
+    def collect(self, head: Head) -> None:
+        """Record the pending transaction's outcome if it was mined by `head`. Raises RpcError."""
+        sent, now = self._wallet.sent, self._mono_s()
+        if sent is None:
+            return
+        try:
+            mined = self._wallet.find_mined(head)
+        except NonceTakenError as error:
+            self._waiting_since = None
+            self.outcomes["unknown"] += 1
+            log.warning("nonce_taken", extra={"detail": str(error)})
+            self._attempts.forget_from(sent.nonce)
+            # It may have been ours and reverted, with the endpoint withholding the receipt.
+            steps = self._calls[sent.hash].steps
+            self._attempts.fail(steps, "rejected", str(error), now, is_paid=True)
+            return
+        if mined is None:
+            return
+        call, self._waiting_since = self._calls[mined.hash], None
+        self.outcomes["succeeded" if mined.succeeded else "reverted"] += 1
+        self.spent += mined.cost
+        ether = f"{mined.cost / ETHER:.6f}"
+        fields = {"transaction": mined.hash, "gas": mined.gas, "ether": ether, "why": call.why}
+        if mined.succeeded:
+            log.info("mined", extra=fields)
+            self.gas = mined.gas
+            self._attempts.deliver(call.steps, mined.hash, mined.nonce)
+            return
+        log.warning("mined_in_vain", extra=fields)
+        self._attempts.forget_from(mined.nonce)
+        is_out_of_gas = mined.gas >= 0.97 * call.gas_limit
+        detail = (
+            f"transaction 0x{mined.hash.hex()} for {list_names(call.steps)}"
+            f" {'ran out of gas' if is_out_of_gas else 'reverted'} although its estimate passed;"
+            " check that the RPC endpoint is in sync"
+        )
+        is_final = not (is_out_of_gas and self._batcher.raise_gas())
+        self._attempts.fail(call.steps, "reverted", detail, now, is_paid=True, is_final=is_final)
+
+    def find_hidden(
+        self, ranks: Mapping[str, Rank], head: Head, status: Status
+    ) -> dict[str, Delivery]:
+        """Return the deliveries that are mined although the state read at `head` lacks them.
+
+        After a reorganisation the nonce or the receipt is gone too. Otherwise the state is stale,
+        and repeating the call would revert. Raises RpcError.
+        """
+        now, hidden = self._mono_s(), {}
+        for subject, delivery in self._attempts.deliveries.items():
+            if ranks.get(subject, delivery.step.new) >= delivery.step.new:
+                delivery.doubted_since = None
+            else:
+                hidden[subject] = delivery
+                if delivery.doubted_since is None:
+                    delivery.doubted_since = now
+        if not hidden:
+            return {}
+        nonce = self._wallet.read_nonce(head)
+        hidden = {subject: one for subject, one in hidden.items() if one.nonce < nonce}
+        oldest = min(hidden.values(), key=lambda one: one.nonce, default=None)
+        if oldest is not None and now - (oldest.doubted_since or 0) >= _DOUBT_S:
+            receipt = self._rpc.read_receipt(oldest.transaction)
+            if receipt is None or not receipt.succeeded:
+                self._attempts.forget_from(oldest.nonce)
+                return {}
+            status.add(
+                "rpc_stale",
+                f"the RPC endpoint's state lacks mined transaction 0x{oldest.transaction.hex()};"
+                " use an endpoint that is in sync",
+            )
+        return hidden
+
+    def check_pending(self, due: Mapping[str, Step], status: Status, limit: Limit | None) -> bool:
+        """Keep the pending transaction alive, and return whether another may be sent now.
+
+        `limit` is the higher limit of a large move, which waits for neither a transaction nor a
+        pause that the normal limit has caused. Nothing waits for a transaction with a later round
+        than the due one: that round came from clocks that were ahead, and would block the contract.
+        """
+        sent, now = self._wallet.sent, self._mono_s()
+        if not due:
+            self._waiting_since = None
+            return False
+        if sent is not None:
+            self._check_stuck(sent.hash, now, status)
+            is_raised = sent.versions[sent.hash] > self._wallet.fee_max
+            steps = self._calls[sent.hash].steps
+            is_ahead = any(name in due and due[name].new < step.new for name, step in steps.items())
+            is_outbid = is_ahead or (limit is not None and not is_raised)
+            if not (self._wallet.is_stuck or (is_outbid and sent.used_at is None)):
+                useful = [  # without any, it would revert
+                    due[name]
+                    for name, step in steps.items()
+                    if name in due and due[name].epoch == step.epoch and due[name].old < step.new
+                ]
+                if any(step.is_large or not is_raised for step in useful):
+                    self._wallet.rebroadcast()
+                return False
+        is_lifted = limit is not None and self.fee_rejection and not self._is_limit_raised
+        if now < self._paused_until and not is_lifted:
+            status.add(*self._rejection)
+            return False
+        return True
+
+    def send_first(
+        self,
+        calls: Iterable[PlannedCall],
+        head: Head,
+        market: Offer,
+        status: Status,
+        limit: Limit | None,
+    ) -> None:
+        """Send the first of `calls`; only one may be pending. Raises RpcError."""
+        call = next(iter(calls), None)
+        if call is None:
+            return
+        self._is_limit_raised = limit is not None
+        try:
+            sent = self._wallet.send(
+                call.data, call.gas_limit, self._contract, head=head, market=market, limit=limit
+            )
+        except FeeLimitError as error:
+            self._pause("fee_limit", str(error), status, _PAUSE_S[1] // 2)
+        except SignerError as error:
+            self._pause("signer_failed", str(error), status)
+        except RpcError as error:
+            self._handle_rejection(call, error, status)
+        else:
+            self._rejection, self._pause_s, self._paused_until = ("", ""), 0, float("-inf")
+            self._calls = {one: self._calls[one] for one in sent.versions if one in self._calls}
+            self._calls[sent.hash] = call
+            if self._waiting_since is None:
+                self._waiting_since = self._mono_s()
+            log.info("sent", extra={"transaction": sent.hash, "why": call.why})
+
+    def check_acknowledged(self, status: Status) -> None:
+        """Report a pending transaction that the endpoint has not acknowledged."""
+        if (sent := self._wallet.sent) is not None and sent.send_error:
+            status.problems.pop("stuck", None)  # neither the chain nor the fee is the cause
+            status.add(
+                "rpc_unavailable",
+                f"the RPC endpoint failed to accept a transaction ({sent.send_error}); check that"
+                " the provider and the credentials allow eth_sendRawTransaction",
+            )
+
+    def _check_stuck(self, transaction: bytes, now: float, status: Status) -> None:
+        if self._waiting_since is None:
+            self._waiting_since = now
+        if now - self._waiting_since >= STUCK_S:
+            status.add(
+                "stuck",
+                f"no transaction was mined for {now - self._waiting_since:.0f} s, the latest being"
+                f" 0x{transaction.hex()}; check that the chain produces blocks, or raise --fee-max",
+            )
+
+    def _handle_rejection(self, call: PlannedCall, error: RpcError, status: Status) -> None:
+        if error.cause in TRANSIENT:
+            raise error
+        reason, fix = "rejected", "check the RPC endpoint and the chain's rules"
+        if error.cause is Cause.INSUFFICIENT_FUNDS:
+            reason, fix = "insufficient_funds", f"fund wallet {self._wallet.address}"
+        elif error.cause is Cause.NONCE_USED:
+            fix = "the RPC endpoint is behind, or something else sends from this wallet"
+        elif error.cause is Cause.GAS_TOO_LOW:
+            self._batcher.raise_gas()
+        if error.cause in (Cause.TOO_LARGE, Cause.INSUFFICIENT_FUNDS) and len(call.steps) > 1:
+            self._batcher.shrink(len(call.steps))
+        detail = f"the transaction was rejected ({error}); {fix}"
+        if error.cause is Cause.REVERTED:  # sequencers and private relays simulate the call
+            self._attempts.fail(call.steps, reason, detail, self._mono_s())
+        self._pause(reason, detail, status)
+
+    def _pause(self, reason: str, detail: str, status: Status, least_s: int = _PAUSE_S[0]) -> None:
+        self._pause_s = min(max(2 * self._pause_s, least_s), _PAUSE_S[1])
+        self._rejection, self._paused_until = (reason, detail), self._mono_s() + self._pause_s
+        status.add(reason, detail)

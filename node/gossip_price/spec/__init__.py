@@ -1,0 +1,1 @@
+"""The PriceNetwork spec: its sections, their validation, and its warnings and sizes."""

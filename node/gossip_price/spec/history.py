@@ -1,0 +1,49 @@
+"""The `history` section of the PriceNetwork spec: compaction and retention of stored prices."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from pydantic import BeforeValidator, Field, ValidationInfo, WithJsonSchema, field_validator
+
+from gossip_price.parsing.fields import Part
+from gossip_price.parsing.history_limits import (
+    AGE_PATTERN,
+    check_order,
+    format_age,
+    parse_compact_after,
+    parse_retention,
+)
+
+_AGE: Final = WithJsonSchema(
+    {"type": "string", "minLength": 2, "maxLength": 32, "pattern": AGE_PATTERN}
+)
+
+
+class HistoryPart(Part):
+    """When stored prices are compacted and deleted. The ages are in seconds, or None for never."""
+
+    compact_after: Annotated[int, BeforeValidator(parse_compact_after), _AGE] | None = Field(
+        default=None,
+        description="Age at which stored prices move from the table `prices` to compact storage,"
+        " such as `6h` or `30d`; at least `1h`. They stay verifiable. Off by default.",
+    )
+    retention: Annotated[int, BeforeValidator(parse_retention), _AGE] | None = Field(
+        default=None,
+        description="Age at which stored prices are permanently deleted, such as `365d`; at least"
+        " `8d`, and more than `compactAfter`. By default, prices are kept forever.",
+    )
+
+    @field_validator("retention")
+    @classmethod
+    def _check_order(cls, retention: int | None, info: ValidationInfo) -> int | None:
+        check_order(info.data.get("compact_after"), retention)
+        return retention
+
+
+def make_history_variables(history: HistoryPart | None) -> dict[str, str]:
+    """Return the GP_* variables for the ages that are set. Adding a variable restarts the pods."""
+    if history is None:
+        return {}
+    ages = {"GP_COMPACT_AFTER": history.compact_after, "GP_RETENTION": history.retention}
+    return {name: format_age(age) for name, age in ages.items() if age is not None}

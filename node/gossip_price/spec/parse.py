@@ -1,0 +1,384 @@
+"""Parse and validate a PriceNetwork, the resource used by `gossip-price up` and Kubernetes.
+
+Parsing returns a frozen, validated model or raises SpecError with every problem. The CLI and the
+operator share this parser, so they accept the same manifests. It does not access keys, files or the
+Kubernetes API. Operator-only fields such as `nodes.affinity` are passed through.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
+from typing import Any, Final, TypeVar
+
+from pydantic import ValidationError
+
+from gossip_price.markets.coverage import (
+    find_coverage_problem,
+    list_excluded,
+    list_provider_warnings,
+    resolve_derived,
+)
+from gossip_price.markets.price_bounds import (
+    BOUNDED_PAIRS_MAX,
+    BOUNDS_BYTES_MAX,
+    find_bounds_problems,
+    format_bounds,
+    list_quote_limits,
+)
+from gossip_price.markets.price_policy import Weights
+from gossip_price.markets.source_mapping import format_sources, list_new_fields
+from gossip_price.network.document import (
+    MEMBER_PAIRS_MAX,
+    ZERO_HASH,
+    Document,
+    Member,
+    NetworkFile,
+    Peers,
+    compute_fallback_delay,
+    compute_faulty_default,
+    compute_minimum_signers,
+    compute_skew,
+)
+from gossip_price.network.keys import parse_address
+from gossip_price.network.protocols import compute_protocol
+from gossip_price.parsing.fields import Part
+from gossip_price.parsing.go_settings import find_go_file
+from gossip_price.parsing.problems import Problem, ProblemsError, collect_problems, show
+from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
+from gossip_price.parsing.strict_yaml import load_resource
+from gossip_price.spec.backup import NEEDS_MANAGED
+from gossip_price.spec.band_rules import find_band_problems, find_named_edges
+from gossip_price.spec.keys import KeysPart
+from gossip_price.spec.parts import (
+    ConsensusPart,
+    Mode,
+    NetworkSpec,
+    NodesPart,
+    PairSpec,
+    PriceNetwork,
+    PricePart,
+)
+from gossip_price.spec.pushers import find_pusher_problems
+from gossip_price.spec.serving import SECRET_NEEDS_MANAGED, list_api_settings
+
+API_VERSION: Final = "gossip-price.io/v1alpha1"
+KIND: Final = "PriceNetwork"
+#: A proven price is stored after this many settle periods, even if signatures are still arriving.
+SETTLE_CAP_FACTOR: Final = 3
+#: Fields that a supplied network file defines, and that are therefore rejected with documentRef. An
+#: empty tuple means the whole section.
+_DOCUMENT_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
+    "pairs": (),
+    "price": ("interval", "maxDeviation"),
+    "consensus": (),
+}
+
+_P = TypeVar("_P", bound=Part)
+
+
+class SpecError(ProblemsError):
+    """A PriceNetwork is invalid. `problems` lists every error that was found."""
+
+
+def find_unpriced(spec: NetworkSpec) -> list[Problem]:
+    """Return a warning for each pair of a valid spec that all its sources exclude."""
+    pairs = spec.listed_pairs if spec.document_ref is None else ()
+    messages = list_excluded(pairs, spec.price.sources, spec.price.derived)
+    return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
+
+
+def find_provider_warnings(spec: NetworkSpec) -> list[Problem]:
+    """Return a warning for each way in which one provider of a valid spec counts as several."""
+    pairs, sources = spec.listed_pairs if spec.document_ref is None else (), spec.price.sources
+    messages = list_provider_warnings(pairs, sources, resolve_derived(spec.price.derived, sources))
+    return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
+
+
+def list_new_settings(spec: NetworkSpec) -> list[str]:
+    """Return the paths of the fields that are set and that a node of version 0.1.0 rejects."""
+    paths = [
+        f"spec.pairs[{index}].{name}"
+        for index, entry in enumerate(spec.pair_entries)
+        if isinstance(entry, PairSpec)
+        for name in list_quote_limits(entry.bounds)
+    ]
+    for index, source in enumerate(spec.price.sources):
+        paths += (f"spec.price.sources[{index}].{name}" for name in list_new_fields(source))
+    return [*paths, *list_api_settings(spec.api)]
+
+
+def _check_bounds(spec: NetworkSpec) -> list[Problem]:
+    bounds, price = spec.price_bounds, spec.price
+    if len(bounds) > BOUNDED_PAIRS_MAX or len(format_bounds(bounds)) > BOUNDS_BYTES_MAX:
+        allowed = f"limits on at most {BOUNDED_PAIRS_MAX} pairs, in {BOUNDS_BYTES_MAX // 1024} KiB"
+        return [Problem("spec.pairs", f"{len(bounds)} pairs with bounds", allowed)]
+    messages = find_bounds_problems(bounds, len(price.sources), price.derived)
+    return [Problem("spec.pairs", None, one, is_sentence=True) for one in messages]
+
+
+def check_bands(spec: NetworkSpec) -> list[Problem]:
+    """Return the errors in the names of bands, of edges used as pairs, and of Pyth feeds."""
+    banded, derived = dict.fromkeys(spec.banded_pairs), spec.price.derived
+    found = {
+        "spec.pairs": find_band_problems(spec.listed_pairs, banded, "set band: true in a manifest"),
+        "spec.price.derived": find_named_edges(chain(derived, *derived.values()), banded),
+    }
+    for index, pusher in enumerate(spec.pushers):
+        found[f"spec.pushers[{index}].pairs"] = find_named_edges(pusher.pairs, banded)
+    if spec.api is not None and spec.document_ref is None:
+        found["spec.api.pythFeeds"] = (
+            f"{feed.pair} has no band, which a Pyth feed needs; set band: true, or remove the entry"
+            for feed in parse_pyth_feeds(spec.api.pyth_feeds or ())
+            if feed.pair not in banded
+        )
+    return [Problem(path, None, one, is_sentence=True) for path in found for one in found[path]]
+
+
+def _check_sources(pairs: Sequence[str], price: PricePart) -> list[Problem]:
+    try:
+        derived = resolve_derived(price.derived, price.sources)
+    except ValueError as error:
+        return [Problem("spec.price.derived", None, str(error), is_sentence=True)]
+    problem = find_coverage_problem(pairs, price.sources, derived)
+    return [Problem("spec.price.sources", None, problem, is_sentence=True)] if problem else []
+
+
+def parse_network(raw: object) -> PriceNetwork:
+    """Validate a decoded PriceNetwork resource. Raises SpecError with every problem."""
+    problems: list[Problem] = []
+    network = None
+    try:
+        network = PriceNetwork.model_validate(raw)
+    except ValidationError as error:
+        problems += collect_problems(error, PriceNetwork)
+    else:
+        spec = network.spec
+        # With documentRef the pairs are not known here, so the nodes check them.
+        pairs = spec.listed_pairs if spec.document_ref is None else ()
+        problems += _check_sources(pairs, spec.price)
+        problems += find_pusher_problems(spec.pushers)
+        if spec.backup is not None and spec.postgres.managed is None:
+            problems.append(Problem("spec.backup", None, NEEDS_MANAGED, is_sentence=True))
+        replicas = spec.read_replicas
+        if replicas and replicas.database_secret_name and spec.postgres.managed is None:
+            problems.append(Problem("spec", None, SECRET_NEEDS_MANAGED, is_sentence=True))
+        problems += _check_bounds(spec)
+        problems += check_bands(spec)
+    given = raw.get("spec") if isinstance(raw, Mapping) else None
+    if isinstance(given, Mapping):
+        problems += _find_contradictions(given)
+    if problems or network is None:
+        raise SpecError(problems)
+    return network
+
+
+def parse_yaml(text: str) -> PriceNetwork:
+    """Parse the one PriceNetwork in a YAML or JSON file. Raises SpecError."""
+    return parse_network(load_yaml(text))
+
+
+def load_yaml(text: str) -> dict[str, Any]:
+    """Decode a PriceNetwork file without validating it. Raises SpecError with the line number."""
+    if API_VERSION not in text and (hint := find_go_file(text)):
+        raise SpecError(hint)
+    try:
+        return load_resource(text, KIND)
+    except ProblemsError as error:
+        raise SpecError(error.problems) from None
+
+
+def make_resource(spec: Mapping[str, Any]) -> dict[str, Any]:
+    """Wrap `spec` in a PriceNetwork resource named `local`."""
+    return {
+        "apiVersion": API_VERSION,
+        "kind": KIND,
+        "metadata": {"name": "local"},
+        "spec": dict(spec),
+    }
+
+
+def merge_overrides(resource: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a copy of `resource` with `overrides` applied by path (`spec.price.interval`).
+
+    Nothing is validated. If a path runs through a value that is not a mapping, the override is
+    skipped, so that the parser reports the invalid value.
+    """
+    merged = dict(resource)
+    for path, value in overrides.items():
+        _set_path(merged, path.split("."), value)
+    return merged
+
+
+def _set_path(mapping: dict[str, Any], path: Sequence[str], value: object) -> None:
+    step, *rest = path
+    if not rest:
+        mapping[step] = value
+        return
+    existing = mapping.get(step)
+    if existing is None or isinstance(existing, Mapping):
+        mapping[step] = dict(existing or {})
+        _set_path(mapping[step], rest, value)
+
+
+def _find_contradictions(spec: Mapping[str, Any]) -> list[Problem]:
+    """Return the errors that involve several fields, skipping sections that are invalid."""
+    nodes = _try(NodesPart, spec.get("nodes"))
+    consensus = _try(ConsensusPart, spec.get("consensus"))
+    price = _try(PricePart, spec.get("price"))
+    keys = _try(KeysPart, spec.get("keys"))
+    problems: list[Problem] = []
+    if nodes and consensus and spec.get("documentRef") is None:
+        problems += _find_quorum_problems(nodes.count, consensus)
+    if price:
+        if price.min_sources > len(price.sources):
+            problems.append(
+                Problem(
+                    "spec.price.minSources",
+                    str(price.min_sources),
+                    f"at most the number of sources ({len(price.sources)})",
+                )
+            )
+        names = [source.name for source in price.sources]
+        problems += _find_repeated("spec.price.sources", names)
+    if isinstance(pairs := spec.get("pairs"), list | tuple):
+        given = [pair.get("name") if isinstance(pair, Mapping) else pair for pair in pairs]
+        problems += _find_repeated("spec.pairs", [name for name in given if isinstance(name, str)])
+        if nodes:
+            bands = sum(isinstance(pair, Mapping) and pair.get("band") is True for pair in pairs)
+            problems += _find_size_problems(nodes.count, len(pairs), bands)
+    if keys:
+        numbers = [secret.node for secret in keys.existing]
+        problems += _find_repeated("spec.keys.existing", numbers)
+    if spec.get("documentRef") is not None:
+        problems += _find_document_conflicts(spec)
+    return problems
+
+
+def make_price_variables(price: PricePart) -> dict[str, str]:
+    """Return the GP_* variables that configure a node's price sources.
+
+    Except for GP_SOURCES and GP_MINSOURCES, variables with default values are omitted, because
+    adding a variable restarts the pods. Variables for Secrets and ConfigMaps are not included: the
+    caller mounts those as files and sets their paths.
+    """
+    variables = {
+        "GP_SOURCES": format_sources(price.sources),
+        "GP_MINSOURCES": str(price.min_sources),
+    }
+    if price.derived:
+        variables["GP_DERIVED"] = json.dumps(price.derived)
+    if price.weights is not Weights.EQUAL:
+        variables["GP_WEIGHTS"] = price.weights.value
+    if not price.streams:
+        variables["GP_STREAMS"] = "false"
+    if price.proxy is not None and price.proxy.url is not None:
+        variables["GP_SOURCE_PROXY"] = price.proxy.url
+    return variables
+
+
+def _find_quorum_problems(count: int, consensus: ConsensusPart) -> Iterable[Problem]:
+    faulty = compute_faulty_default(count)
+    least = (count + faulty) // 2 + 1
+    minimum = consensus.minimum_signers
+    path = "spec.consensus.minimumSigners"
+    if minimum is None:
+        derived = compute_minimum_signers(count, faulty)
+        if derived > count:
+            yield Problem(
+                "spec.nodes.count",
+                str(count),
+                f"at least {derived}, the default of consensus.minimumSigners",
+            )
+    elif minimum > count:
+        yield Problem(path, str(minimum), f"at most nodes.count ({count})")
+    elif minimum < least and consensus.mode is not Mode.EVERY_NODE:
+        yield Problem(
+            path,
+            str(minimum),
+            f"at least {least}: twice the threshold must exceed {count} nodes + {faulty} faulty,"
+            f" or two conflicting reports could be proven in one round (2·{minimum} ="
+            f" {2 * minimum} ≤ {count + faulty})",
+        )
+
+
+def _find_size_problems(count: int, pairs: int, bands: int) -> Iterable[Problem]:
+    # The field's own length limit rejects longer lists.
+    if pairs <= MEMBER_PAIRS_MAX < count * (pairs + 2 * bands):
+        yield Problem(
+            "spec.pairs",
+            f"{pairs + 2 * bands} pairs" + " (a band counts as two)" * (bands > 0),
+            f"at most {MEMBER_PAIRS_MAX // count} for {count} nodes, because one message holds at"
+            f" most {MEMBER_PAIRS_MAX} prices",
+        )
+
+
+def _find_repeated(path: str, values: Sequence[str | int]) -> list[Problem]:
+    repeated = sorted((value for value, count in Counter(values).items() if count > 1), key=str)
+    return [Problem(path, f"{show(value)} more than once", "unique entries") for value in repeated]
+
+
+def _find_document_conflicts(spec: Mapping[str, Any]) -> Iterable[Problem]:
+    for part, fields in _DOCUMENT_FIELDS.items():
+        given = spec.get(part)
+        if given is None:
+            continue
+        within = given if isinstance(given, Mapping) else {}
+        paths = [f"{part}.{field}" for field in fields if field in within] if fields else [part]
+        for path in paths:
+            message = "must not be set with documentRef, whose network file defines it; remove it"
+            yield Problem(f"spec.{path}", None, message, is_sentence=True)
+
+
+def _try(model: type[_P], raw: object) -> _P | None:
+    try:
+        return model.model_validate({} if raw is None else raw)
+    except ValidationError:
+        return None
+
+
+def make_document(
+    spec: NetworkSpec, members: Iterable[Member], *, network_id: bytes, start: int
+) -> Document:
+    """Return the first epoch document of a network with these members.
+
+    `network_id` is 32 random bytes. `start` (Unix seconds) is rounded down to a round boundary. The
+    default threshold is computed from `members`, which may exceed `nodes.count` if several
+    organisations share the network. Raises DocumentError.
+    """
+    roster = sorted(members, key=lambda member: parse_address(member.address))
+    faulty = compute_faulty_default(len(roster))
+    interval, consensus = spec.price.interval, spec.consensus
+    return Document(
+        protocol=compute_protocol(spec.pairs),
+        network_id="0x" + network_id.hex(),
+        epoch=1,
+        previous=ZERO_HASH,
+        start=start - start % interval,
+        interval=interval,
+        minimum_signers=consensus.compute_threshold(len(roster)),
+        faulty=faulty,
+        fallback_delay=compute_fallback_delay(interval),
+        skew=compute_skew(interval),
+        settle=consensus.settle,
+        settle_cap=SETTLE_CAP_FACTOR * consensus.settle,
+        max_deviation=spec.price.max_deviation,
+        pairs=tuple(sorted(spec.pairs)),
+        members=tuple(roster),
+    )
+
+
+def make_network_file(
+    spec: NetworkSpec, members: Iterable[Member], *, network_id: bytes, start: int
+) -> NetworkFile:
+    """Return a new network's file, with its first epoch (see `make_document`) and its peers.
+
+    Raises DocumentError.
+    """
+    peers = spec.access.peers
+    return NetworkFile(
+        epochs=(make_document(spec, members, network_id=network_id, start=start),),
+        peers=Peers(bootstrap=peers.bootstrap, admitted=peers.admitted, listeners=peers.listeners),
+    )

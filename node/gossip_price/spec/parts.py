@@ -1,0 +1,500 @@
+"""The PriceNetwork spec: the type, limits, default and description of every field.
+
+The parser, the reference documentation and the CRD are all derived from these models. The larger
+sections have their own `spec_*` modules. Checks that span several sections are in `spec`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum
+from typing import Annotated, Literal, Self
+
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    ConfigDict,
+    Field,
+    GetPydanticSchema,
+    StrictBool,
+    StrictInt,
+    StrictStr,
+    model_validator,
+)
+from pydantic.alias_generators import to_camel
+from pydantic_core import core_schema
+
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_bounds import BoundsSpec
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds, Weights
+from gossip_price.markets.source_mapping import SecretKey, SourceValue
+from gossip_price.network.bands import add_edges
+from gossip_price.network.document import (
+    MEMBER_PAIRS_MAX,
+    MEMBERS_MAX,
+    compute_faulty_default,
+    compute_minimum_signers,
+)
+from gossip_price.network.multiaddrs import HOST_PATTERN, check_host
+from gossip_price.network.transports import TransportChoice
+from gossip_price.parsing.fields import (
+    SOURCES_MAX,
+    DerivedPairs,
+    Deviation,
+    Interval,
+    Listed,
+    Name,
+    Pair,
+    Part,
+    PlainProxy,
+    SourceCount,
+    Text,
+    check_pair_name,
+)
+from gossip_price.parsing.problems import make_hidden_error
+from gossip_price.spec.access import AccessPart
+from gossip_price.spec.backup import BackupPart
+from gossip_price.spec.ca import CaPart
+from gossip_price.spec.history import HistoryPart
+from gossip_price.spec.ingress import HttpRoutePart, IngressPart
+from gossip_price.spec.keys import KeysPart, NetworkId
+from gossip_price.spec.metadata import InheritedMetadata
+from gossip_price.spec.pods import PodPart, SpreadPart, Storage
+from gossip_price.spec.postgres import Managed, PostgresPart
+from gossip_price.spec.pushers import PUSHERS_MAX, PusherPart
+from gossip_price.spec.serving import ApiPart, ReadReplicasPart
+
+
+class DeletionPolicy(Enum):
+    """Whether keys and data are kept when the PriceNetwork is deleted."""
+
+    RETAIN = "Retain"
+    DELETE = "Delete"
+
+
+class Mode(Enum):
+    """Values of the deprecated `consensus.mode`."""
+
+    ROUNDS = "Rounds"
+    EVERY_NODE = "EveryNode"
+
+
+class PairSpec(BoundsSpec):
+    """A pair name such as ETH-USD, or a mapping with the name and its limits."""
+
+    name: Pair = Field(description="The pair, as BASE-QUOTE in upper case.")
+    band: StrictBool | None = Field(
+        default=None,
+        description="Whether the members also sign a band that says how uncertain the price is. A"
+        " band counts as two more pairs.",
+    )
+    decimals: Annotated[StrictInt, Field(ge=0, le=18)] | None = Field(
+        default=None, description="Deprecated and ignored: all prices have 18 decimals."
+    )
+
+    @model_validator(mode="after")
+    def _check_band_floor(self) -> Self:
+        if self.band_floor is not None and not self.band:
+            message = "bandFloor has no effect without a band; set band: true, or remove bandFloor"
+            raise make_hidden_error(message, is_sentence=True)
+        return self
+
+
+def _parse_pair(value: object) -> str | PairSpec:
+    if isinstance(value, Mapping | PairSpec):
+        return PairSpec.model_validate(value)
+    return check_pair_name(value)
+
+
+#: A plain union would report every error once for each alternative.
+PairEntry = Annotated[
+    str | PairSpec,
+    GetPydanticSchema(
+        lambda _, handler: core_schema.no_info_plain_validator_function(
+            _parse_pair, json_schema_input_schema=handler(PairSpec)
+        )
+    ),
+]
+
+
+class ProxyPart(Part):
+    """The HTTP proxy for price sources, given as a URL or as a Secret that contains the URL."""
+
+    url: PlainProxy | None = Field(
+        default=None,
+        description="Proxy URL without credentials: `http://host:port` or `https://host:port`.",
+    )
+    secret: SecretKey | None = Field(
+        default=None,
+        description="Secret key that contains the proxy URL. Use it instead of `url` if the URL"
+        " has credentials.",
+    )
+    port: Annotated[StrictInt, Field(ge=1, le=65535)] | None = Field(
+        default=None,
+        description="The proxy's port, which the NetworkPolicy opens. Required with `secret`,"
+        " because the operator does not read that Secret.",
+    )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _check_choice(cls, value: object) -> object:
+        # This runs first because pydantic's errors would quote a misplaced URL and its password.
+        if isinstance(value, cls):
+            return value
+        given = set(value) if isinstance(value, Mapping) else set()
+        if not given & {"url", "secret"} or ("url" in given) == bool(given & {"secret", "port"}):
+            raise make_hidden_error("either url, or both secret and port")
+        if "secret" in given and "port" not in given:
+            raise make_hidden_error("port is required when secret is set", is_sentence=True)
+        return value
+
+
+class PricePart(Part):
+    """Price sources, round interval and the tolerated deviation between members."""
+
+    interval: Interval = Field(
+        default=600,
+        description="Length of a round, from 1s to 24h: a duration such as `30s` or `10m`, or a"
+        " number of seconds.",
+    )
+    sources: Annotated[
+        tuple[SourceValue, ...], Listed, Field(min_length=1, max_length=SOURCES_MAX)
+    ] = Field(
+        default=(PRESETS["coinbase"],),
+        description="Price sources that each node queries. An entry is a preset name"
+        f" ({', '.join(PRESETS)}) or a custom source with `name`, `url` and `path`.",
+    )
+    min_sources: SourceCount = Field(
+        default=1,
+        description="Number of live sources that a node needs to observe a pair.",
+    )
+    derived: DerivedPairs = Field(
+        default_factory=dict,
+        description="Pairs that are computed from other pairs instead of fetched, such as"
+        " `ETH-BTC: [ETH-USD, BTC-USD]` or `USD-ETH: [ETH-USD]`.",
+    )
+    weights: Weights = Field(
+        default=Weights.EQUAL,
+        description="How sources are weighted in a node's median: `Equal`, or `Volume` for daily"
+        " trading volume.",
+    )
+    streams: StrictBool = Field(
+        default=True,
+        description="Whether to use the WebSocket stream of sources that have one. Applies only"
+        " to intervals of up to 30s.",
+    )
+    proxy: ProxyPart | None = Field(
+        default=None,
+        description="HTTP proxy for all connections to price sources. By default, nodes connect"
+        " directly.",
+    )
+    ca: CaPart | None = Field(
+        default=None,
+        description="CA certificates (PEM) to trust for price sources, in addition to the default"
+        " ones.",
+    )
+    max_deviation: Deviation = Field(
+        default=100,
+        description="Maximum deviation from the members' median, as a percentage (`1%`) or in"
+        " basis points (`100`). A pair gets a price only if `minimumSigners` observations are"
+        " within it.",
+    )
+
+
+class ConsensusPart(Part):
+    """The signature threshold and the time to wait for further signatures."""
+
+    minimum_signers: Annotated[StrictInt, Field(ge=1, le=MEMBERS_MAX)] | None = Field(
+        default=None,
+        description="Number of distinct members that must sign a report. Defaults to the smallest"
+        " safe threshold for the number of members, but at least 3.",
+    )
+    settle: Interval = Field(
+        default=30,
+        description="How long to wait after the last new signature before a proven price is"
+        " stored.",
+    )
+    mode: Mode | None = Field(
+        default=None,
+        description="Deprecated: every network agrees on one report per round. With `EveryNode`,"
+        " an unsafe `minimumSigners` is raised instead of rejected.",
+    )
+
+    def compute_threshold(self, members: int) -> int:
+        """Return how many of `members` must sign."""
+        faulty = compute_faulty_default(members)
+        if self.minimum_signers is None:
+            return compute_minimum_signers(members, faulty)
+        if self.mode is Mode.EVERY_NODE:
+            return max(self.minimum_signers, (members + faulty) // 2 + 1)
+        return self.minimum_signers
+
+
+class ExposeType(Enum):
+    """The type of Service through which other clusters reach a node."""
+
+    LOAD_BALANCER = "LoadBalancer"
+    NODE_PORT = "NodePort"
+
+
+class ExposePart(Part):
+    """Access from other clusters, through one Service per node and per bootstrap node."""
+
+    type: ExposeType = Field(description="Type of the Services: `LoadBalancer` or `NodePort`.")
+    host: (
+        Annotated[
+            StrictStr,
+            AfterValidator(check_host),
+            Field(max_length=253, json_schema_extra={"pattern": HOST_PATTERN}),
+        ]
+        | None
+    ) = Field(
+        default=None,
+        description="DNS name or IP address at which peers reach the node ports. Valid only with"
+        " `NodePort`. Defaults to the IP address of the Kubernetes node that runs the pod.",
+    )
+    annotations: dict[StrictStr, StrictStr] = Field(
+        default_factory=dict,
+        description="Annotations for the Services, for example to configure a cloud load balancer.",
+    )
+
+    @model_validator(mode="after")
+    def _check_host(self) -> Self:
+        if self.host is not None and self.type is not ExposeType.NODE_PORT:
+            raise make_hidden_error(
+                "host is valid only with type NodePort, because each load balancer has its own"
+                " address; remove host",
+                is_sentence=True,
+            )
+        return self
+
+
+class NodesPart(SpreadPart):
+    """The member nodes, which observe and sign prices."""
+
+    count: Annotated[StrictInt, Field(ge=1, le=MEMBERS_MAX)] = Field(
+        default=4, description="Number of member nodes to run."
+    )
+    storage: Storage = Field(
+        default=Storage(), description="Persistent volume for each node's journal."
+    )
+    expose: ExposePart | None = Field(
+        default=None,
+        description="Exposes each node and bootstrap node to other clusters through its own"
+        " Service. By default, nothing is exposed.",
+    )
+    restarted_at: Text | None = Field(
+        default=None,
+        description="Any text, usually the current time. Changing it restarts the nodes one at a"
+        " time, which keeps the quorum.",
+    )
+
+
+class BootstrapPart(SpreadPart):
+    """The bootstrap nodes, which provide peer discovery and never sign."""
+
+    replicas: Annotated[StrictInt, Field(ge=1, le=9)] = Field(
+        default=1, description="Number of bootstrap nodes."
+    )
+
+
+class MonitoringPart(Part):
+    """Prometheus Operator resources, which are created only if their CRDs are installed."""
+
+    pod_monitor: StrictBool = Field(
+        default=False,
+        description="Whether to create PodMonitors that scrape every node, replica and pusher.",
+    )
+    rules: StrictBool = Field(
+        default=False, description="Whether to create a PrometheusRule with the alerting rules."
+    )
+    labels: dict[StrictStr, StrictStr] = Field(
+        default_factory=dict,
+        description="Labels to add to the PodMonitor and PrometheusRule so that Prometheus"
+        " selects them.",
+    )
+
+
+class DocumentRef(Part):
+    """A ConfigMap with the network file of a network shared by several organisations."""
+
+    name: Name = Field(description="Name of the ConfigMap, in the PriceNetwork's namespace.")
+    key: Text = Field(default="network.json", description="Key that contains the network file.")
+
+
+class NetworkSpec(Part):
+    """The desired state of a price network."""
+
+    pair_entries: Annotated[
+        tuple[PairEntry, ...], Listed, Field(min_length=1, max_length=MEMBER_PAIRS_MAX)
+    ] = Field(
+        default=("ETH-USD",),
+        alias="pairs",
+        description="Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping"
+        " with `name`, `band` and its limits.",
+    )
+    network_id: NetworkId | None = Field(
+        default=None,
+        description="The ID that this network must have, in quotes, as `status.networkId` shows"
+        " it. If its epochs are missing or have another ID, the operator stalls instead of creating"
+        " a different network. Omit it to create a network.",
+    )
+    document_ref: DocumentRef | None = Field(
+        default=None,
+        description="ConfigMap with a network file that you maintain. If set, the operator"
+        " creates no epochs, and `pairs`, `consensus`, `price.interval` and `price.maxDeviation`"
+        " must be omitted.",
+    )
+    price: PricePart = Field(
+        default=PricePart(),
+        description="Price sources, round interval and the tolerated deviation between members.",
+    )
+    consensus: ConsensusPart = Field(
+        default=ConsensusPart(),
+        description="The signature threshold and the time to wait for further signatures.",
+    )
+    nodes: NodesPart = Field(
+        default=NodesPart(), description="The member nodes, which observe and sign prices."
+    )
+    bootstrap: BootstrapPart = Field(
+        default=BootstrapPart(),
+        description="The bootstrap nodes, which provide peer discovery and never sign.",
+    )
+    postgres: PostgresPart = Field(
+        default=PostgresPart(managed=Managed()),
+        description="The database that stores prices. Set exactly one of `managed`, `external`"
+        " and `cloudNativePG`. Defaults to `managed`.",
+    )
+    # A default would be added to every resource, and an operator without this field rejects it.
+    history: HistoryPart | None = Field(
+        default=None,
+        description="Compaction and retention of stored prices, which the nodes carry out in any"
+        " kind of database. By default, nothing is compacted or deleted.",
+    )
+    backup: BackupPart | None = Field(
+        default=None,
+        description="Scheduled dumps of the managed database. They contain no keys, which"
+        " `gossip-price backup` saves. By default, there are none.",
+    )
+    migration: PodPart = Field(
+        default=PodPart(),
+        description="Pod settings for the Job that migrates the database schema. They are merged"
+        " into the scheduling settings of `nodes`.",
+    )
+    pushers: Annotated[tuple[PusherPart, ...], Listed, Field(max_length=PUSHERS_MAX)] = Field(
+        default=(),
+        description="Processes that submit prices to contracts on EVM chains, each in its own"
+        " Deployment. Only the operator starts them.",
+    )
+    transport: TransportChoice | None = Field(
+        default=None,
+        description="The libp2p implementation of the nodes and bootstrap nodes: `Builtin` (the"
+        " default), `PyLibp2p`, or `Mixed` for py-libp2p on the even-numbered nodes only. Changing"
+        " it restarts the affected nodes without losing the quorum.",
+    )
+    access: AccessPart = Field(
+        default=AccessPart(),
+        description="Which peers may connect, and what the NetworkPolicies allow.",
+    )
+    api: ApiPart | None = Field(
+        default=None,
+        description="Trusted proxies and limits of the HTTP API. Changing them restarts the nodes"
+        " and read replicas one at a time.",
+    )
+    read_replicas: ReadReplicasPart | None = Field(
+        default=None,
+        description="Listeners without a signing key, to which `ingress` and `httpRoute` point"
+        " instead of the members. Only the operator starts them. By default, there are none.",
+    )
+    ingress: IngressPart | None = Field(
+        default=None,
+        description="Publishes the API and dashboard through an Ingress. By default, there is"
+        " none.",
+    )
+    http_route: HttpRoutePart | None = Field(
+        default=None,
+        description="Publishes the API and dashboard through a Gateway API HTTPRoute. By default,"
+        " there is none.",
+    )
+    keys: KeysPart = Field(
+        default=KeysPart(), description="Existing node keys to use instead of generated ones."
+    )
+    monitoring: MonitoringPart = Field(
+        default=MonitoringPart(),
+        description="Prometheus Operator resources, which are created only if their CRDs are"
+        " installed.",
+    )
+    inherited_metadata: InheritedMetadata | None = Field(
+        default=None,
+        description="Labels and annotations for all generated objects and pods. Changing them"
+        " restarts the pods, and the nodes one at a time.",
+    )
+    deletion_policy: DeletionPolicy = Field(
+        default=DeletionPolicy.RETAIN,
+        description="`Retain` keeps the keys, the network file and the managed database's"
+        " password and volume when the PriceNetwork is deleted. `Delete` removes them.",
+    )
+    paused: StrictBool = Field(
+        default=False,
+        description="Suspends reconciliation: the operator changes none of the network's"
+        " resources.",
+    )
+
+    @property
+    def listed_pairs(self) -> tuple[str, ...]:
+        """The names in `pairs`, which exclude the edges of bands."""
+        return tuple(entry if isinstance(entry, str) else entry.name for entry in self.pair_entries)
+
+    @property
+    def banded_pairs(self) -> tuple[str, ...]:
+        """The names of the pairs that have a band."""
+        return tuple(
+            entry.name for entry in self.pair_entries if isinstance(entry, PairSpec) and entry.band
+        )
+
+    @property
+    def pairs(self) -> tuple[str, ...]:
+        """The pairs of an epoch: the listed pairs and the edges of their bands."""
+        return add_edges(self.listed_pairs, self.banded_pairs)
+
+    @property
+    def has_route(self) -> bool:
+        """Whether the API is published through an Ingress or an HTTPRoute."""
+        return self.ingress is not None or self.http_route is not None
+
+    @property
+    def sets_trusted_proxies(self) -> bool:
+        """Whether `api.trustedProxies` is set, even if only to an empty list."""
+        return self.api is not None and self.api.trusted_proxies is not None
+
+    @property
+    def price_bounds(self) -> dict[str, PriceBounds]:
+        """The bounds of the pairs that have any."""
+        return {
+            entry.name: entry.bounds
+            for entry in self.pair_entries
+            if isinstance(entry, PairSpec) and entry.bounds != UNBOUNDED
+        }
+
+
+class Metadata(BaseModel):
+    """The resource's name and namespace. Other metadata fields are ignored."""
+
+    model_config = ConfigDict(frozen=True, extra="ignore")
+
+    name: Name
+    namespace: Name | None = None
+
+
+class PriceNetwork(BaseModel):
+    """The PriceNetwork resource. `status` belongs to the operator and is not validated."""
+
+    model_config = ConfigDict(
+        frozen=True, extra="forbid", alias_generator=to_camel, populate_by_name=False
+    )
+
+    api_version: Literal["gossip-price.io/v1alpha1"]
+    kind: Literal["PriceNetwork"]
+    metadata: Metadata
+    spec: NetworkSpec
+    status: object = Field(default=None, exclude=True, repr=False)

@@ -1,0 +1,118 @@
+"""The `api` and `readReplicas` sections of the PriceNetwork spec."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from pydantic import AfterValidator, Field, StrictInt, StrictStr
+
+from gossip_price.parsing.api_limits import (
+    RATE_DEFAULT,
+    RATE_MAX,
+    STREAMS_DEFAULT,
+    STREAMS_MAX,
+    TRUSTED_PROXIES_MAX,
+    check_trusted_proxy,
+)
+from gossip_price.parsing.fields import Listed, Name, Part, Text
+from gossip_price.parsing.problems import Problem
+from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
+from gossip_price.spec.pod_values import EgressRule
+from gossip_price.spec.pods import SpreadPart
+
+#: This many replicas and ten members stay within Postgres's default of 100 connections.
+READ_REPLICAS_MAX: Final = 16
+SECRET_NEEDS_MANAGED: Final = (
+    "readReplicas.databaseSecretName is only for a managed database; add the key reader-url to an"  # noqa: S105  # a message
+    " external database's Secret, or the reader role to a CloudNativePG Cluster"
+)
+_Proxy = Annotated[
+    StrictStr,
+    Field(pattern=r"^[0-9a-fA-F:.]+(/[0-9]{1,3})?$", max_length=49),
+    AfterValidator(check_trusted_proxy),
+]
+#: This many entries fit in an environment variable, which Linux limits to 128 KiB.
+PYTH_FEEDS_MAX: Final = 1024
+
+
+def _check_pyth_feeds(texts: tuple[str, ...]) -> tuple[str, ...]:
+    parse_pyth_feeds(texts)
+    return texts
+
+
+PythFeeds = Annotated[
+    tuple[Annotated[StrictStr, Field(max_length=120)], ...],
+    Field(max_length=PYTH_FEEDS_MAX),
+    AfterValidator(_check_pyth_feeds),
+]
+
+
+class ApiPart(Part):
+    """Settings of the HTTP API, on each node and read replica."""
+
+    trusted_proxies: (
+        Annotated[tuple[_Proxy, ...], Listed, Field(max_length=TRUSTED_PROXIES_MAX)] | None
+    ) = Field(
+        default=None,
+        description="Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` identifies"
+        " the client. By default, read replicas behind a route trust the private ranges, and nodes"
+        " trust none.",
+    )
+    rate_limit: Annotated[StrictInt, Field(ge=1, le=RATE_MAX)] | None = Field(
+        default=None,
+        description=f"Requests per second for one client. Defaults to {RATE_DEFAULT}.",
+    )
+    max_streams: Annotated[StrictInt, Field(ge=1, le=STREAMS_MAX)] | None = Field(
+        default=None, description=f"Open price streams per pod. Defaults to {STREAMS_DEFAULT}."
+    )
+    pyth_feeds: Annotated[PythFeeds, Listed] | None = Field(
+        default=None,
+        description="`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a pair with"
+        " a band has 8 decimals, and its name as its feed ID.",
+    )
+
+
+class ReadReplicasPart(SpreadPart):
+    """Listeners without a signing key, which serve the API and dashboard."""
+
+    count: Annotated[StrictInt, Field(ge=1, le=READ_REPLICAS_MAX)] = Field(
+        description="Number of replicas. It cannot be 0: remove `readReplicas` to route to the"
+        " members again, or remove the route to stop serving."
+    )
+    image: Text | None = Field(
+        default=None, description="Container image. Defaults to the nodes' image."
+    )
+    database_secret_name: Name | None = Field(
+        default=None,
+        description="Secret whose key `reader-url` has a read-only URL of the managed database."
+        " Only a database created in format 1 needs it (see docs/compatibility.md).",
+    )
+    extra_egress: Annotated[tuple[EgressRule, ...], Listed, Field(max_length=32)] = Field(
+        default=(),
+        description="Additional NetworkPolicy egress rules for the replicas. The network's own"
+        " peers, PostgreSQL and DNS are already allowed.",
+    )
+
+
+def make_api_variables(api: ApiPart | None) -> dict[str, str]:
+    """Return the GP_* variables for the fields that are set. Adding one restarts the pods."""
+    api = api or ApiPart()
+    values = {
+        "GP_TRUSTEDPROXIES": ",".join(api.trusted_proxies or ()),
+        "GP_RATELIMIT": api.rate_limit,
+        "GP_MAXSTREAMS": api.max_streams,
+        "GP_PYTH_FEEDS": ",".join(api.pyth_feeds or ()),
+    }
+    return {name: str(value) for name, value in values.items() if value}
+
+
+def list_api_settings(api: ApiPart | None) -> list[str]:
+    """Return the paths of the fields that `make_api_variables` turns into variables."""
+    given = {} if api is None else api.model_dump(by_alias=True)
+    return [f"spec.api.{name}" for name, value in given.items() if value]
+
+
+def warn_of_local_replicas(replicas: ReadReplicasPart | None) -> list[Problem]:
+    """Return the warning for a manifest with read replicas that is used outside Kubernetes."""
+    message = "ignored: only the operator starts read replicas; see docs/listeners.md"
+    return [Problem("spec.readReplicas", None, message, is_sentence=True)] if replicas else []

@@ -1,0 +1,1 @@
+"""Access to users' files, certificate authorities, installed extras and logs."""

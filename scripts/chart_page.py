@@ -16,7 +16,7 @@ from typing import Any
 
 import yaml
 
-from gossip_price_operator.rbac import NETWORKS, OWN
+from gossip_price_operator.manifests.rbac import NETWORKS, OWN
 
 VALUES = Path(__file__).parents[1] / "charts" / "gossip-price" / "values.yaml"
 WHERE = {

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from gossip_price.pusher.metrics import FAMILIES as PUSHER_FAMILIES
 from gossip_price.telemetry.metrics import BOOTSTRAP_FAMILIES, NODE_FAMILIES
-from gossip_price_operator.metrics import FAMILIES as OPERATOR_FAMILIES
-from gossip_price_operator.rule_files import ALERTS
+from gossip_price_operator.manifests.rule_files import ALERTS
+from gossip_price_operator.process.metrics import FAMILIES as OPERATOR_FAMILIES
 from settings_page import fill_page, format_table
 
 

@@ -22,9 +22,9 @@ from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.document import Document, DocumentError, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.status import Self, StatusBoard
-from gossip_price_operator.names import FIELD_MANAGER, INSTANCE, MANAGED_BY, NODE_LABEL
+from gossip_price_operator.model.names import FIELD_MANAGER, INSTANCE, MANAGED_BY, NODE_LABEL
+from gossip_price_operator.model.values import HTTP_PORT
 from gossip_price_operator.resources.keys import read_identity
-from gossip_price_operator.values import HTTP_PORT
 from support.kube.kube_api import Api, Object
 
 _WORKERS: Final = 8

@@ -33,7 +33,7 @@ ROOT: Final = Path(__file__).parents[2]
 sys.path[:0] = [str(ROOT / "tests")]
 
 from fleet import Fleet, Network, watch
-from gossip_price_operator.kube import NETWORK
+from gossip_price_operator.cluster.kube import NETWORK
 from support.kube.kube_api import Api, Object, get_condition
 from support.kube.kube_cluster import WRITES, Cluster, find_assets, run_cluster
 from support.kube.kube_networks import make_network

@@ -13,7 +13,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: os._exit(128 + signal.SIGTERM))
     # The import takes seconds, so the signal handler is installed first.
     try:
-        from gossip_price_operator import app  # noqa: PLC0415  # see above
+        from gossip_price_operator.process import app  # noqa: PLC0415  # see above
     except ModuleNotFoundError as error:
         from gossip_price.system.extras import report_missing  # noqa: PLC0415  # rarely needed
 

@@ -30,8 +30,8 @@ from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.ports import JournalError
 from gossip_price.recovery.backup_files import read_backup_files
 from gossip_price.verifier import verify
-from gossip_price_operator.kube import DEPLOYMENT, get_kind
-from gossip_price_operator.names import ADDRESS
+from gossip_price_operator.cluster.kube import DEPLOYMENT, get_kind
+from gossip_price_operator.model.names import ADDRESS
 from support.evm.evm_chain import Chain
 from support.kube.key_cases import KeyCluster
 

@@ -19,8 +19,8 @@ from gossip_price.network.planner import make_next
 from gossip_price.network.status_response import Disagreement, make_status_decoder
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
-from gossip_price_operator.health import HealthError, parse_health
-from gossip_price_operator.values import LastPrice
+from gossip_price_operator.cluster.health import HealthError, parse_health
+from gossip_price_operator.model.values import LastPrice
 from support.api.disagreement import DISAGREEMENT
 from support.protocol.networks import make_network
 

@@ -18,8 +18,8 @@ from gossip_price.crypto import get_address
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain, Role, find_role
 from gossip_price.network.keys import compute_peer_id
-from gossip_price_operator import names
-from gossip_price_operator.values import Manifest
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest
 from support.kube.rendered import CASES, render_all
 
 POD_IP = {"ip4": "10.1.2.3", "ip6": "fd00::3"}

@@ -21,7 +21,7 @@ from e2e.network import Network
 from e2e.port_forward import PortForward
 from e2e.release import NAMESPACE as RELEASE_NAMESPACE
 from e2e.waiting import eventually
-from gossip_price_operator.rule_files import ALERTS
+from gossip_price_operator.manifests.rule_files import ALERTS
 from support.localnet.live_network import find_free_ports
 from support.monitoring.grafana import list_empty, read_tiles
 from support.monitoring.promql_names import FOREIGN, find_names

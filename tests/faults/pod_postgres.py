@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from gossip_price.localnet.postgres import find_programs
-from gossip_price_operator.database_roles import ROLES
+from gossip_price_operator.model.database_roles import ROLES
+from gossip_price_operator.model.values import Database
 from gossip_price_operator.resources.postgres import make_postgres, make_postgres_secret
-from gossip_price_operator.values import Database
 from support.kube.operator_cases import make_inputs
 
 _USER = "nobody" if os.geteuid() == 0 else None

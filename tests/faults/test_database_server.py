@@ -23,7 +23,7 @@ from gossip_price.adapters.postgres.connection import ConnectError
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.adapters.postgres.store import PostgresStore
 from gossip_price.ports import StoreUnavailableError
-from gossip_price_operator.postgres_log import (
+from gossip_price_operator.model.postgres_log import (
     BAD_PARAMETER,
     DISK_FULL,
     OTHER_MAJOR,

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from gossip_price_operator import names
+from gossip_price_operator.model import names
 from gossip_price_operator.resources.metadata import compute_hash
 from support.kube.rendered import CASES, format_manifests, render_all
 

@@ -21,7 +21,7 @@ import yaml
 
 from golden import upgrade
 from golden.upgrade import describe_workloads, list_snapshots, read_snapshot
-from gossip_price_operator.values import Defaults
+from gossip_price_operator.model.values import Defaults
 
 LATER = "99.0.0"
 ROOT = Path(__file__).parents[2]

@@ -19,9 +19,9 @@ from typing import Any, Final
 import msgspec
 import yaml
 
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
-from gossip_price_operator.values import Manifest
 from support.kube.rendered import GIVEN, Given, render_all
 
 DIRECTORY: Final = Path(__file__).parent / "upgrade"

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from gossip_price_operator.manifests.rule_files import ALERTS, PLAIN
 from gossip_price_operator.resources.alerts import render_alerts
 from gossip_price_operator.resources.monitoring import make_rules
-from gossip_price_operator.rule_files import ALERTS, PLAIN
 from support.kube.operator_cases import make_inputs
 from support.kube.pusher_cases import make_pusher
 from support.monitoring.absence_cases import DAY, DOWN, GONE, UP, Series, Target, check_alerts

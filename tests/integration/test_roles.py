@@ -17,7 +17,7 @@ from gossip_price.adapters.postgres.store import PostgresStore
 from gossip_price.cli import run
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.document import NetworkFile
-from gossip_price_operator.database_roles import ROLES, make_roles_script
+from gossip_price_operator.model.database_roles import ROLES, make_roles_script
 from support.protocol.networks import make_network
 
 SCRIPT = Path(__file__).resolve().parents[2] / "deploy" / "roles.sql"

@@ -21,7 +21,7 @@ from prometheus_client.samples import Sample
 from dashboard import list_queries
 from gossip_price.cli.network import make_network
 from gossip_price.spec.parse import make_resource, parse_network
-from gossip_price_operator.rule_files import ALERTS, PLAIN
+from gossip_price_operator.manifests.rule_files import ALERTS, PLAIN
 from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment
 from support.monitoring.grafana import fill_variables
 from support.monitoring.promql_names import FOREIGN, find_names

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip_price_operator.rbac import NETWORKS, OWN, make_rules
-from gossip_price_operator.values import RUNBOOKS
+from gossip_price_operator.manifests.rbac import NETWORKS, OWN, make_rules
+from gossip_price_operator.model.values import RUNBOOKS
 from support.kube.helm import (
     CASES,
     CHART,

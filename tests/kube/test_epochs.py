@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from gossip_price_operator import names
+from gossip_price_operator.model import names
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_kubelet import Kubelet

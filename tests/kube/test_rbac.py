@@ -14,7 +14,7 @@ from contextlib import asynccontextmanager
 import httpx
 import pytest
 
-from gossip_price_operator import kube as k
+from gossip_price_operator.cluster import kube as k
 from support.kube.access_cases import HTTP_ROUTE, INGRESS
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import UNPRIVILEGED_USER, Cluster

@@ -7,8 +7,8 @@ import json
 import httpx
 import pytest
 
-from gossip_price_operator.drift import matches_rendered
-from gossip_price_operator.values import Manifest
+from gossip_price_operator.cluster.drift import matches_rendered
+from gossip_price_operator.model.values import Manifest
 from support.kube.kube_api import Api
 from support.kube.rendered import CASES, render_all
 

@@ -10,7 +10,7 @@ from typing import Final
 import pytest
 import yaml
 
-from gossip_price_operator.watch_health import WATCHED_KINDS
+from gossip_price_operator.process.watch_health import WATCHED_KINDS
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import REVOCABLE_USER, Cluster, find_crd
 from support.kube.kube_networks import make_network

@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.spec.parts import NetworkSpec
-from gossip_price_operator.plan import Desired, make_plan
-from gossip_price_operator.values import NodeHealth, Observed, Workload
+from gossip_price_operator.model.values import NodeHealth, Observed, Workload
+from gossip_price_operator.plan.planner import Desired, make_plan
 from support.kube.operator_cases import START, make_desired, make_health, make_inputs, make_ready
 from support.project.property_settings import examples
 

@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from gossip_price.network.document import NetworkFile
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.backup import make_backup
 from gossip_price_operator.resources.bootstrap import make_bootstrap, make_bootstrap_service
 from gossip_price_operator.resources.disruption import make_nodes_budget, make_single_budget
@@ -28,7 +29,6 @@ from gossip_price_operator.resources.postgres import (
     make_postgres_volume,
 )
 from gossip_price_operator.resources.service import make_nodes_service, make_service_account
-from gossip_price_operator.values import Inputs, Manifest
 
 
 def render(

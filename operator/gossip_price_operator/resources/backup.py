@@ -8,7 +8,8 @@ from typing import Final
 
 from gossip_price.spec.backup import DUMPS_PATH, BackupPart
 from gossip_price.spec.postgres import Managed
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.metadata import (
     compute_hash,
     inherit,
@@ -24,7 +25,6 @@ from gossip_price_operator.resources.pods import (
     merge,
 )
 from gossip_price_operator.resources.postgres import URL_KEYS, get_image
-from gossip_price_operator.values import Inputs, Manifest
 
 #: A run that hangs would otherwise block all later ones.
 _DEADLINE_S: Final = 12 * 3600

@@ -10,7 +10,8 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.network.transports import make_transport_variables
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import P2P_PORT, Inputs, Manifest
 from gossip_price_operator.resources.keys import IDENTITY_KEY
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
 from gossip_price_operator.resources.node import (
@@ -28,7 +29,6 @@ from gossip_price_operator.resources.pods import (
     make_pod_template,
     make_ports,
 )
-from gossip_price_operator.values import P2P_PORT, Inputs, Manifest
 
 DEFAULT_RESOURCES: Final = {
     "requests": {"cpu": "50m", "memory": "128Mi"},

@@ -18,9 +18,9 @@ from gossip_price.parsing.database_url import (
     find_identity_option,
     set_options,
 )
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import OWNER_KEY, READER_KEY, Database, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import OWNER_KEY, READER_KEY, Database, Inputs, Manifest
 
 DATABASE_PATH: Final = "/etc/gossip-price/database"
 DATABASE_VOLUME: Final = "database"

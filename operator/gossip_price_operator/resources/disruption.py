@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.rotation import count_retired, list_member_nodes
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.rotation import count_retired, list_member_nodes
-from gossip_price_operator.values import Inputs, Manifest
 
 
 def make_nodes_budget(inputs: Inputs, file: NetworkFile, now: int) -> Manifest:

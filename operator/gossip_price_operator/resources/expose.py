@@ -12,9 +12,9 @@ from typing import Any, Final
 
 from gossip_price.network.multiaddrs import make_address, parse_multiaddr
 from gossip_price.spec.parts import ExposePart, ExposeType
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import P2P_PORT, Identity, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import P2P_PORT, Identity, Inputs, Manifest
 
 #: Limit per load balancer. Peers keep four addresses per node, and one is the pod's own.
 _ADDRESSES_MAX: Final = 3

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from gossip_price_operator.database_roles import DATABASE
-from gossip_price_operator.values import Manifest
+from gossip_price_operator.model.database_roles import DATABASE
+from gossip_price_operator.model.values import Manifest
 
 PASSWORD_KEY: Final = "password"  # noqa: S105 - the name of a key in the Secret
 _USER: Final = "gossip_price"

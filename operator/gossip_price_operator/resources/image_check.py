@@ -10,7 +10,8 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.spec.pods import PodPart
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.metadata import compute_hash, make_metadata
 from gossip_price_operator.resources.migration import RESOURCES
 from gossip_price_operator.resources.pods import (
@@ -19,7 +20,6 @@ from gossip_price_operator.resources.pods import (
     make_pod_template,
     merge,
 )
-from gossip_price_operator.values import Inputs, Manifest
 
 #: The first version with `list_new_settings` and a pusher's fee limit for large moves.
 SETTINGS_VERSION: Final = "0.2.0"

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.spec.ingress import HttpRoutePart, IngressPart, RoutePart
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import HTTP_PORT, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest
 
 #: The published paths. They leave out the metrics and probes, which have no rate limit.
 PREFIXES: Final = ("/api", "/hermes", "/page", "/docs")

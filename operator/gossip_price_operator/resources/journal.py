@@ -12,8 +12,8 @@ from collections.abc import Set
 from dataclasses import replace
 from typing import Final
 
-from gossip_price_operator import names
-from gossip_price_operator.values import Identity, Manifest
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Identity, Manifest
 
 JOURNAL_PATH: Final = "/var/lib/gossip-price"
 _DEFAULT_FILE: Final = "journal.sqlite"

@@ -21,9 +21,9 @@ from gossip_price.network.keys import (
 )
 from gossip_price.spec.keys import KeySecret, list_secret_keys
 from gossip_price.spec.parts import DeletionPolicy, PriceNetwork
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Identity, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import Identity, Inputs, Manifest
 
 SIGNING_KEY: Final = "signing.key"
 IDENTITY_KEY: Final = "identity.key"

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from gossip_price.spec.parts import NetworkSpec
-from gossip_price_operator import names
-from gossip_price_operator.values import Inputs, Manifest
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 
 #: Argo CD can take an ownerless object with the instance label for a leftover of the application
 #: of that name. These annotations stop it and Flux from deleting the object, both when pruning and

@@ -12,7 +12,8 @@ from dataclasses import replace
 from typing import Final
 
 from gossip_price.spec.history import make_history_variables
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.metadata import compute_hash, inherit, make_metadata
 from gossip_price_operator.resources.node import make_tmp_volume
@@ -23,7 +24,6 @@ from gossip_price_operator.resources.pods import (
     make_pod_template,
     merge,
 )
-from gossip_price_operator.values import Inputs, Manifest
 
 #: The largest backoffLimit that Kubernetes accepts. The Job retries until the database is
 #: available, and meanwhile its pod shows the error.

@@ -10,7 +10,8 @@ from typing import Final
 
 from gossip_price.parsing.quantities import parse_quantity
 from gossip_price.spec.postgres_parameters import read_wal_bytes
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.absence_alerts import expect_nodes, expect_pushers
 from gossip_price_operator.resources.alerts import (
     DATABASE_SIZE,
@@ -22,7 +23,6 @@ from gossip_price_operator.resources.alerts import (
 )
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.resources.pusher_alerts import PUSHER_ALERTS
-from gossip_price_operator.values import Inputs, Manifest
 
 _SCRAPE_INTERVAL: Final = "30s"
 

@@ -14,9 +14,9 @@ from typing import Any, Final
 from gossip_price.legacy.documents import parse_network_file
 from gossip_price.network.document import NetworkFile
 from gossip_price.spec.parts import DeletionPolicy
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import Inputs, Manifest
 
 FILE_KEY: Final = "network.json"
 #: The components whose pods mount the network file.

@@ -18,10 +18,9 @@ from gossip_price.network.multiaddrs import parse_multiaddr
 from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.spec.pushers import PusherPart
 from gossip_price.spec.serving import ReadReplicasPart
-from gossip_price_operator import names
-from gossip_price_operator.endpoints import Endpoint, locate, locate_url
-from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import (
+from gossip_price_operator.model import names
+from gossip_price_operator.model.endpoints import Endpoint, locate, locate_url
+from gossip_price_operator.model.values import (
     HTTP_PORT,
     P2P_PORT,
     POSTGRES_PORT,
@@ -30,6 +29,7 @@ from gossip_price_operator.values import (
     Manifest,
     PusherAccess,
 )
+from gossip_price_operator.resources.metadata import make_metadata
 
 _P2P_COMPONENTS = (names.NODE, names.BOOTSTRAP)
 _DATABASE_COMPONENTS = (names.NODE, names.MIGRATION, names.BACKUP)

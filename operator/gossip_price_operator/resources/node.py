@@ -20,7 +20,8 @@ from gossip_price.spec.keys import KeySecret
 from gossip_price.spec.parse import make_price_variables
 from gossip_price.spec.parts import PricePart
 from gossip_price.spec.serving import make_api_variables
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import HTTP_PORT, P2P_PORT, Inputs, Manifest
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.journal import (
     JOURNAL_PATH,
@@ -46,7 +47,6 @@ from gossip_price_operator.resources.pods import (
     make_ports,
     merge,
 )
-from gossip_price_operator.values import HTTP_PORT, P2P_PORT, Inputs, Manifest
 
 KEYS_PATH: Final = "/etc/gossip-price/keys"
 NETWORK_PATH: Final = "/etc/gossip-price/network"

@@ -18,9 +18,9 @@ from typing import Any, Final
 
 from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.spec.pods import PodPart, SpreadPart
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import HTTP_PORT, Inputs, Manifest
 from gossip_price_operator.resources.metadata import inherit
-from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest
 
 #: An arbitrary non-root UID that does not need to exist on the host or in the image.
 USER: Final = 65532

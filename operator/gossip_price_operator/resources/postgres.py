@@ -17,9 +17,17 @@ from urllib.parse import quote
 from gossip_price.parsing.quantities import GIB, MIB, parse_quantity
 from gossip_price.spec.parts import DeletionPolicy
 from gossip_price.spec.postgres import Managed
-from gossip_price_operator import names
-from gossip_price_operator.database_roles import DATABASE, GETENV, get_role, make_roles_script
-from gossip_price_operator.postgres_versions import find_major, read_major
+from gossip_price_operator.model import names
+from gossip_price_operator.model.database_roles import DATABASE, GETENV, get_role, make_roles_script
+from gossip_price_operator.model.postgres_versions import find_major, read_major
+from gossip_price_operator.model.values import (
+    OWNER_KEY,
+    POSTGRES_PORT,
+    READER_KEY,
+    Database,
+    Inputs,
+    Manifest,
+)
 from gossip_price_operator.resources import format1_postgres as format1
 from gossip_price_operator.resources.metadata import (
     add_template_hash,
@@ -34,14 +42,6 @@ from gossip_price_operator.resources.pods import (
     make_pod_security,
     make_pod_template,
     merge,
-)
-from gossip_price_operator.values import (
-    OWNER_KEY,
-    POSTGRES_PORT,
-    READER_KEY,
-    Database,
-    Inputs,
-    Manifest,
 )
 
 #: The Secret key of each role's URL. Nodes use `url`, which every database Secret has.

@@ -12,7 +12,8 @@ from typing import Final
 
 from gossip_price.spec.keys import list_secret_keys
 from gossip_price.spec.pushers import PusherPart, strip_gwei
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import HTTP_PORT, Inputs, Manifest, PusherAccess
 from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
 from gossip_price_operator.resources.monitoring import make_own_monitor
 from gossip_price_operator.resources.network_policy import make_pusher_policy
@@ -26,7 +27,6 @@ from gossip_price_operator.resources.pods import (
     merge,
 )
 from gossip_price_operator.resources.service import make_http_service, make_service_account
-from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest, PusherAccess
 
 SECRETS_PATH: Final = "/etc/gossip-price/pusher"
 DEFAULT_RESOURCES: Final = {

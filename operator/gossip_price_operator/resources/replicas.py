@@ -18,7 +18,8 @@ from gossip_price.spec.serving import (
     ReadReplicasPart,
     make_api_variables,
 )
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import P2P_PORT, Database, Inputs, Manifest
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
 from gossip_price_operator.resources.disruption import make_single_budget
 from gossip_price_operator.resources.journal import JOURNAL_PATH
@@ -43,7 +44,6 @@ from gossip_price_operator.resources.pods import (
     merge,
 )
 from gossip_price_operator.resources.service import make_replicas_service, make_service_account
-from gossip_price_operator.values import P2P_PORT, Database, Inputs, Manifest
 
 #: The limit is higher than a node's, to leave room for streams and cached responses.
 DEFAULT_RESOURCES: Final = {

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import HTTP_PORT, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
-from gossip_price_operator.values import HTTP_PORT, Inputs, Manifest
 
 
 def make_nodes_service(inputs: Inputs) -> Manifest:

@@ -6,7 +6,7 @@ import json
 import yaml
 
 from compat.format1.recorded import RECORDED
-from gossip_price_operator import kube as k
+from gossip_price_operator.cluster import kube as k
 from support.kube.fake_api_server import FakeCluster
 
 TEXT = gzip.decompress((RECORDED / "cluster.yaml.gz").read_bytes()).decode()

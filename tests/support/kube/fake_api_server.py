@@ -12,15 +12,15 @@ from contextlib import asynccontextmanager
 from copy import deepcopy
 from typing import Any, cast
 
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.applying import Memory
-from gossip_price_operator.health import HealthReader
-from gossip_price_operator.kube import ConflictError, Kind, Kube, KubeError, get_kind
-from gossip_price_operator.reconcile import Reconciler
-from gossip_price_operator.values import Manifest, NodeHealth, Outcome, PusherHealth
-from gossip_price_operator.work_queue import Slot
-from gossip_price_operator.workloads import get_labels, get_number
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import Memory
+from gossip_price_operator.cluster.health import HealthReader
+from gossip_price_operator.cluster.kube import ConflictError, Kind, Kube, KubeError, get_kind
+from gossip_price_operator.cluster.workloads import get_labels, get_number
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest, NodeHealth, Outcome, PusherHealth
+from gossip_price_operator.reconcile.reconciler import Reconciler
+from gossip_price_operator.reconcile.work_queue import Slot
 from support.kube.operator_cases import DEFAULTS, START, make_health, make_raw
 
 CREATED_AT = "2027-01-15T08:00:00Z"  # START

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest, NodeHealth
 from gossip_price_operator.resources.network_file import read_network_file
-from gossip_price_operator.values import Manifest, NodeHealth
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_health, make_identity, make_secret
 from support.kube.pusher_cases import KEY, WALLET, make_pusher

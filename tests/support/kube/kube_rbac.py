@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import httpx
 
-from gossip_price_operator.rbac import PARTS, make_rules
+from gossip_price_operator.manifests.rbac import PARTS, make_rules
 
 _RBAC: Final = "/apis/rbac.authorization.k8s.io/v1"
 _GROUP: Final = "rbac.authorization.k8s.io"

@@ -10,12 +10,8 @@ from gossip_price.crypto import get_address
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.spec.parse import make_network_file, parse_network
-from gossip_price_operator import names
-from gossip_price_operator.plan import Desired, make_plan
-from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
-from gossip_price_operator.resources.metadata import get_template_hash
-from gossip_price_operator.resources.node import make_node
-from gossip_price_operator.values import (
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import (
     OWNER_KEY,
     Capabilities,
     Database,
@@ -30,6 +26,10 @@ from gossip_price_operator.values import (
     Replicas,
     Workload,
 )
+from gossip_price_operator.plan.planner import Desired, make_plan
+from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
+from gossip_price_operator.resources.metadata import get_template_hash
+from gossip_price_operator.resources.node import make_node
 
 NETWORK_ID = bytes(range(32))
 START = 1_800_000_000

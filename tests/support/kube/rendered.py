@@ -10,16 +10,8 @@ from typing import Any, Final
 import yaml
 
 from gossip_price.spec.parse import load_yaml
-from gossip_price_operator.database_roles import ROLES
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.resources import render
-from gossip_price_operator.resources.keys import make_bootstrap_identity, make_node_identity
-from gossip_price_operator.resources.migration import make_migration
-from gossip_price_operator.resources.node import make_node
-from gossip_price_operator.resources.postgres import make_postgres_secret
-from gossip_price_operator.resources.pusher import render_pusher, render_shared
-from gossip_price_operator.resources.replicas import render_replicas
-from gossip_price_operator.values import (
+from gossip_price_operator.model.database_roles import ROLES
+from gossip_price_operator.model.values import (
     READER_KEY,
     Capabilities,
     Database,
@@ -29,6 +21,14 @@ from gossip_price_operator.values import (
     Observed,
     PusherAccess,
 )
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.resources import render
+from gossip_price_operator.resources.keys import make_bootstrap_identity, make_node_identity
+from gossip_price_operator.resources.migration import make_migration
+from gossip_price_operator.resources.node import make_node
+from gossip_price_operator.resources.postgres import make_postgres_secret
+from gossip_price_operator.resources.pusher import render_pusher, render_shared
+from gossip_price_operator.resources.replicas import render_replicas
 from support.kube.operator_cases import (
     DEFAULTS,
     NETWORK_ID,

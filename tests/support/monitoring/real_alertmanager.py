@@ -10,7 +10,7 @@ from pathlib import Path
 
 import httpx
 
-from gossip_price_operator.rule_files import format_files
+from gossip_price_operator.manifests.rule_files import format_files
 from support.localnet.live_network import find_free_ports
 from support.monitoring.real_prometheus import ROOT, Labels, find_program
 

@@ -62,7 +62,7 @@ runpy.run_module(package, run_name="__main__")
     ("package", "module", "word"),
     [
         *(("gossip_price", f"gossip_price.cli.{name}", name) for name in COMMANDS),
-        ("gossip_price_operator", "gossip_price_operator.app", ""),
+        ("gossip_price_operator", "gossip_price_operator.process.app", ""),
     ],
 )
 def test_sigterm_during_startup_exits_with_143(package: str, module: str, word: str) -> None:

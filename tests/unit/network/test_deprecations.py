@@ -8,7 +8,7 @@ from gossip_price.adapters.network_file import read_network
 from gossip_price.cli import run
 from gossip_price.localnet.overrides import Overrides
 from gossip_price.spec.parse import make_resource, parse_network
-from gossip_price_operator.events import make_events
+from gossip_price_operator.status.events import make_events
 from support.protocol.spec_cases import make_raw
 
 MANIFESTS = Path(__file__).parents[2] / "manifests" / "c496f34"

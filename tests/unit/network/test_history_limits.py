@@ -9,7 +9,7 @@ import pytest
 from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.parsing.history_limits import format_age, parse_compact_after, parse_retention
 from gossip_price.spec.parse import SpecError, make_resource, parse_network
-from gossip_price_operator.crd import make_spec_schema
+from gossip_price_operator.manifests.crd import make_spec_schema
 from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.resources.node import make_node
 from support.kube.operator_cases import make_inputs

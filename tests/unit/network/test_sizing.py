@@ -23,11 +23,11 @@ from gossip_price.spec.sizing import (
     find_days_until_full,
 )
 from gossip_price.spec.space_warnings import find_disk_warning, find_volume_warnings
-from gossip_price_operator.conditions import Truth
-from gossip_price_operator.events import make_events
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.status import View, compute_status
-from gossip_price_operator.storage_status import check_storage
+from gossip_price_operator.model.conditions import Truth
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.status.events import make_events
+from gossip_price_operator.status.storage import check_storage
+from gossip_price_operator.status.summary import View, compute_status
 from sizing_page import fill_sizing_page
 from support.kube.operator_cases import START, make_desired, make_inputs, observe_running
 

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator.applying import (
+from gossip_price_operator.cluster.applying import (
     CONTESTED,
     Contest,
     format_contest,
     record_apply,
 )
-from gossip_price_operator.drift import (
+from gossip_price_operator.cluster.drift import (
     add_applied_hash,
     compute_shape,
     explain,

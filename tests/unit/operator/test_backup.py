@@ -8,12 +8,12 @@ import pytest
 
 from gossip_price.parsing.schedule import compute_longest_gap
 from gossip_price.spec.parse import SpecError
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.applying import Memory
-from gossip_price_operator.conditions import format_time
-from gossip_price_operator.kube import RefusedError
-from gossip_price_operator.work_queue import Slot
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import Memory
+from gossip_price_operator.cluster.kube import RefusedError
+from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import format_time
+from gossip_price_operator.reconcile.work_queue import Slot
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import START, make_inputs
 

@@ -7,11 +7,11 @@ import pytest
 
 from gossip_price.network.planner import make_next
 from gossip_price.spec.parse import make_network_file
-from gossip_price_operator import kube as k
-from gossip_price_operator.plan import make_plan
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.resources.keys import read_identity
 from gossip_price_operator.resources.network_file import FILE_KEY
-from gossip_price_operator.status import View, compute_status
+from gossip_price_operator.status.summary import View, compute_status
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import (
     NETWORK_ID,

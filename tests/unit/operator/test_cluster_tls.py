@@ -13,8 +13,8 @@ import yaml
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from gossip_price_operator import kube
-from gossip_price_operator.login import log_in
+from gossip_price_operator.cluster import kube
+from gossip_price_operator.process.login import log_in
 from support.sources.certificates import make_private_ca_certificates
 
 HELM_TEST = Path(__file__).parents[3] / "charts/gossip-price/files/check.py"

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from gossip_price.spec.parse import parse_network, parse_yaml
-from gossip_price_operator.crd import format_crd, make_crd, make_spec_schema
+from gossip_price_operator.manifests.crd import format_crd, make_crd, make_spec_schema
 
 ROOT = Path(__file__).parents[3]
 FILE = ROOT / "crds" / "pricenetworks.gossip-price.io.yaml"

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator.conditions import format_time
-from gossip_price_operator.events import make_events
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.status import View, compute_status
-from gossip_price_operator.values import Blocker, JobState, Observed, Workload
+from gossip_price_operator.model.conditions import format_time
+from gossip_price_operator.model.values import Blocker, JobState, Observed, Workload
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.status.events import make_events
+from gossip_price_operator.status.summary import View, compute_status
 from support.kube.operator_cases import (
     START,
     make_desired,

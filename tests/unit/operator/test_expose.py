@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from gossip_price.network.document import NetworkFile
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
 from gossip_price_operator.resources.expose import find_multiaddresses
 from gossip_price_operator.resources.network_file import read_network_file
 from support.kube.fake_api_server import FakeCluster

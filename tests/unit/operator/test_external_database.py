@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from gossip_price.parsing.database_url import DatabaseUrl, set_options
-from gossip_price_operator import kube as k
-from gossip_price_operator.kube import RefusedError
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.kube import RefusedError
 from support.kube.fake_api_server import FakeCluster
 from support.sources.certificates import make_certificate
 

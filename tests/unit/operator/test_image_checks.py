@@ -10,11 +10,11 @@ import pytest
 
 from gossip_price import __version__
 from gossip_price.cli import run
-from gossip_price_operator import kube as k
-from gossip_price_operator.applying import Memory
-from gossip_price_operator.plan import make_plan
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import Memory
+from gossip_price_operator.model.values import Wait
+from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.resources.image_check import make_image_check
-from gossip_price_operator.values import Wait
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import START, make_desired, make_inputs, observe_running
 from support.kube.pusher_cases import make_pusher, make_pusher_secret

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from gossip_price.spec.parse import SpecError
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
 from gossip_price_operator.resources.backup import make_first_dump
 from gossip_price_operator.resources.image_check import make_image_check
 from gossip_price_operator.resources.node import make_node

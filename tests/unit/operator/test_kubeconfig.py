@@ -2,7 +2,7 @@
 
 import pytest
 
-from gossip_price_operator.kube import Kube, NoClusterError
+from gossip_price_operator.cluster.kube import Kube, NoClusterError
 
 VALID = """
 current-context: test

@@ -10,7 +10,7 @@ import kopf
 import pytest
 import yaml
 
-from gossip_price_operator.login import log_in
+from gossip_price_operator.process.login import log_in
 
 
 def test_returns_none_without_credentials(monkeypatch: pytest.MonkeyPatch) -> None:

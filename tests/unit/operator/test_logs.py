@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from gossip_price_operator.logs import configure_logs
+from gossip_price_operator.process.logs import configure_logs
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def stream() -> Iterator[io.StringIO]:
     kopf.setLevel(logging.NOTSET)
 
 
-LOG = logging.getLogger("gossip_price_operator.work_queue")
+LOG = logging.getLogger("gossip_price_operator.reconcile.work_queue")
 ETH = {"network": "prices/eth"}
 
 
@@ -34,7 +34,7 @@ def test_text_format_escapes_newlines_and_names_the_network(stream: io.StringIO)
     assert ts.endswith("Z")
     assert rest == (
         "WARNING again in 1.0 s: 403 forbidden\\nINFO all is well network=prices/eth"
-        " logger=gossip_price_operator.work_queue\n"
+        " logger=gossip_price_operator.reconcile.work_queue\n"
     )
 
 

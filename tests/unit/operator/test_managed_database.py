@@ -9,13 +9,17 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.database_roles import ROLES, make_roles_script
-from gossip_price_operator.postgres_log import find_crash_cause
-from gossip_price_operator.postgres_versions import find_major, find_version_problem, read_major
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.workloads import find_pod_problem
+from gossip_price_operator.model import names
+from gossip_price_operator.model.database_roles import ROLES, make_roles_script
+from gossip_price_operator.model.postgres_log import find_crash_cause
+from gossip_price_operator.model.postgres_versions import (
+    find_major,
+    find_version_problem,
+    read_major,
+)
 from gossip_price_operator.resources.postgres import make_managed_database, make_postgres
-from gossip_price_operator.workloads import find_pod_problem
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import DEFAULTS, make_inputs
 

@@ -9,13 +9,13 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 from prometheus_client import CollectorRegistry
 
-from gossip_price_operator.applying import Memory
-from gossip_price_operator.kube import KubeError
-from gossip_price_operator.metrics import FAMILIES, OperatorMetrics, make_registry
-from gossip_price_operator.probes import make_probes
-from gossip_price_operator.values import Outcome
-from gossip_price_operator.watch_health import WatchHealth
-from gossip_price_operator.work_queue import ResyncIntervals, Slot, Workers
+from gossip_price_operator.cluster.applying import Memory
+from gossip_price_operator.cluster.kube import KubeError
+from gossip_price_operator.model.values import Outcome
+from gossip_price_operator.process.metrics import FAMILIES, OperatorMetrics, make_registry
+from gossip_price_operator.process.probes import make_probes
+from gossip_price_operator.process.watch_health import WatchHealth
+from gossip_price_operator.reconcile.work_queue import ResyncIntervals, Slot, Workers
 
 ETH = {"network": "prices/eth"}
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from gossip_price.spec.parse import make_network_file
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.kube import Kind, UnreachableError
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.kube import Kind, UnreachableError
+from gossip_price_operator.model import names
 from gossip_price_operator.resources.network_file import FILE_KEY
 from support.kube.fake_api_server import FakeCluster
 from support.kube.key_cases import make_key_secret

@@ -15,13 +15,19 @@ from gossip_price.adapters.signer.opening import open_key
 from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from gossip_price.spec.parse import SpecError
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX, Condition, Truth
-from gossip_price_operator.policy_hints import add_policy_hints, add_pusher_hints
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.workloads import find_pod_problem
+from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Condition, Truth
+from gossip_price_operator.model.values import (
+    Blocker,
+    Database,
+    Manifest,
+    PusherAccess,
+    PusherHealth,
+)
 from gossip_price_operator.resources.network_policy import make_network_policies, make_pusher_policy
-from gossip_price_operator.values import Blocker, Database, Manifest, PusherAccess, PusherHealth
-from gossip_price_operator.workloads import find_pod_problem
+from gossip_price_operator.status.policy_hints import add_policy_hints, add_pusher_hints
 from support.kube.access_cases import BAD_READERS, READERS
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import START, make_file, make_health, make_inputs

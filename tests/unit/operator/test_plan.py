@@ -4,13 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-import gossip_price_operator.plan
+import gossip_price_operator.plan.planner
 from gossip_price.network.document import NetworkFile, Peers
 from gossip_price.spec.parse import make_network_file
-from gossip_price_operator import names
-from gossip_price_operator.plan import LEAD_S, Desired, make_plan, replace_peers
-from gossip_price_operator.resources.disruption import make_nodes_budget
-from gossip_price_operator.values import (
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import (
     Blocker,
     JobState,
     NodeHealth,
@@ -18,6 +16,8 @@ from gossip_price_operator.values import (
     Plan,
     Workload,
 )
+from gossip_price_operator.plan.planner import LEAD_S, Desired, make_plan, replace_peers
+from gossip_price_operator.resources.disruption import make_nodes_budget
 from support.kube.operator_cases import (
     START,
     make_desired,
@@ -407,7 +407,9 @@ def test_epoch_that_exceeds_configmap_limit_is_not_created(monkeypatch: pytest.M
     desired = want({"pairs": ["BTC-USD"]})
     observed = observe_running(want())
     assert observed.file is not None
-    monkeypatch.setattr(gossip_price_operator.plan, "FILE_BYTES_MAX", len(observed.file.encode()))
+    monkeypatch.setattr(
+        gossip_price_operator.plan.planner, "FILE_BYTES_MAX", len(observed.file.encode())
+    )
     plan = make_plan(desired, observed, NOW)
     assert plan.file is not None
     assert len(plan.file.epochs) == 1

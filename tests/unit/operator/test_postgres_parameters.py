@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 
 from gossip_price.spec.parse import SpecError, parse_yaml
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Database
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.monitoring import make_scope
 from gossip_price_operator.resources.postgres import make_postgres
-from gossip_price_operator.storage_status import check_storage
-from gossip_price_operator.values import Database
+from gossip_price_operator.status.storage import check_storage
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_inputs
 

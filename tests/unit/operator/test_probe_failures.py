@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.conditions import format_time
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import format_time
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_health
 

@@ -9,8 +9,8 @@ import msgspec
 import pytest
 
 from gossip_price.network.planner import make_next
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.values import Observed, Plan, Workload
+from gossip_price_operator.model.values import Observed, Plan, Workload
+from gossip_price_operator.plan.planner import make_plan
 from support.kube.operator_cases import (
     DEFAULTS,
     START,

@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.kube import RefusedError
-from gossip_price_operator.pusher_health import DETAIL_LENGTH_MAX, parse_pusher_health
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.kube import RefusedError
+from gossip_price_operator.cluster.pusher_health import DETAIL_LENGTH_MAX, parse_pusher_health
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Blocker, Manifest, PusherHealth
 from gossip_price_operator.resources.monitoring import make_rules
-from gossip_price_operator.values import Blocker, Manifest, PusherHealth
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_inputs
 from support.kube.pusher_cases import CONTRACT, KEY, URL, WALLET, make_pusher, make_pusher_secret

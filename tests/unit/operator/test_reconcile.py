@@ -16,16 +16,23 @@ from typing import Any
 import pytest
 
 from gossip_price.spec.parse import make_network_file
-from gossip_price_operator import applying, identities, names
-from gossip_price_operator import kube as k
-from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX
-from gossip_price_operator.gather import Gathered
-from gossip_price_operator.kube import ConflictError, KubeError, RefusedError, UnreachableError
+from gossip_price_operator.cluster import applying
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.gather import Gathered
+from gossip_price_operator.cluster.kube import (
+    ConflictError,
+    KubeError,
+    RefusedError,
+    UnreachableError,
+)
+from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX
+from gossip_price_operator.model.values import NodeHealth
+from gossip_price_operator.reconcile import identities
 from gossip_price_operator.resources import metadata, node
 from gossip_price_operator.resources.keys import read_identity
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.network_file import FILE_KEY, read_network_file
-from gossip_price_operator.values import NodeHealth
 from support.kube.fake_api_server import CREATED_AT, FakeCluster
 from support.kube.operator_cases import NETWORK_ID, START, make_health, make_identity, make_inputs
 

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator import kube as k
-from gossip_price_operator.kube import RefusedError
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.status import View, compute_status
-from gossip_price_operator.values import LastPrice, NodeHealth, Observed, Workload
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.kube import RefusedError
+from gossip_price_operator.model.values import LastPrice, NodeHealth, Observed, Workload
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.status.summary import View, compute_status
 from support.kube.fake_api_server import FakeCluster
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import (

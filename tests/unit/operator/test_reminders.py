@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from gossip_price_operator import names
+from gossip_price_operator.model import names
 from gossip_price_operator.resources.network_file import make_reminders
 from support.kube.operator_cases import START
 

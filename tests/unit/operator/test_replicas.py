@@ -13,13 +13,13 @@ from gossip_price.config.settings import Settings, load_source_settings
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, parse_secret
 from gossip_price.spec.parse import SpecError, list_new_settings
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
-from gossip_price_operator.kube import RefusedError
-from gossip_price_operator.replica_status import ObservedReplicas, check_replicas
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.kube import RefusedError
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest, Workload
 from gossip_price_operator.resources.network_file import read_network_file
 from gossip_price_operator.resources.replicas import PRIVATE_RANGES
-from gossip_price_operator.values import Manifest, Workload
+from gossip_price_operator.status.replica import ObservedReplicas, check_replicas
 from support.kube.access_cases import INGRESS
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import START, make_health, make_inputs

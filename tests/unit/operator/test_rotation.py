@@ -14,11 +14,11 @@ from gossip_price.network.document import compute_faulty_default, compute_minimu
 from gossip_price.network.overlap import Quorum
 from gossip_price.network.planner import plan_path
 from gossip_price.spec.parse import make_network_file
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.journal import JOURNAL_PATH
 from gossip_price_operator.resources.network_file import FILE_KEY
-from gossip_price_operator.values import Manifest
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import NETWORK_ID, START, make_health, make_identity, make_inputs
 

@@ -10,11 +10,11 @@ import pytest
 
 import gossip_price.api
 from gossip_price.spec.parse import SpecError
-from gossip_price_operator import kube as k
-from gossip_price_operator.applying import Memory
-from gossip_price_operator.kube import Kind, RefusedError
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import Memory
+from gossip_price_operator.cluster.kube import Kind, RefusedError
+from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.ingress import FILES, PREFIXES
-from gossip_price_operator.values import Manifest
 from support.kube.access_cases import BAD_HOSTS, HTTP_ROUTE, INGRESS
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_inputs

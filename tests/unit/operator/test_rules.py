@@ -7,12 +7,12 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator import names
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Capabilities, Manifest
 from gossip_price_operator.resources.bootstrap import make_bootstrap
 from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.resources.network_policy import make_network_policies
 from gossip_price_operator.resources.node import make_node
-from gossip_price_operator.values import Capabilities, Manifest
 from support.kube.operator_cases import NETWORK_ID, make_file, make_inputs
 from support.kube.rendered import CASES, list_pods, render_all
 

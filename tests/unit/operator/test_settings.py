@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price_operator.settings import DESCRIPTIONS, SettingsError, load_settings
+from gossip_price_operator.process.settings import DESCRIPTIONS, SettingsError, load_settings
 
 
 def test_only_the_node_image_is_required() -> None:

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from gossip_price.spec.parse import SpecError, parse_network
-from gossip_price_operator import kube as k
-from gossip_price_operator import names
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.node import make_node
-from gossip_price_operator.values import Manifest
 from support.kube.fake_api_server import FakeCluster
 from support.kube.key_cases import (
     ACCEPTED,

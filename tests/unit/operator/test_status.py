@@ -8,10 +8,10 @@ import msgspec
 import pytest
 
 from gossip_price.network.status_response import Disagreement
-from gossip_price_operator.conditions import MESSAGE_LENGTH_MAX
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.status import View, compute_status
-from gossip_price_operator.values import Blocker, JobState, Observed, Plan, Wait, Workload
+from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX
+from gossip_price_operator.model.values import Blocker, JobState, Observed, Plan, Wait, Workload
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.status.summary import View, compute_status
 from support.api.disagreement import DISAGREEMENT, ETH, OBSERVATIONS
 from support.kube.operator_cases import (
     START,

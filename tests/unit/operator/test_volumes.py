@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator import kube as k
+from gossip_price_operator.cluster import kube as k
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_health
 

@@ -11,11 +11,11 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from gossip_price_operator import watch_health, watch_session
-from gossip_price_operator.kube import REQUEST_TIMEOUT_S, read_retry_after
-from gossip_price_operator.metrics import OperatorMetrics, make_registry
-from gossip_price_operator.watch_health import DEAD_AFTER_S, WATCHED_KINDS, WatchHealth
-from gossip_price_operator.watch_session import WatchSession
+from gossip_price_operator.cluster.kube import REQUEST_TIMEOUT_S, read_retry_after
+from gossip_price_operator.process import watch_health, watch_session
+from gossip_price_operator.process.metrics import OperatorMetrics, make_registry
+from gossip_price_operator.process.watch_health import DEAD_AFTER_S, WATCHED_KINDS, WatchHealth
+from gossip_price_operator.process.watch_session import WatchSession
 
 LIST = "/api/v1/namespaces/a/secrets"
 STREAM = f"{LIST}?watch=true"

@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from gossip_price_operator.applying import Memory
-from gossip_price_operator.kube import KubeError
-from gossip_price_operator.values import Outcome
-from gossip_price_operator.work_queue import (
+from gossip_price_operator.cluster.applying import Memory
+from gossip_price_operator.cluster.kube import KubeError
+from gossip_price_operator.model.values import Outcome
+from gossip_price_operator.reconcile.work_queue import (
     RECONCILE_TIMEOUT_S,
     SLOTS,
     ResyncIntervals,

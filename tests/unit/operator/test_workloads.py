@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price_operator.workloads import (
+from gossip_price_operator.cluster.workloads import (
     find_migration_problem,
     find_workload_problem,
     read_workload,

@@ -10,9 +10,9 @@ import pytest
 import yaml
 from lupa.lua51 import LuaRuntime
 
-from gossip_price_operator.plan import make_plan
-from gossip_price_operator.status import View, compute_status
-from gossip_price_operator.values import Blocker, Observed, Workload
+from gossip_price_operator.model.values import Blocker, Observed, Workload
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.status.summary import View, compute_status
 from support.kube.operator_cases import (
     START,
     make_desired,

@@ -17,10 +17,10 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip_price_operator import gather, kube
-from gossip_price_operator.crd import format_crd
-from gossip_price_operator.rbac import NETWORKS, OWN, PARTS, format_rules, make_rules
-from gossip_price_operator.settings import DESCRIPTIONS
+from gossip_price_operator.cluster import gather, kube
+from gossip_price_operator.manifests.crd import format_crd
+from gossip_price_operator.manifests.rbac import NETWORKS, OWN, PARTS, format_rules, make_rules
+from gossip_price_operator.process.settings import DESCRIPTIONS
 
 ROOT = Path(__file__).parents[3]
 CHART = ROOT / "charts" / "gossip-price"

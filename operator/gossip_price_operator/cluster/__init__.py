@@ -1,0 +1,1 @@
+"""Requests to the Kubernetes API, to nodes and to pushers."""

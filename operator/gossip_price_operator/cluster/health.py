@@ -1,0 +1,185 @@
+"""Polls the nodes' `/api/v1/status` and the pushers' `/status`, with limits on time and size.
+
+A response is rejected if a required field is missing or invalid. Unknown fields are ignored,
+because they may come from a newer release. A node without a valid response is omitted from the
+result, and its health counts as unknown.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from typing import Final
+
+import aiohttp
+import msgspec
+from msgspec import Meta
+
+from gossip_price.network.document import MEMBER_PAIRS_MAX
+from gossip_price.network.status_response import (
+    PEER_IDS_MAX,
+    PROBLEM_CHARS_MAX,
+    make_status_decoder,
+)
+from gossip_price_operator.cluster.pusher_health import parse_pusher_health
+from gossip_price_operator.model.values import HTTP_PORT, LastPrice, NodeHealth, PusherHealth
+
+#: A healthy node responds from memory within milliseconds.
+REQUEST_TIMEOUT_S: Final = 3.0
+#: The status of a four-member network with the maximum of 12,500 pairs is 2 MB.
+RESPONSE_BYTES_MAX: Final = 4 * 1024 * 1024
+PUSHER_BYTES_MAX: Final = 1024 * 1024
+#: Maximum concurrent requests, across all networks.
+CONCURRENT_REQUESTS_MAX: Final = 64
+
+#: Allows several problems for each of 256 members.
+_DEGRADED_MAX: Final = 2048
+#: Member problems as an older release words them. The Degraded condition counts nodes that report
+#: identical text, so both wordings must count together during a rolling upgrade.
+_REWORDED: Final = {
+    "was never heard": "has not been seen",
+    "is deaf": "is not receiving messages",
+    "has a clock that is off": "has a skewed clock",
+    "sees prices that are off and do not count": "observes deviating prices that are excluded",
+}
+#: Nodes report an outdated schema or missing privileges only as text, with this remedy.
+_MIGRATION_REMEDY: Final = "gossip-price migrate"
+
+_PROBLEM: Final = Meta(max_length=PROBLEM_CHARS_MAX)
+_DECODER: Final = make_status_decoder(
+    (
+        "role",
+        "address",
+        "peerId",
+        "epoch",
+        "provenEpoch",
+        "peers",
+        "problems",
+        "prices.pair",
+        "prices.round",
+        "prices.price",
+        "prices.signers",
+        "prices.time",
+        "prices.id",
+        "settledRound",
+        "sources.priced",
+        "sources.problem",
+        "database",
+        "degraded.member",
+        "degraded.problem",
+        "protocol",
+        "disagreement",
+    ),
+    limits={
+        int: Meta(ge=0, le=2**53 - 1),
+        str: Meta(max_length=200),
+        "peers.ids": Meta(max_length=PEER_IDS_MAX),
+        "problems.*": _PROBLEM,
+        "prices": Meta(max_length=MEMBER_PAIRS_MAX),
+        "prices.price": Meta(pattern=r"^[0-9]{1,11}(\.[0-9]{1,18})?$"),
+        "sources.problem": _PROBLEM,
+        "database.problem": _PROBLEM,
+        "degraded": Meta(max_length=_DEGRADED_MAX),
+        "disagreement.pairs": Meta(min_length=1, max_length=MEMBER_PAIRS_MAX),
+    },
+)
+
+
+class HealthError(ValueError):
+    """A node's status response is malformed. The message names the invalid field."""
+
+
+def parse_health(raw: bytes) -> NodeHealth:
+    """Parse a `/api/v1/status` response body. Raises HealthError if it is invalid."""
+    try:
+        status = _DECODER.decode(raw)
+    except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
+        raise HealthError(str(error)) from error
+    return NodeHealth(
+        ready=not status.problems,
+        protocol=status.protocol,
+        disagreement=status.disagreement,
+        problems=status.problems,
+        peers=status.peers.connected,
+        peer_ids=frozenset(status.peers.ids),
+        known_epoch=status.epoch.number,
+        proven_epoch=None if status.proven_epoch is None else status.proven_epoch.number,
+        prices=tuple(
+            LastPrice(
+                pair=price.pair,
+                price=price.price,
+                round=price.round,
+                signers=price.signers,
+                time=price.time,
+            )
+            for price in status.prices
+        ),
+        settled_round=status.settled_round,
+        store_up=status.database.reachable,
+        store_problem=status.database.problem,
+        needs_migration=_MIGRATION_REMEDY in (status.database.problem or ""),
+        priced=status.sources.priced,
+        source_problem=status.sources.problem,
+        degraded=tuple(
+            (one.member, _REWORDED.get(one.problem, one.problem)) for one in status.degraded
+        ),
+    )
+
+
+class HealthReader:
+    """Fetches the status of many pods concurrently. The caller must close `session`."""
+
+    def __init__(self, session: aiohttp.ClientSession) -> None:
+        self._session = session
+        self._slots = asyncio.Semaphore(CONCURRENT_REQUESTS_MAX)
+
+    async def fetch(self, addresses: Mapping[int, str]) -> dict[int, NodeHealth]:
+        """Fetch the health of the nodes at the given IP addresses, keyed by node number.
+
+        Nodes without a valid response are omitted.
+        """
+        results = await asyncio.gather(
+            *(self._fetch_one(address) for address in addresses.values())
+        )
+        return {
+            number: health
+            for number, health in zip(addresses, results, strict=True)
+            if health is not None
+        }
+
+    async def fetch_pushers(self, addresses: Mapping[str, str]) -> dict[str, PusherHealth]:
+        """Fetch the health of pushers by name, omitting those without a valid response."""
+        bodies = await asyncio.gather(
+            *(self._get(address, "/status", PUSHER_BYTES_MAX) for address in addresses.values())
+        )
+        return {
+            name: health
+            for name, raw in zip(addresses, bodies, strict=True)
+            if raw is not None and (health := parse_pusher_health(raw)) is not None
+        }
+
+    async def _fetch_one(self, address: str) -> NodeHealth | None:
+        raw = await self._get(address, "/api/v1/status", RESPONSE_BYTES_MAX)
+        try:
+            return None if raw is None else parse_health(raw)
+        except HealthError:
+            return None
+
+    async def _get(self, address: str, path: str, limit: int) -> bytes | None:
+        host = f"[{address}]" if ":" in address else address
+        try:
+            async with (
+                self._slots,
+                asyncio.timeout(REQUEST_TIMEOUT_S),
+                self._session.get(
+                    f"http://{host}:{HTTP_PORT}{path}", allow_redirects=False
+                ) as response,
+            ):
+                if response.status != 200:
+                    return None
+                raw = await response.content.read(limit + 1)
+                while len(raw) <= limit and not response.content.at_eof():
+                    raw += await response.content.read(limit + 1 - len(raw))
+            return raw if len(raw) <= limit else None
+        except (aiohttp.ClientError, TimeoutError, OSError):
+            return None

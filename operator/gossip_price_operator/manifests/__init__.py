@@ -1,0 +1,1 @@
+"""Generates the CRD, the RBAC rules and the alert rule files."""

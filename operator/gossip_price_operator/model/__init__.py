@@ -1,0 +1,1 @@
+"""The values, names and rules that the operator's other packages share."""

@@ -1,0 +1,431 @@
+"""Immutable values passed between the reconciler, renderers, planner and status computation.
+
+They contain no private keys, only Secret names and public identities. Information that could not be
+fetched is absent or None rather than False, so that the status can report Unknown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from enum import Enum
+from types import MappingProxyType
+from typing import Any, Final
+
+from gossip_price.network.document import Member, NetworkFile
+from gossip_price.network.protocols import PROTOCOL_VERSION
+from gossip_price.network.status_response import Disagreement
+from gossip_price.spec.parts import NetworkSpec, PriceNetwork
+from gossip_price_operator.model import names
+
+Manifest = dict[str, Any]
+
+P2P_PORT: Final = 8000
+HTTP_PORT: Final = 8080
+POSTGRES_PORT: Final = 5432
+#: Optional key in a database Secret that holds the URL for migrations.
+OWNER_KEY: Final = "owner-url"
+#: Key in a database Secret that holds the read-only URL.
+READER_KEY: Final = "reader-url"
+#: The reason why read replicas do not start without a read-only URL.
+READER_MISSING: Final = "ReaderMissing"
+#: The key of the read replicas among the image checks. No pusher can have this name.
+REPLICAS_FIELD: Final = "spec.readReplicas"
+#: Default base URL of the alert runbooks. A release replaces it with its own.
+RUNBOOKS: Final = "https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks"
+
+
+@dataclass(frozen=True)
+class Identity:
+    """The public identity of the keys in a Secret.
+
+    `address` is the EIP-55 signing address, or None for a bootstrap, which never signs. During a
+    key rotation, `replaces` is the member whose keys the node's Deployment still has. `journal` is
+    the name of the key's journal file, if it is not the default. `retired` holds the addresses of
+    the members whose keys this node had before.
+    """
+
+    secret_name: str
+    peer_id: str
+    address: str | None = None
+    replaces: Member | None = field(default=None, compare=False)
+    journal: str | None = field(default=None, compare=False)
+    retired: tuple[str, ...] = field(default=(), compare=False)
+
+    @property
+    def running_address(self) -> str | None:
+        """The address with which the node signs until its Deployment is next updated."""
+        return self.address if self.replaces is None else self.replaces.address
+
+    @property
+    def member(self) -> Member:
+        """The roster entry of this identity. Raises ValueError for a bootstrap."""
+        if self.address is None:
+            raise ValueError(f"{self.secret_name} holds no signing key")
+        return Member(self.address, self.peer_id)
+
+
+@dataclass(frozen=True)
+class Capabilities:
+    """The optional CRDs that the cluster serves, and its pod IP family (`ip4` or `ip6`).
+
+    `chooses_users` is true if the cluster assigns pod UIDs per namespace, as OpenShift does.
+    """
+
+    pod_monitor: bool = False
+    prometheus_rule: bool = False
+    cloud_native_pg: bool = False
+    chooses_users: bool = False
+    ip_family: str = "ip4"
+
+
+@dataclass(frozen=True)
+class Defaults:
+    """Operator-wide defaults for fields that a PriceNetwork spec omits."""
+
+    node_image: str
+    postgres_image: str = "postgres:17"
+    image_pull_policy: str = "IfNotPresent"
+    image_pull_secrets: tuple[str, ...] = ()
+    #: Base URL of the runbooks. An alert links to `<runbooks>/<alert name>.md`.
+    runbooks: str = RUNBOOKS
+
+
+@dataclass(frozen=True)
+class Database:
+    """A reference to the Secret key with the database URL, plus non-secret details.
+
+    `fingerprint` changes with the URLs without revealing them. `ports` lists the database hosts'
+    ports. `owner_key` is the key of the schema owner's URL, if nodes use a less privileged role.
+    For a managed database, `major` is the Postgres version that initialised the volume (None before
+    its first start), and `roles_hash` changes with the passwords.
+    """
+
+    secret_name: str
+    key: str = "url"
+    ports: tuple[int, ...] = (POSTGRES_PORT,)
+    fingerprint: str = ""
+    owner_key: str | None = None
+    major: str | None = None
+    roles_hash: str = ""
+    #: The host and port of each server of an external database.
+    hosts: tuple[tuple[str, int], ...] = ()
+    #: The managed database was created in format 1 and has a single role.
+    is_format1: bool = False
+    #: The Secret also holds the CA certificates that its URLs refer to.
+    has_ca: bool = False
+    #: The image that a managed database keeps, because the default has another major version.
+    kept_image: str | None = None
+    #: The managed database's pod puts the end of its log into its termination message.
+    reports_log: bool = False
+    #: The managed database's pod has a volume at /dev/shm.
+    has_shared_memory: bool = False
+    #: The Secret's roles script has a command that the managed server's psql lacks.
+    needs_script_filter: bool = False
+    #: Advice that does not affect readiness.
+    warnings: tuple[str, ...] = ()
+    #: What read replicas mount, or why there is no read-only URL for them.
+    reader: Database | None = None
+    reader_problem: Blocker | None = None
+
+
+@dataclass(frozen=True)
+class PusherAccess:
+    """The non-secret details of a pusher's wallet key and JSON-RPC URL.
+
+    `wallet` is the key's address. `rpc_namespace` is set if the URL names a Service in the cluster.
+    `fingerprint` changes with the key or the URL without revealing them.
+    """
+
+    wallet: str
+    rpc_port: int
+    rpc_namespace: str | None
+    fingerprint: str
+
+
+@dataclass(frozen=True)
+class Replicas:
+    """The identities of all possible read replicas by ordinal, or the `blocker` if there are none.
+
+    The first `count` are wanted or still running. `is_serving` means that at least one is ready.
+    """
+
+    peer_ids: tuple[str, ...] = ()
+    count: int = 0
+    is_serving: bool = False
+    blocker: Blocker | None = None
+
+
+@dataclass(frozen=True)
+class Inputs:
+    """Everything needed to render a network's Kubernetes objects.
+
+    `nodes` and `bootstraps` hold identities by node number and by ordinal. `addresses` maps each
+    exposed Service's name to its external multiaddresses, which are empty until the cluster assigns
+    one.
+    """
+
+    network: PriceNetwork
+    uid: str
+    defaults: Defaults
+    database: Database
+    nodes: Mapping[int, Identity] = field(default_factory=lambda: MappingProxyType({}))
+    bootstraps: Mapping[int, Identity] = field(default_factory=lambda: MappingProxyType({}))
+    capabilities: Capabilities = Capabilities()
+    addresses: Mapping[str, tuple[str, ...]] = field(default_factory=lambda: MappingProxyType({}))
+    #: The recorded epochs came from `documentRef` and may include externally managed members.
+    has_supplied: bool = False
+    #: The network file carries format 1 price bounds, which the spec must override.
+    has_format1_bounds: bool = False
+    replicas: Replicas = Replicas()
+    #: The component to which each existing route points, by the route's kind.
+    backends: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+
+    @property
+    def name(self) -> str:
+        """The resource's name."""
+        return self.network.metadata.name
+
+    @property
+    def namespace(self) -> str:
+        """The resource's namespace."""
+        return self.network.metadata.namespace or "default"
+
+    @property
+    def spec(self) -> NetworkSpec:
+        """The resource's spec."""
+        return self.network.spec
+
+    @property
+    def node_image(self) -> str:
+        """The image of every node."""
+        return self.spec.nodes.image or self.defaults.node_image
+
+    def choose_backend(self, kind: str) -> str:
+        """Return the component to which the route of this kind must point.
+
+        A route that already serves from the members does so until a replica is ready. No route
+        returns to the members while the spec has replicas.
+        """
+        is_waiting = self.backends.get(kind) == names.NODE and not self.replicas.is_serving
+        return names.NODE if self.spec.read_replicas is None or is_waiting else names.REPLICA
+
+    def has_external_members(self, file: NetworkFile | None) -> bool:
+        """Return whether the newest epoch has members that this resource does not manage."""
+        ours = {key for one in self.nodes.values() for key in (one.address, one.running_address)}
+        members = () if file is None else file.epochs[-1].members
+        return any(member.address not in ours for member in members)
+
+
+# --- Observed state ---
+
+
+@dataclass(frozen=True)
+class Workload:
+    """The observed spec and rollout progress of a Deployment or StatefulSet.
+
+    `template_hash` is its template-hash annotation, and `image` is the image that the operator
+    requested for its first container.
+    """
+
+    template_hash: str | None
+    image: str = ""
+    replicas: int = 1
+    updated: int = 0
+    ready: int = 0
+    #: The controller has observed the latest spec. Otherwise the counts describe an older one.
+    is_current: bool = True
+    #: The template hash matches, but another client has modified a rendered field.
+    is_drifted: bool = False
+    #: Why no pod becomes ready, if Kubernetes reports a cause such as "ImagePullBackOff: …".
+    problem: str | None = None
+    #: At least one pod is scheduled to a Kubernetes node and may be running.
+    is_placed: bool = True
+    #: The Kubernetes node of the newest pod, and an unreachable Kubernetes node that has a pod.
+    machine: str | None = None
+    lost_machine: str | None = None
+    #: The node signs format 1 reports, so it shares no quorum with nodes of later releases.
+    is_format1: bool = False
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether every replica is up to date and ready."""
+        return self.is_current and min(self.updated, self.ready) >= self.replicas
+
+
+@dataclass(frozen=True)
+class Volume:
+    """A bound PersistentVolumeClaim. Sizes are in bytes.
+
+    `resize_error` is the storage driver's error. `awaits_mount` means that the disk has grown, but
+    its file system has not.
+    """
+
+    name: str
+    requested: int
+    capacity: int
+    awaits_mount: bool = False
+    resize_error: str | None = None
+
+
+@dataclass(frozen=True)
+class LastPrice:
+    """A proven price reported by a node, in the quote currency. Times are Unix seconds."""
+
+    pair: str
+    price: str
+    round: int
+    signers: int
+    time: int
+
+
+@dataclass(frozen=True)
+class NodeHealth:
+    """A node's response to the operator's status request. None means that it did not report.
+
+    `peers` is the number of connected peers and `peer_ids` identifies them. `known_epoch` is the
+    newest epoch that the node has loaded, `proven_epoch` the newest with a proven round, and
+    `settled_round` the newest settled round. `store_up` is whether the database is reachable, and
+    `store_problem` explains a failure. `priced` counts the pairs that the last source poll priced,
+    and `source_problem` explains the rest. `degraded` lists the (address, problem) of each member
+    that the node considers degraded. `protocol` is its support level (see `protocols`).
+    `disagreement` lists the pairs whose observations were too far apart in its latest round.
+    """
+
+    ready: bool
+    problems: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+    peers: int | None = None
+    peer_ids: frozenset[str] | None = None
+    known_epoch: int | None = None
+    proven_epoch: int | None = None
+    prices: tuple[LastPrice, ...] = ()
+    settled_round: int | None = None
+    store_up: bool | None = None
+    store_problem: str | None = None
+    #: The node cannot use the database until the migration runs.
+    needs_migration: bool = False
+    priced: int | None = None
+    source_problem: str | None = None
+    degraded: tuple[tuple[str, str], ...] = ()
+    protocol: int = PROTOCOL_VERSION
+    disagreement: Disagreement | None = None
+
+
+class JobState(Enum):
+    """State of the migration Job for the desired image and database."""
+
+    MISSING = "missing"
+    RUNNING = "running"
+    DONE = "done"
+
+
+@dataclass(frozen=True)
+class Blocker:
+    """A problem that blocks reconciliation until a user acts, as a reason and message."""
+
+    reason: str
+    message: str
+
+
+@dataclass(frozen=True)
+class PusherHealth:
+    """A pusher's response to the operator's status request. Warnings do not stop its updates."""
+
+    problems: tuple[Blocker, ...] = ()
+    warnings: tuple[Blocker, ...] = ()
+    chain_id: int | None = None
+    contract_version: int | None = None
+
+
+@dataclass(frozen=True)
+class Observed:
+    """The observed state of a network.
+
+    `nodes` and `health` hold each node's Deployment and status response by node number. `file`
+    holds the recorded epochs and peers, or None for a new network. `is_file_published` is true if
+    the ConfigMap that nodes mount matches that record. `postgres` is the managed database's
+    StatefulSet. `migration_problem` explains why the migration Job is not finishing. `blockers`
+    block all changes, for example because the epoch record is lost. `image_waits` is the result of
+    `find_image_waits`.
+    """
+
+    nodes: Mapping[int, Workload] = field(default_factory=lambda: MappingProxyType({}))
+    bootstrap: Workload | None = None
+    postgres: Workload | None = None
+    migration: JobState = JobState.MISSING
+    migration_problem: str | None = None
+    health: Mapping[int, NodeHealth] = field(default_factory=lambda: MappingProxyType({}))
+    file: NetworkFile | None = None
+    is_file_published: bool = False
+    database_warnings: tuple[str, ...] = ()
+    database_volume: Volume | None = None
+    journal_volumes: Mapping[int, Volume] = field(default_factory=lambda: MappingProxyType({}))
+    blockers: tuple[Blocker, ...] = ()
+    image_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
+
+    def find_late(self, epoch: int) -> list[int]:
+        """Return the responding nodes that do not report having loaded this epoch."""
+        responses = sorted(self.health.items())
+        return [number for number, health in responses if (health.known_epoch or 0) < epoch]
+
+    @property
+    def proven_epoch(self) -> int:
+        """The newest epoch in which any node saw a proven round, or 0 if there is none."""
+        return max((health.proven_epoch or 0 for health in self.health.values()), default=0)
+
+
+# --- Planner output ---
+
+
+@dataclass(frozen=True)
+class Wait:
+    """The reason why a desired change is still pending.
+
+    `message` must not contain a running timer. `is_stalled` means that a user must act.
+    """
+
+    reason: str
+    message: str
+    is_stalled: bool = False
+
+
+@dataclass(frozen=True)
+class Plan:
+    """The next reconciliation step: write `file`, then apply and remove node Deployments.
+
+    `file` is the network file to publish; if it is None, no objects are applied. `keep` lists the
+    nodes to render, and `apply` those whose Deployment is created or updated now. `remove` lists
+    the nodes whose Deployment is deleted; their Secrets and volumes are kept. `remind` lists nodes
+    that have not loaded the newest epoch. `waits` explains what is still pending. `recheck_s` is
+    the requeue delay in seconds if the plan will change with time alone.
+    """
+
+    file: NetworkFile | None
+    keep: tuple[int, ...] = ()
+    apply: tuple[int, ...] = ()
+    remove: tuple[int, ...] = ()
+    remind: tuple[int, ...] = ()
+    waits: tuple[Wait, ...] = ()
+    recheck_s: int | None = None
+
+    @property
+    def is_done(self) -> bool:
+        """Whether nothing is pending and no node remains to be removed."""
+        return not self.waits and not self.remove
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The result of one reconciliation.
+
+    `is_settled` means that the network is in steady state. `recheck_s` requests a requeue after
+    that many seconds. `is_ready` and `is_stalled` mirror the status conditions.
+    """
+
+    exists: bool
+    is_settled: bool = False
+    recheck_s: float | None = None
+    is_ready: bool = False
+    is_stalled: bool = False
+    #: With `spec.backup`, the Unix times of the last dump (0 if none) and of the next deadline.
+    backup_times: tuple[int, int] | None = None

@@ -1,0 +1,1 @@
+"""One reconciliation of a PriceNetwork: read, plan, apply and report."""

@@ -1,0 +1,158 @@
+"""Find a network's database and its credentials.
+
+Lost passwords of a managed database are regenerated, and Postgres adopts them when it restarts.
+"""
+
+from __future__ import annotations
+
+import base64
+import secrets
+from dataclasses import dataclass, replace
+
+from gossip_price.spec.postgres import Managed
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import Key, Writer
+from gossip_price_operator.cluster.gather import Gathered, gather_named
+from gossip_price_operator.cluster.kube import Kube
+from gossip_price_operator.cluster.workloads import get_labels, is_crash_looping, read_workload
+from gossip_price_operator.model import names
+from gossip_price_operator.model.database_roles import GETENV, GETENV_VERSION_MIN, ROLES
+from gossip_price_operator.model.postgres_versions import find_major, find_version_problem
+from gossip_price_operator.model.values import (
+    OWNER_KEY,
+    READER_KEY,
+    Database,
+    Inputs,
+    Manifest,
+    Wait,
+)
+from gossip_price_operator.reconcile.external_database import (
+    ExternalDatabase,
+    decode,
+    find_reader_problem,
+)
+from gossip_price_operator.resources.metadata import get_template_hash
+from gossip_price_operator.resources.postgres import (
+    REPORT_LOG,
+    ROLES_SCRIPT,
+    get_image,
+    make_managed_database,
+    make_postgres,
+    make_postgres_secret,
+    mounts_shared_memory,
+)
+
+
+@dataclass(frozen=True)
+class Storage:
+    """A network's database and any problems with it.
+
+    `held` lists objects that must not be written until the problems are fixed. Migrations also wait
+    until then.
+    """
+
+    database: Database
+    held: frozenset[Key] = frozenset()
+    waits: tuple[Wait, ...] = ()
+
+
+async def ensure_database(
+    kube: Kube, writer: Writer, gathered: Gathered, inputs: Inputs, *, may_create: bool
+) -> Storage:
+    """Resolve the network's database, generating a managed database's passwords if needed."""
+    managed = inputs.spec.postgres.managed
+    if managed is None:
+        return await _resolve_external(ExternalDatabase(kube, writer, gathered, inputs, may_create))
+    name = names.postgres(inputs.name)
+    await gather_named(kube, gathered, ((k.SECRET, name), (k.VOLUME_CLAIM, name)))
+    volume, server = gathered.get(k.VOLUME_CLAIM, name), gathered.get(k.STATEFUL_SET, name)
+    secret = gathered.get(k.SECRET, name)
+    held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
+    if secret is None and may_create:
+        passwords = {role: secrets.token_urlsafe(24) for role in ROLES}
+        made = make_postgres_secret(inputs, passwords)
+        secret = await writer.create_unowned(made, "the database has no passwords yet")
+    workload = None if server is None else read_workload(server)
+    running = workload.image if workload and workload.ready and workload.is_ready else None
+    database = make_managed_database(inputs.name, secret, volume, running)
+    database = _choose_template(database, inputs, managed, gathered)
+    if secret is None:
+        return Storage(database, held)  # Postgres must not start before its passwords exist
+    database = await _add_reader(kube, inputs, database, secret)
+    image = get_image(replace(inputs, database=database), managed)
+    problem = find_version_problem(image, name, database.major)
+    if problem is None:
+        return Storage(database)
+    return Storage(database, held, (Wait(problem.reason, problem.message, is_stalled=True),))
+
+
+async def _add_reader(kube: Kube, inputs: Inputs, database: Database, secret: Manifest) -> Database:
+    """Add the Secret key with the read replicas' URL to a managed database with this Secret."""
+    if (part := inputs.spec.read_replicas) is None:
+        return database
+    name = part.database_secret_name or database.secret_name
+    data = secret.get("data") or {}
+    others = [decode(data.get(key, "")) for key in (database.key, OWNER_KEY)]
+    if part.database_secret_name is not None:
+        data = (await kube.get(k.SECRET, inputs.namespace, name) or {}).get("data") or {}
+    remedy = (
+        f"create the role prices_reader and a Secret with its URL in {READER_KEY}, and set"
+        " spec.readReplicas.databaseSecretName (see docs/networking.md)"
+    )
+    if problem := find_reader_problem(decode(data.get(READER_KEY, "")), others, remedy):
+        message = f"Secret {name}: {problem.message}"
+        return replace(database, reader_problem=replace(problem, message=message))
+    return replace(database, reader=Database(name, READER_KEY))
+
+
+def _choose_template(
+    database: Database, inputs: Inputs, managed: Managed, gathered: Gathered
+) -> Database:
+    """Choose the parts of the server's pod template that depend on what is running.
+
+    Only a server that is new, cannot start or restarts anyway gets the parts that earlier releases
+    lacked, so that an operator upgrade restarts no working database.
+    """
+    server = gathered.get(k.STATEFUL_SET, database.secret_name)
+    pods = [pod for pod in gathered.pods if get_labels(pod).get(names.COMPONENT) == names.POSTGRES]
+    # A StatefulSet that was deleted with --cascade=orphan leaves its pod running.
+    template = next(iter(pods), None) if server is None else server["spec"]["template"]
+    live = {} if template is None else template["spec"]["containers"][0]
+    image = live.get("image") if server is None else read_workload(server).image
+    default = inputs.defaults.postgres_image
+    if (
+        managed.image is None
+        and database.major is not None
+        and find_major(default) not in (None, database.major)
+        and image
+        and find_major(image) in (None, database.major)
+    ):
+        warning = (
+            f"the database keeps {image}, because the operator's default, {default}, has"
+            " another major version; remedy: set spec.postgres.managed.image"
+        )
+        database = replace(database, kept_image=image, warnings=(warning,))
+    major = find_major(get_image(replace(inputs, database=database), managed)) or database.major
+    secret = gathered.get(k.SECRET, database.secret_name) or {}
+    script = base64.b64decode((secret.get("data") or {}).get(ROLES_SCRIPT, ""))
+    lacks_getenv = major is not None and int(major) < GETENV_VERSION_MIN
+    database = replace(
+        database,
+        reports_log=live.get("terminationMessagePolicy") == REPORT_LOG,
+        has_shared_memory=mounts_shared_memory(live),
+        needs_script_filter=lacks_getenv and GETENV.encode() in script,
+    )
+    wanted = make_postgres(replace(inputs, database=database), managed)
+    is_changed = server is not None and get_template_hash(server) != get_template_hash(wanted)
+    if template is None or is_changed or any(map(is_crash_looping, pods)):
+        return replace(database, reports_log=True, has_shared_memory=True)
+    return database
+
+
+async def _resolve_external(external: ExternalDatabase) -> Storage:
+    database, wait = await external.resolve()
+    if wait is None:
+        return Storage(database)
+    # The ports are unknown without the URL, so an existing NetworkPolicy is left unchanged.
+    policy = (k.NETWORK_POLICY, names.network_policy(external.inputs.name, "postgres"))
+    return Storage(database, frozenset({policy} & external.gathered.objects.keys()), (wait,))

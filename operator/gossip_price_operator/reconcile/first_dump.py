@@ -1,0 +1,53 @@
+"""Start one dump as soon as a new backup schedule can run, so that a fault shows at once.
+
+The CronJob records the Job's name, so a deleted Job is not repeated. Until a dump succeeds, a new
+Job follows a change of its pod, or a rerun of the migration such as ends a restore.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.workloads import has_failed, is_owned, read_job
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import JobState, Observed
+from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.resources.backup import make_first_dump
+from gossip_price_operator.resources.migration import get_migration_name
+from gossip_price_operator.status.backup import ObservedBackup
+
+_FIRST_DUMP: Final = f"{names.GROUP}/first-dump"
+
+
+async def ensure_first_dump(ctx: Context, observed: Observed, backup: ObservedBackup) -> str | None:
+    """Create the Job if it is due, and return why that failed. The network is not stalled."""
+    inputs, gathered = ctx.inputs, ctx.gathered
+    cron_job = gathered.get(k.CRON_JOB, names.backup(inputs.name))
+    migration = gathered.get(k.JOB, get_migration_name(inputs))
+    if inputs.spec.backup is None or cron_job is None or not is_owned(cron_job, inputs.uid):
+        return None
+    if backup.last_success or backup.is_suspended or not ctx.may_write:
+        return None
+    is_migrated = observed.migration is JobState.DONE
+    is_ready = is_migrated and observed.postgres is not None and observed.postgres.is_ready
+    if migration is None or not is_ready or backup.is_restoring:
+        return None
+    job = make_first_dump(inputs, cron_job["metadata"]["uid"], migration["metadata"]["uid"])
+    name = job["metadata"]["name"]
+    recorded = (cron_job["metadata"].get("annotations") or {}).get(_FIRST_DUMP, "")
+    if recorded == name:
+        return None
+    writer = ctx.writer.fork()
+    if (outdated := gathered.get(k.JOB, recorded)) is not None:
+        await writer.delete(outdated, "it was for another pod or migration")
+    is_busy = any(
+        is_owned(other, cron_job["metadata"]["uid"])
+        and other["metadata"]["name"] != name
+        and not (read_job(other) is JobState.DONE or has_failed(other))
+        for other in gathered.find(k.JOB)
+    )
+    if not is_busy and await writer.create(job, "the backup schedule is new"):
+        record = {"annotations": {_FIRST_DUMP: name}}
+        await writer.patch_metadata(cron_job, record, "its first dump has started")
+    return next((wait.message for wait in writer.waits if wait.is_stalled), None)

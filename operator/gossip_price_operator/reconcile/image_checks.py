@@ -1,0 +1,124 @@
+"""Find out whether images support the spec's newer settings, before any pod is given them.
+
+An older image exits on a setting that it does not know, and takes a band for two markets. Images
+are checked only while such a setting or a band is present.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import zip_longest
+from typing import Final
+
+from gossip_price.network.document import NetworkFile
+from gossip_price.spec.parse import list_new_settings
+from gossip_price.spec.parts import NetworkSpec
+from gossip_price.spec.pods import PodPart
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import get_key
+from gossip_price_operator.cluster.workloads import (
+    find_migration_problem,
+    get_labels,
+    has_failed,
+    is_owned,
+    read_job,
+)
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import REPLICAS_FIELD, JobState, Manifest, Wait
+from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
+
+_FIELDS_NAMED_MAX: Final = 3
+
+
+@dataclass(frozen=True)
+class _Check:
+    """The `settings` of some pods, and the image to check. See `find_image_waits` for `key`."""
+
+    key: str | None
+    part: PodPart
+    image: str
+    image_field: str
+    settings: Sequence[str]
+
+
+def is_image_check(live: Manifest) -> bool:
+    """Return whether a Job checks an image."""
+    return get_labels(live).get(names.COMPONENT) == names.IMAGE_CHECK
+
+
+def has_bands(spec: NetworkSpec, files: Sequence[NetworkFile | None], now: int) -> bool:
+    """Return whether a node that starts now could meet a band in the recorded or supplied file."""
+    # A supplied file may not be a valid `EpochChain`.
+    links = (link for file in files if file for link in zip_longest(file.epochs, file.epochs[1:]))
+    ahead = [document for document, after in links if after is None or after.start > now]
+    return any(document.bands for document in ahead) if ahead else bool(spec.banded_pairs)
+
+
+def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
+    """Return why settings cannot be applied, by pusher name, REPLICAS_FIELD or None (the nodes).
+
+    A wait is stalled once the image is known to be too old.
+    """
+    waits = {}
+    for check in _list_checks(ctx):
+        key = get_key(make_image_check(ctx.inputs, check.part, check.image))
+        job = ctx.gathered.get(*key)
+        if read_job(job) is JobState.DONE:
+            continue
+        settings = ", ".join(check.settings[:_FIELDS_NAMED_MAX])
+        if (more := len(check.settings) - _FIELDS_NAMED_MAX) > 0:
+            settings += f" and {more} more"
+        if job is not None and _is_too_old(job):
+            message = (
+                f"image {check.image} does not support {settings}; remedy: set {check.image_field}"
+                f" to an image of version {SETTINGS_VERSION} or later, or remove the settings"
+            )
+            waits[check.key] = Wait("SettingsUnsupported", message, is_stalled=True)
+            continue
+        message = (
+            f"waiting for Job {key[1]} to confirm that image {check.image} supports {settings}"
+        )
+        refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
+        if problem := refusal or find_migration_problem(key[1], ctx.gathered.pods):
+            message += f": {problem}"
+        waits[check.key] = Wait("CheckingImage", message)
+    return waits
+
+
+async def ensure_image_checks(ctx: Context) -> None:
+    """Create the missing Jobs, and delete those that are obsolete or failed without a result."""
+    made = (make_image_check(ctx.inputs, one.part, one.image) for one in _list_checks(ctx))
+    wanted = {get_key(manifest): manifest for manifest in made}
+    for job in filter(is_image_check, ctx.gathered.find(k.JOB)):
+        if get_key(job) not in wanted and is_owned(job, ctx.inputs.uid):
+            await ctx.writer.delete(job, "the spec no longer requires it")
+    for key, manifest in wanted.items():
+        live = ctx.gathered.get(*key)
+        if live is None:
+            await ctx.writer.create(manifest, "the image has not been checked")
+        elif has_failed(live) and not _is_too_old(live):
+            await ctx.writer.delete(live, "the Job failed and will be recreated")
+
+
+def _list_checks(ctx: Context) -> Iterator[_Check]:
+    inputs = ctx.inputs
+    if settings := list_new_settings(inputs.spec) + ["bands"] * ctx.has_bands:
+        yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings)
+    if (replicas := inputs.spec.read_replicas) is not None:
+        image = replicas.image or inputs.node_image
+        yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", [REPLICAS_FIELD])
+    for part in inputs.spec.pushers:
+        settings = ["largeMoveMaxFee"] * (part.large_move_max_fee is not None)
+        # A pusher that names its pairs pushes no edges, whatever its version.
+        if not part.pairs and (ctx.has_bands or inputs.spec.banded_pairs):
+            settings.append("bands")
+        if settings:
+            image = part.image or inputs.defaults.node_image
+            yield _Check(part.name, part, image, "this pusher's image", settings)
+
+
+def _is_too_old(job: Manifest) -> bool:
+    conditions = (job.get("status") or {}).get("conditions") or ()
+    return any(one.get("reason") == "PodFailurePolicy" for one in conditions)

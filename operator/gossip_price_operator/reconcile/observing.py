@@ -1,0 +1,220 @@
+"""Convert a network's live objects to the inputs of the planner and the status."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from datetime import datetime
+from typing import Any, Final
+
+from gossip_price.legacy.documents import list_format1
+from gossip_price.network.document import DocumentError, NetworkFile
+from gossip_price.spec.parts import PriceNetwork
+from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.applying import get_key
+from gossip_price_operator.cluster.drift import is_drifted
+from gossip_price_operator.cluster.gather import (
+    Gathered,
+)
+from gossip_price_operator.cluster.volumes import read_journal_volumes, read_volume
+from gossip_price_operator.cluster.workloads import (
+    find_migration_problem,
+    get_labels,
+    get_number,
+    read_job,
+    read_workload,
+)
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import (
+    Blocker,
+    JobState,
+    Manifest,
+    Observed,
+    Workload,
+)
+from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.resources.metadata import get_template_hash
+from gossip_price_operator.resources.migration import get_migration_name
+from gossip_price_operator.resources.network_file import (
+    read_network_file,
+)
+
+#: Minimum age of a completed migration before it is rerun because nodes find no schema.
+_REMIGRATE_AFTER_S: Final = 300
+
+
+def read_file(
+    gathered: Gathered, files: Iterable[str]
+) -> tuple[NetworkFile | None, Blocker | None]:
+    """Read the epoch record, falling back to the copy that nodes mount.
+
+    Returns the file, or a blocker if an existing network has no readable copy.
+    """
+    wrong: Blocker | None = None
+    for name in files:
+        live = gathered.get(k.CONFIG_MAP, name)
+        if live is None:
+            continue
+        try:
+            return read_network_file(live), None
+        except DocumentError as error:
+            detail = f"ConfigMap {name}: {error}; remedy: restore it from a backup"
+            wrong = wrong or Blocker("RecordUnreadable", detail)
+    if wrong is None and gathered.find(k.DEPLOYMENT):
+        wrong = Blocker(
+            "RecordMissing",
+            f"ConfigMaps {' and '.join(files)}, which held the network's epochs, do not exist;"
+            " remedy: restore one of them from a backup, because the stored prices would not"
+            " belong to a network with a new ID",
+        )
+    return None, wrong
+
+
+def _is_format1(deployment: Manifest, file: NetworkFile | None) -> bool:
+    """Return whether the format 1 operator wrote this Deployment: it set no address annotation."""
+    annotations = deployment["metadata"].get("annotations") or {}
+    return bool(list_format1(file)) and names.ADDRESS not in annotations
+
+
+def find_outdated_image(
+    network: PriceNetwork, gathered: Gathered, file: NetworkFile | None
+) -> Blocker | None:
+    """Block a spec that pins the image of format 1 nodes, which cannot read today's files."""
+    running = {
+        read_workload(live).image for _, live in list_nodes(gathered) if _is_format1(live, file)
+    }
+    pinned = {"nodes": network.spec.nodes.image, "bootstrap": network.spec.bootstrap.image}
+    outdated = [f"spec.{part}.image" for part, image in pinned.items() if image in running]
+    if not outdated:
+        return None
+    return Blocker(
+        "ImageOutdated",
+        "the network is left unchanged because it is pinned to the format 1 image"
+        " (see docs/compatibility.md);"
+        f" remedy: remove {' and '.join(outdated)}, or set a current image with a different tag",
+    )
+
+
+def observe(ctx: Context) -> Observed:
+    """Build the observed state from the gathered objects and the nodes' status responses."""
+    gathered, name = ctx.gathered, ctx.inputs.name
+    pods = _group_by_number(gathered.pods)
+    job = gathered.get(k.JOB, get_migration_name(ctx.inputs))
+    cause = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
+    return Observed(
+        nodes={
+            number: replace(
+                read_workload(live, pods.get(number, ())), is_format1=_is_format1(live, ctx.file)
+            )
+            for number, live in list_nodes(gathered)
+        },
+        bootstrap=_read_stateful_set(ctx, names.bootstrap(name), names.BOOTSTRAP),
+        postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
+        migration=read_job(job),
+        migration_problem=cause
+        or find_migration_problem(get_migration_name(ctx.inputs), gathered.pods),
+        health=ctx.health,
+        file=ctx.file,
+        is_file_published=_is_file_published(gathered, name),
+        database_warnings=ctx.inputs.database.warnings,
+        database_volume=read_volume(gathered.get(k.VOLUME_CLAIM, names.postgres(name))),
+        journal_volumes=read_journal_volumes(gathered),
+        blockers=tuple(ctx.blockers),
+        image_waits=ctx.image_waits,
+    )
+
+
+def _is_file_published(gathered: Gathered, name: str) -> bool:
+    """Return whether the ConfigMap that nodes mount matches the epoch record."""
+    published, record = (
+        (gathered.get(k.CONFIG_MAP, file) or {}).get("data")
+        for file in (names.network_file(name), names.epochs_record(name))
+    )
+    return published is not None and published == record
+
+
+def _read_stateful_set(ctx: Context, name: str, component: str) -> Workload | None:
+    live = ctx.gathered.get(k.STATEFUL_SET, name)
+    if live is None:
+        return None
+    pods = [pod for pod in ctx.gathered.pods if get_labels(pod).get(names.COMPONENT) == component]
+    workload = read_workload(live, pods)
+    problem = workload.problem or ctx.pod_errors.get(live["metadata"]["uid"])
+    return replace(workload, problem=problem)
+
+
+def find_drift(ctx: Context, observed: Observed, deployments: Mapping[int, Manifest]) -> Observed:
+    """Flag nodes whose Deployment was modified by another client since it was applied."""
+    nodes = dict(observed.nodes)
+    for number, live in list_nodes(ctx.gathered):
+        wanted = deployments.get(number)
+        if wanted is None or get_template_hash(live) != get_template_hash(wanted):
+            continue
+        if is_drifted(wanted, live, ctx.memory.shapes.get(get_key(wanted))):
+            nodes[number] = replace(nodes[number], is_drifted=True)
+    return replace(observed, nodes=nodes)
+
+
+def find_blocking_pods(gathered: Gathered) -> Iterator[Manifest]:
+    """Yield unready pods that belong to an outdated revision of their StatefulSet.
+
+    Kubernetes waits for such a pod to become ready before replacing it, which never happens with a
+    wrong image. See
+    https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/#forced-rollback
+    """
+    newest = {
+        live["metadata"]["uid"]: live["status"]["updateRevision"]
+        for live in gathered.find(k.STATEFUL_SET)
+        if (live.get("status") or {}).get("updateRevision")
+        and live["status"].get("observedGeneration", 0) >= live["metadata"].get("generation", 1)
+    }
+    for pod in gathered.pods:
+        metadata = pod["metadata"]
+        owners = [owner["uid"] for owner in metadata.get("ownerReferences") or ()]
+        revision = get_labels(pod).get("controller-revision-hash")
+        is_old = any(newest.get(uid, revision) != revision for uid in owners)
+        if is_old and not metadata.get("deletionTimestamp") and not is_true(pod["status"], "Ready"):
+            yield pod
+
+
+def has_lost_schema(ctx: Context, job: Manifest, now_s: float) -> bool:
+    """Return whether nodes request a migration although it completed, as after a database reset.
+
+    The Job must have finished `_REMIGRATE_AFTER_S` ago, so that it cannot rerun in a tight loop.
+    """
+    store_down = [health for health in ctx.health.values() if health.store_up is False]
+    done = (job.get("status") or {}).get("completionTime")
+    return (
+        read_job(job) is JobState.DONE
+        and any(health.needs_migration for health in store_down)
+        and done is not None
+        and now_s - read_time(done) > _REMIGRATE_AFTER_S
+    )
+
+
+def list_nodes(gathered: Gathered) -> Iterator[tuple[int, Manifest]]:
+    """Yield the number and Deployment of each node."""
+    for live in gathered.find(k.DEPLOYMENT):
+        number = get_number(live)
+        if number is not None:
+            yield number, live
+
+
+def _group_by_number(pods: Iterable[Manifest]) -> dict[int, list[Manifest]]:
+    grouped: dict[int, list[Manifest]] = {}
+    for pod in pods:
+        number = get_number(pod)
+        if number is not None:
+            grouped.setdefault(number, []).append(pod)
+    return grouped
+
+
+def read_time(text: str) -> int:
+    """Convert a Kubernetes timestamp to Unix seconds."""
+    return int(datetime.fromisoformat(text).timestamp())
+
+
+def is_true(status: Mapping[str, Any], condition: str) -> bool:
+    """Return whether an object's status has this condition with the value True."""
+    listed = status.get("conditions") or ()
+    return any(item["type"] == condition and item["status"] == "True" for item in listed)

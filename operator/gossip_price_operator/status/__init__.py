@@ -1,0 +1,1 @@
+"""Derives a PriceNetwork's status, conditions and events from what was observed."""

@@ -1,0 +1,241 @@
+"""Derive Kubernetes Events from the change between two statuses of a PriceNetwork.
+
+An event's name is a hash of its reason and the state that it replaces, so creating it twice has no
+effect. Events are created before the status is written. If the operator crashes in between, the
+next reconciliation derives the same events, and none is lost or duplicated.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final
+
+from gossip_price.spec.deprecations import find_deprecations
+from gossip_price.spec.parse import (
+    SpecError,
+    find_provider_warnings,
+    find_unpriced,
+    parse_network,
+)
+from gossip_price_operator.model import names
+from gossip_price_operator.model.values import Manifest
+from gossip_price_operator.resources.metadata import compute_hash
+from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
+from gossip_price_operator.status.postgres import WARNING
+from gossip_price_operator.status.pusher import PUSHERS_READY
+from gossip_price_operator.status.replica import REPLICAS_READY
+from gossip_price_operator.status.route import AWAITING_REPLICAS, ROUTE_READY
+from gossip_price_operator.status.storage import STORAGE_SUFFICIENT
+
+_MESSAGE_CHARS_MAX: Final = 1_000
+#: Conditions whose transitions produce events, each with its healthy status.
+_HEALTHY_STATUS: Final[Mapping[str, str]] = {
+    "Ready": "True",
+    "Stalled": "False",
+    "PostgresReady": "True",
+    "PricesFlowing": "True",
+    "Degraded": "False",
+    PUSHERS_READY: "True",
+    BACKUP_SUCCEEDED: "True",
+    ROUTE_READY: "True",
+    REPLICAS_READY: "True",
+}
+#: Conditions of optional parts, which do not affect Ready.
+_PARTS: Final = (PUSHERS_READY, ROUTE_READY, REPLICAS_READY)
+#: Conditions that are healthy when False.
+_FALSE_IS_GOOD: Final = frozenset({"Stalled", "Degraded"})
+#: Conditions that also produce an event when only the reason for a failure changes, as the user
+#: must act.
+_REASON_MATTERS: Final = ("Stalled", PUSHERS_READY, REPLICAS_READY)
+#: Reasons that indicate normal progress and so produce no Warning event.
+_PROGRESS_REASONS: Final = frozenset({"Creating", "Starting", "Migrating"})
+#: Reasons of Reconciling for which a node is expected to be unready.
+_NODE_CHANGES: Final = frozenset({"RollingOut", "RollingWithoutSpare", "NewNodesNotReady"})
+
+
+@dataclass(frozen=True)
+class _EventData:
+    """The content of one event.
+
+    `since` distinguishes separate occurrences of a reason. `at` is the timestamp, if known.
+    """
+
+    reason: str
+    message: str
+    since: str
+    at: str | None
+    is_warning: bool = False
+
+
+def make_events(
+    resource: Manifest, before: Mapping[str, Any], after: Mapping[str, Any]
+) -> list[Manifest]:
+    """Return the Event objects for the change from status `before` to status `after`."""
+    return [_make_event(resource, event) for event in _find_events(resource, before, after)]
+
+
+def _find_events(
+    resource: Manifest, before: Mapping[str, Any], after: Mapping[str, Any]
+) -> Iterator[_EventData]:
+    yield from _find_condition_events(
+        resource, before.get("conditions") or (), after.get("conditions") or ()
+    )
+    epoch = after.get("epoch") or {}
+    is_new_epoch = epoch.get("hash") != (before.get("epoch") or {}).get("hash")
+    if epoch and is_new_epoch:
+        yield _announce_epoch(resource, epoch, after.get("minimumSigners"))
+    # An operator upgrade leaves the generation unchanged but starts a new epoch.
+    if is_new_epoch or after.get("observedGeneration") != before.get("observedGeneration"):
+        yield from _warn_about_spec(resource)
+
+
+def _find_condition_events(
+    resource: Manifest, before: Sequence[Mapping[str, Any]], after: Sequence[Mapping[str, Any]]
+) -> Iterator[_EventData]:
+    known = {item["type"]: item for item in before}
+    for item in after:
+        old = known.get(item["type"], {})
+        if item["type"] in _HEALTHY_STATUS and _is_notable(item, old):
+            yield _describe_change(item, old, after)
+    for item in after:
+        if item["type"] == STORAGE_SUFFICIENT and item["status"] == "False":
+            yield from _warn_about_storage(resource, item, known.get(STORAGE_SUFFICIENT, {}))
+        if item["type"] == "PostgresReady":
+            yield from _warn_about_database(resource, item, known.get("PostgresReady", {}))
+
+
+def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
+    """Return whether a condition's change from `old`, which may be empty, needs an event."""
+    name, status = item["type"], item["status"]
+    if status == "Unknown":
+        return False
+    is_good = status == _HEALTHY_STATUS[name]
+    if status == old.get("status"):
+        return not is_good and name in _REASON_MATTERS and item["reason"] != old["reason"]
+    # A condition that starts out healthy needs no event.
+    is_first = not old or (old["status"] == "Unknown" and name in _FALSE_IS_GOOD)
+    return not (is_first and is_good) or name == "Ready"
+
+
+def _describe_change(
+    item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
+) -> _EventData:
+    name, status = item["type"], item["status"]
+    return _EventData(
+        item["reason"],
+        f"{name}: {item['message']}",
+        # Use the previous transition time, which stays the same if this write is retried.
+        since=f"{name} {status} {old.get('lastTransitionTime')}",
+        at=None if status == old.get("status") else item["lastTransitionTime"],
+        is_warning=status != _HEALTHY_STATUS[name] and not _is_expected(item, old, conditions),
+    )
+
+
+def _announce_epoch(resource: Manifest, epoch: Mapping[str, Any], quorum: object) -> _EventData:
+    message = (
+        f"epoch {epoch['number']} is active with {epoch['members']} members and a quorum of"
+        f" {quorum}"
+    )
+    # The first epoch starts on a round boundary, which can precede the resource's creation.
+    at = max(epoch["start"], resource["metadata"].get("creationTimestamp") or "")
+    return _EventData("EpochInForce", message, epoch["hash"], at)
+
+
+def _warn_about_storage(
+    resource: Manifest, item: Mapping[str, Any], old: Mapping[str, Any]
+) -> Iterator[_EventData]:
+    """Warn when the estimate changes, and again for each spec that does not fix it."""
+    generation = item["observedGeneration"]
+    if (item["message"], generation) != (old.get("message"), old.get("observedGeneration")):
+        at = max(item["lastTransitionTime"], _find_last_write(resource) or "")
+        since = f"{generation} {item['message']}"
+        yield _EventData(item["reason"], item["message"], since, at, is_warning=True)
+
+
+def _warn_about_database(
+    resource: Manifest, item: Mapping[str, Any], old: Mapping[str, Any]
+) -> Iterator[_EventData]:
+    """Repeat a new warning in the PostgresReady message as an event."""
+    for warning in item["message"].split(WARNING)[1:]:
+        if item["status"] == "True" and warning not in old.get("message", ""):
+            since = f"{item['observedGeneration']} {warning}"
+            at = max(item["lastTransitionTime"], _find_last_write(resource) or "")
+            yield _EventData("DatabaseWarning", warning, since, at, is_warning=True)
+
+
+def _find_last_write(resource: Manifest) -> str | None:
+    writes = resource["metadata"].get("managedFields") or ()
+    return max((write["time"] for write in writes if "time" in write), default=None)
+
+
+def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
+    try:
+        spec = parse_network(resource).spec
+    except SpecError:
+        return  # reported as InvalidSpec
+    at = _find_last_write(resource)
+    for warning in find_deprecations(spec):
+        since = f"{warning.path} {resource['metadata']['generation']}"
+        yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
+    for reason, warnings in (
+        ("PairExcluded", find_unpriced(spec)),
+        ("SourcesNotIndependent", find_provider_warnings(spec)),
+    ):
+        if warnings:
+            more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""
+            since = str(resource["metadata"]["generation"])
+            yield _EventData(reason, f"{warnings[0]}{more}", since, at, is_warning=True)
+
+
+def _is_expected(
+    item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
+) -> bool:
+    """Return whether an unhealthy condition is normal for a new or updating network."""
+    if item["type"] in _FALSE_IS_GOOD:
+        return False
+    if item["type"] in _PARTS:
+        return item["reason"] in (*_PROGRESS_REASONS, AWAITING_REPLICAS)
+    if not old or item["reason"] in _PROGRESS_REASONS:
+        return True
+    # If only Ready is False, the operator is still carrying out a requested change.
+    ignored = {"Ready", "Reconciling", STORAGE_SUFFICIENT, *_PARTS}
+    if any(one["type"] == "Reconciling" and one["reason"] in _NODE_CHANGES for one in conditions):
+        ignored.add("NodesReady")
+    is_bad = any(
+        other["status"] == ("True" if other["type"] in _FALSE_IS_GOOD else "False")
+        for other in conditions
+        if other["type"] not in ignored
+    )
+    return item["type"] == "Ready" and not is_bad
+
+
+def _make_event(resource: Manifest, event: _EventData) -> Manifest:
+    metadata = resource["metadata"]
+    digest = compute_hash([metadata["uid"], event.reason, event.since], length=16)
+    # `kubectl describe` needs these timestamps to show an event's age and to sort events.
+    times = {} if event.at is None else {"firstTimestamp": event.at, "lastTimestamp": event.at}
+    return {
+        "apiVersion": "v1",
+        "kind": "Event",
+        "metadata": {
+            "name": names.make_name(metadata["name"], digest),
+            "namespace": metadata["namespace"],
+        },
+        "involvedObject": {
+            "apiVersion": resource["apiVersion"],
+            "kind": resource["kind"],
+            "name": metadata["name"],
+            "namespace": metadata["namespace"],
+            "uid": metadata["uid"],
+            "resourceVersion": metadata["resourceVersion"],
+        },
+        "type": "Warning" if event.is_warning else "Normal",
+        "reason": event.reason,
+        "message": event.message[:_MESSAGE_CHARS_MAX],
+        **times,
+        "source": {"component": names.FIELD_MANAGER},
+        "reportingComponent": names.FIELD_MANAGER,
+        "reportingInstance": names.FIELD_MANAGER,
+        "count": 1,
+    }

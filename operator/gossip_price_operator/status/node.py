@@ -1,0 +1,237 @@
+"""The conditions about nodes and bootstraps: readiness, peers, the quorum and degraded members."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from gossip_price.network.document import Document
+from gossip_price.network.keys import shorten as shorten_address
+from gossip_price.spec.parts import NetworkSpec
+from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import (
+    Condition,
+    Truth,
+    format_machine_remedy,
+    format_node_problems,
+    format_nodes,
+    make_condition_factory,
+    shorten,
+)
+from gossip_price_operator.model.rotation import list_addresses, list_retired
+from gossip_price_operator.model.values import (
+    NodeHealth,
+    Observed,
+    Workload,
+)
+from gossip_price_operator.status.view import View
+
+#: Text in the scheduler's message when a pod's volume limits it to certain Kubernetes nodes.
+_VOLUME_BOUND: Final = "volume node affinity"
+#: More claims would not fit into a condition's message.
+_CLAIMS_MAX: Final = 6
+#: Readiness problems that are normal for a node that has just started.
+_TRANSIENT_PROBLEMS: Final = frozenset({"peers"})
+#: What nodes report about a member until its first heartbeat since they or the epoch started.
+_UNSEEN: Final = "has not been seen"
+#: How long after an epoch's start that report is expected.
+_UNSEEN_S: Final = 60
+_ROLLOUT_REASONS: Final = frozenset({"RollingOut", "RollingWithoutSpare"})
+
+
+def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
+    """Return BootstrapReady."""
+    condition = make_condition_factory("BootstrapReady")
+    workload, wanted = observed.bootstrap, spec.bootstrap.replicas
+    if workload is None:
+        return condition(Truth.FALSE, "Creating", "the bootstrap is being created")
+    if workload.is_ready and workload.replicas == wanted:
+        return condition(Truth.TRUE, "Ready", f"{wanted} of {wanted} bootstraps are ready")
+    if workload.ready >= wanted and not (workload.problem or workload.lost_machine):
+        return condition(Truth.FALSE, "NotReady", "the bootstrap is being updated")
+    problem = f" ({workload.problem})" if workload.problem else ""
+    remedy = format_machine_remedy([workload.lost_machine]) if workload.lost_machine else ""
+    return condition(
+        Truth.FALSE,
+        "NotReady",
+        f"{min(workload.ready, wanted)} of {wanted} bootstraps are ready{problem}; new nodes need"
+        f" at least one to find peers",
+    ).with_remedy(remedy)
+
+
+def check_nodes(view: View, spec: NetworkSpec, document: Document | None) -> Condition:
+    """Return NodesReady. `document` is the active epoch, if there is one."""
+    condition = make_condition_factory("NodesReady")
+    observed, count = view.observed, spec.nodes.count
+    bad: dict[int, str] = {}
+    for number in range(count):
+        workload, health = observed.nodes.get(number), observed.health.get(number)
+        if workload is None:
+            bad[number] = "being created"
+        elif not workload.is_ready:
+            bad[number] = workload.problem or _format_problems(health) or "not ready"
+        elif health is not None and not health.ready:
+            bad[number] = _format_problems(health) or "reports that it is not ready"
+    if bad:
+        lost = _find_lost_machines(observed, bad)
+        remedy = format_machine_remedy(lost) if lost else ""
+        detail = f"{count - len(bad)} of {count} nodes are ready; {format_node_problems(bad)}"
+        return condition(Truth.FALSE, "NotReady", detail).with_remedy(remedy)
+    detail = f"{count} of {count} nodes are ready"
+    crowded = None if document is None else _find_crowded_machine(view, document)
+    return condition(Truth.TRUE, *(crowded or ("Ready", detail)))
+
+
+def _format_problems(health: NodeHealth | None) -> str | None:
+    if health is None or not health.problems:
+        return None
+    return shorten("; ".join(health.problems.values()))
+
+
+def _find_lost_machines(observed: Observed, numbers: Iterable[int]) -> list[str]:
+    found = {
+        workload.lost_machine
+        for number, workload in observed.nodes.items()
+        if number in numbers and workload.lost_machine
+    }
+    return sorted(found)
+
+
+def _find_crowded_machine(view: View, document: Document) -> tuple[str, str] | None:
+    """Return a reason and message if one Kubernetes node's failure would break the quorum."""
+    spare = len(document.members) - document.minimum_signers
+    held = Counter(
+        view.observed.nodes[number].machine
+        for number in list_members(view, document)
+        if number in view.observed.nodes
+    )
+    del held[None]
+    machine, count = max(held.items(), key=lambda item: item[1], default=("", 0))
+    # One member per Kubernetes node is the best possible spread, even without a spare member.
+    if count <= max(spare, 1):
+        return None
+    return (
+        "MachineHoldsTooMany",
+        f"all nodes are ready, but Kubernetes node {machine} hosts {count} members and the quorum"
+        f" can lose only {spare}, so its failure would stop prices; remedy: add Kubernetes nodes,"
+        " then change spec.nodes.restartedAt, which reschedules one member at a time",
+    )
+
+
+def list_members(view: View, document: Document) -> list[int]:
+    """Return the numbers of this resource's nodes that are members of the epoch."""
+    members = {member.address for member in document.members}
+    return sorted(n for n, one in view.identities.items() if one.running_address in members)
+
+
+def check_peers(observed: Observed, responses: Mapping[int, NodeHealth]) -> Condition:
+    """Return PeersConnected from the responses of the desired nodes."""
+    condition = make_condition_factory("PeersConnected")
+    alone = [number for number, health in responses.items() if health.peers == 0]
+    if alone:
+        detail = f"{format_nodes(alone)}: no connected peers"
+        return condition(Truth.FALSE, "NodesAlone", detail).with_remedy(
+            "check the bootstrap, NetworkPolicies on port 8000 and, in a shared network,"
+            " access.peers"
+        )
+    up = [number for number, workload in observed.nodes.items() if workload.ready]
+    unresponsive = [
+        number for number in up if number not in responses or responses[number].peers is None
+    ]
+    if not up:
+        return condition(Truth.UNKNOWN, "Starting", "no node is ready yet")
+    if unresponsive:
+        return condition(
+            Truth.UNKNOWN,
+            "NodesNotAsked",
+            f"{format_nodes(unresponsive)}: no response to the status request; remedy: allow"
+            " the operator to reach the pods on port 8080",
+        )
+    return condition(Truth.TRUE, "Connected", "every node has at least one peer")
+
+
+def find_lost_quorum(view: View, document: Document) -> tuple[str, str] | None:
+    """Return a message and a remedy if too few members are available to form a quorum.
+
+    A member that is merely starting counts as available, since every rollout restarts them.
+    """
+    observed = view.observed
+    unavailable = {
+        number: problem
+        for number in list_members(view, document)
+        if (problem := _find_absence(observed.nodes.get(number), observed.health.get(number)))
+    }
+    available, needed = len(document.members) - len(unavailable), document.minimum_signers
+    retired = list_retired(view.identities.values()) & list_addresses([document])
+    if available >= needed > available - len(retired) and not unavailable:
+        return (
+            f"a key is being rotated and the quorum of {needed} needs the old one, so no price can"
+            " be signed until an epoch with the new key starts"
+        ), ""
+    available -= len(retired)
+    if available >= needed:
+        return None
+    lost = _find_lost_machines(observed, unavailable)
+    remedy = format_machine_remedy(lost) if lost else "run kubectl describe on their pods"
+    if not unavailable.keys() & observed.nodes.keys():
+        remedy = "see the Stalled and Reconciling conditions"  # there is no pod to describe
+    if bound := [number for number, problem in unavailable.items() if _VOLUME_BOUND in problem]:
+        # The scheduler says the same if the volume's Kubernetes node is only cordoned or full.
+        claims = " ".join(names.node(view.name, number) for number in bound[:_CLAIMS_MAX])
+        remedy = (
+            f"make the Kubernetes nodes with the volumes of {format_nodes(bound)} schedulable; only"
+            f" if they are lost, run kubectl delete pvc {claims} and delete those nodes' pods"
+        )
+    return (
+        f"{available} of {len(document.members)} members are available but the quorum is {needed},"
+        f" so no price can be signed; {format_node_problems(unavailable)}"
+    ), remedy
+
+
+def _find_absence(workload: Workload | None, health: NodeHealth | None) -> str | None:
+    """Return why a member is unavailable, or None if it is ready or merely starting."""
+    if workload is None:
+        return "it has no Deployment"
+    if workload.ready:
+        return None
+    lasting = health is not None and not health.problems.keys() <= _TRANSIENT_PROBLEMS
+    return workload.problem or (_format_problems(health) if lasting else None)
+
+
+def _awaits_heartbeats(view: View, document: Document | None, now: int) -> bool:
+    """Return whether nodes may not have received a working member's first heartbeat yet."""
+    waits = () if view.plan is None else view.plan.waits
+    if document is None or any(wait.reason in _ROLLOUT_REASONS for wait in waits):
+        return True
+    return now < max(document.start, view.created) + _UNSEEN_S
+
+
+def check_members(
+    view: View, document: Document | None, responses: Mapping[int, NodeHealth], now: int
+) -> Condition:
+    """Compute Degraded from problems reported by a member itself or by most other nodes."""
+    condition = make_condition_factory("Degraded")
+    if not responses:
+        return condition(Truth.UNKNOWN, "NodesNotAsked", "no node responded to the status request")
+    numbers = {one.running_address: number for number, one in view.identities.items()}
+    retired = list_retired(view.identities.values())
+    reporters: dict[tuple[str, str], set[int]] = {}
+    for reporter, health in responses.items():
+        for entries in health.degraded:
+            reporters.setdefault(entries, set()).add(reporter)
+    detail = []
+    for (address, problem), by in sorted(reporters.items()):
+        number = numbers.get(address, -1)
+        workload = view.observed.nodes.get(number)
+        if problem == _UNSEEN and number >= 0 and _awaits_heartbeats(view, document, now):
+            continue
+        # NodesReady already reports unready nodes, and a replaced key is offline on purpose.
+        is_up = address not in retired and (workload is None or workload.ready > 0)
+        if is_up and (number in by or 2 * len(by) > len(responses.keys() - {number})):
+            subject = f"member {shorten_address(address)}" if number < 0 else f"node {number}"
+            detail.append(f"{subject} {problem}")
+    if not detail:
+        return condition(Truth.FALSE, "MembersAgree", "no member is degraded")
+    more = f" (and {len(detail) - 2} more)" if len(detail) > 2 else ""
+    return condition(Truth.TRUE, "MembersDegraded", "; ".join(detail[:2]) + more)

@@ -1,0 +1,158 @@
+"""Compute the PostgresReady condition."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from gossip_price.parsing.quantities import format_quantity
+from gossip_price.spec.parts import NetworkSpec
+from gossip_price.spec.postgres import Managed
+from gossip_price_operator.model.conditions import (
+    Condition,
+    Truth,
+    format_machine_remedy,
+    format_nodes,
+    make_condition_factory,
+    shorten,
+)
+from gossip_price_operator.model.database_roles import GETENV
+from gossip_price_operator.model.postgres_log import BAD_PARAMETER, DISK_FULL, OTHER_MAJOR
+from gossip_price_operator.model.postgres_versions import UPGRADE_REMEDY
+from gossip_price_operator.model.values import (
+    JobState,
+    NodeHealth,
+    Observed,
+    Workload,
+)
+
+_CHECK_URL: Final = "check the URL in the Secret, the database and its NetworkPolicies"
+_PARAMETERS: Final = "spec.postgres.managed.parameters"
+#: Separates the warnings, which do not affect the status, from the rest of the message.
+WARNING: Final = "; warning: "
+#: A connection error names the server before it gives the cause and the remedy.
+_STORE_PROBLEM_MAX: Final = 400
+
+
+def check_postgres(
+    spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHealth]
+) -> Condition:
+    """Return PostgresReady, given the status responses of the nodes by node number."""
+    condition = _check(spec, observed, responses)
+    if condition.truth is not Truth.TRUE:
+        return condition
+    return replace(
+        condition, message=WARNING.join([condition.message, *observed.database_warnings])
+    )
+
+
+def is_database_full(observed: Observed) -> bool:
+    """Return whether the server, the migration or a node reports that the disk is full."""
+    server = observed.postgres
+    problems = (
+        None if server is None or server.is_ready else server.problem,
+        None if observed.migration is JobState.DONE else observed.migration_problem,
+        *(one.store_problem for one in observed.health.values() if one.store_up is False),
+    )
+    return any(DISK_FULL.search(problem) for problem in problems if problem)
+
+
+def describe_full_database(spec: NetworkSpec, observed: Observed) -> str:
+    """Return the message for a database whose disk is full."""
+    effect = "is full, so nodes keep new prices in their journals; remedy:"
+    if spec.postgres.managed is None:
+        return f"the database's disk {effect} enlarge it"
+    volume = observed.database_volume
+    above = "" if volume is None else f" above {format_quantity(volume.capacity)}"
+    return (
+        f"the database volume {effect} raise spec.postgres.managed.storage.size{above}, or back up"
+        " and restore if the StorageClass does not allow expansion"
+    )
+
+
+def _check_server(managed: Managed, workload: Workload | None) -> Condition | None:
+    """Return PostgresReady for a managed server that is not ready."""
+    condition = make_condition_factory("PostgresReady")
+    if workload is None:
+        return condition(Truth.FALSE, "Creating", "the database is being created")
+    if workload.is_ready:
+        return None
+    if not workload.problem:
+        return condition(Truth.FALSE, "Starting", "the database is starting")
+    if match := OTHER_MAJOR.search(workload.problem):
+        return condition(
+            Truth.FALSE,
+            "PostgresVersionDiffers",
+            f"the volume was created by Postgres {match[1]} and cannot be opened by"
+            f" {workload.image}",
+        ).with_remedy(
+            f"set spec.postgres.managed.image to a Postgres {match[1]} image; {UPGRADE_REMEDY}"
+        )
+    if managed.parameters and BAD_PARAMETER.search(workload.problem):
+        detail = f"Postgres does not start ({workload.problem})"
+        return condition(Truth.FALSE, "ParameterInvalid", detail).with_remedy(
+            f"correct {_PARAMETERS}"
+        )
+    remedy = "run kubectl describe and kubectl logs on the database pod"
+    if managed.parameters:  # such as a library that is missing, or buffers that exceed the memory
+        remedy += f", and check {_PARAMETERS}"
+    if workload.lost_machine:
+        remedy = format_machine_remedy([workload.lost_machine])
+    elif GETENV in workload.problem:
+        remedy = "delete the database's Secret, which the operator recreates with new passwords"
+    detail = f"the database pod is not ready ({workload.problem})"
+    return condition(Truth.FALSE, "NotReady", detail).with_remedy(remedy)
+
+
+def _find_remedy(spec: NetworkSpec, problem: str) -> str:
+    """Return the remedy for a connection error."""
+    is_cluster = spec.postgres.cloud_native_pg is not None
+    if "certificate" in problem:
+        ca = "spec.postgres.external.ca"
+        if is_cluster:
+            ca = "the Cluster's server CA or, if it is set, spec.postgres.cloudNativePG.ca"
+        return f"check that the server's certificate has its host name and matches {ca}"
+    if is_cluster:
+        return "check the Cluster, the Secrets of its roles and its NetworkPolicies"
+    return _CHECK_URL
+
+
+def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHealth]) -> Condition:
+    condition = make_condition_factory("PostgresReady")
+    if is_database_full(observed):
+        detail = describe_full_database(spec, observed)
+        return replace(condition(Truth.FALSE, "VolumeFull", detail), has_remedy=True)
+    managed = spec.postgres.managed
+    if managed is not None and (unready := _check_server(managed, observed.postgres)):
+        return unready
+    problem = f" ({observed.migration_problem})" if observed.migration_problem else ""
+    match observed.migration:
+        case JobState.MISSING | JobState.RUNNING if problem:
+            return condition(
+                Truth.FALSE,
+                "MigrationFailing",
+                f"the schema migration is failing{problem} and will be retried",
+            ).with_remedy("" if spec.postgres.managed else _find_remedy(spec, problem))
+        case JobState.MISSING | JobState.RUNNING:
+            return condition(Truth.FALSE, "Migrating", "the schema migration is in progress")
+        case JobState.DONE:
+            pass
+    store_states = [health.store_up for health in responses.values() if health.store_up is not None]
+    if store_states and all(store_states):
+        return condition(Truth.TRUE, "Reachable", "the database is migrated and nodes can reach it")
+    if store_states:
+        problems = [health.store_problem for health in responses.values() if health.store_problem]
+        why = f" ({shorten(problems[0], _STORE_PROBLEM_MAX)})" if problems else ""
+        if any(store_states):
+            disconnected = format_nodes(
+                number for number in responses if responses[number].store_up is False
+            )
+            detail = f"{disconnected}: cannot reach the database{why}; other nodes store the prices"
+            return condition(Truth.TRUE, "PartlyReachable", detail)
+        return condition(
+            Truth.FALSE, "NotReachable", f"no node can reach the database{why}"
+        ).with_remedy(_find_remedy(spec, why))
+    if spec.postgres.managed is not None:
+        return condition(Truth.TRUE, "Running", "the database is running and migrated")
+    return condition(Truth.UNKNOWN, "NodesNotAsked", "no node has reported its database connection")

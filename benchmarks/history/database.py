@@ -19,11 +19,10 @@ from gossip_price.adapters.postgres.maintenance import Maintenance, Outcome, Pol
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.adapters.postgres.packed_ids import IdBatch
 from gossip_price.adapters.postgres.store import PostgresStore
-from gossip_price.core.events import ProvenRecord
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.proofs.packed import pack_report
 from gossip_price.proofs.proof import make_rows
-from gossip_price.proofs.types import compute_price_id, make_price_tree
+from gossip_price.proofs.types import ProvenRecord, compute_price_id, make_price_tree
 
 #: The defaults of PostgreSQL's official image, except that commits do not wait for the disk.
 _SETTINGS: Final = {

@@ -16,13 +16,13 @@ from coincurve import PrivateKey
 from msgspec.structs import replace
 
 from gossip_price.adapters.keyfiles import read_key
-from gossip_price.core.events import ProvenRecord
 from gossip_price.localnet.data_directory import DataDirectory
 from gossip_price.localnet.price_kind import PriceKind, record_kind
 from gossip_price.network.document import DAY_S
 from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.proofs.types import (
     Observation,
+    ProvenRecord,
     Report,
     Signature,
     SignedReport,

@@ -10,10 +10,11 @@ from generator import History
 
 from gossip_price.adapters.journal.space import JournalUsage
 from gossip_price.adapters.journal.store import SqliteJournal
-from gossip_price.core.events import ProvenRecord, Record, StoredRecord, VoteRecord
+from gossip_price.core.events import Record, StoredRecord, VoteRecord
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
 from gossip_price.parsing.quantities import GIB
+from gossip_price.proofs.types import ProvenRecord
 
 #: Records per transaction. A node commits each round, which would take too long here.
 _BATCH: Final = 96

@@ -22,10 +22,10 @@ from faults.real_network import MEMBERS, RealNetwork
 from faults.recorder import Recorder
 from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import read_key
-from gossip_price.core.events import ProvenRecord, Record, StoredRecord
+from gossip_price.core.events import Record, StoredRecord
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.transports import TransportChoice
-from gossip_price.proofs.types import Now
+from gossip_price.proofs.types import Now, ProvenRecord
 from support.protocol.crafted import pack
 from support.protocol.networks import PRICE, SampleNetwork
 

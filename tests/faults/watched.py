@@ -22,7 +22,7 @@ from gossip_price.adapters.signer import LocalSigner
 from gossip_price.core import events as ev
 from gossip_price.engine import Outward, Stepper
 from gossip_price.ports import Clock, Deliver, Respond
-from gossip_price.proofs.types import Now, Report, StoredRow, pack_prices
+from gossip_price.proofs.types import Now, ProvenRecord, Report, StoredRow, pack_prices
 from gossip_price.simulator.checkers.bounds import find_forgotten, measure
 
 #: Reached only when a peer lacks a report and requests it.
@@ -172,7 +172,7 @@ class WatchedJournal(SqliteJournal):
             if isinstance(record, ev.VoteRecord):
                 self.tracer.votes.add(record.id)
                 self.tracer.record("voted", record.round, record.id)
-            elif isinstance(record, ev.ProvenRecord):
+            elif isinstance(record, ProvenRecord):
                 signed = record.signed
                 signatures = [[one.member, one.signature] for one in signed.signatures]
                 claim = to_plain_claim(signed.report)
@@ -180,7 +180,7 @@ class WatchedJournal(SqliteJournal):
         super().write(records)
         if has_vote:
             self.tracer.reach("vote: committed, not signed")
-        if any(isinstance(record, ev.ProvenRecord) for record in records):
+        if any(isinstance(record, ProvenRecord) for record in records):
             self.tracer.reach("proof: committed")
         if any(isinstance(record, ev.StoredRecord) for record in records):
             self.tracer.reach("stored: committed, receipt not sent")
@@ -189,7 +189,7 @@ class WatchedJournal(SqliteJournal):
         super()._put(connection, record)
         if isinstance(record, ev.VoteRecord):
             self.tracer.reach("vote: in the transaction, before COMMIT")
-        elif isinstance(record, ev.ProvenRecord):
+        elif isinstance(record, ProvenRecord):
             self.tracer.reach("proof: in the transaction, before COMMIT")
         elif isinstance(record, ev.StoredRecord):
             self.tracer.reach("stored: in the transaction, before COMMIT")

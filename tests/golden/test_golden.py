@@ -9,11 +9,11 @@ import pytest
 
 from golden.make_golden import DIRECTORY, REMEDY, describe_wire, make_all
 from gossip_price import crypto
-from gossip_price.core.handovers import HANDOVER_TYPE
 from gossip_price.core.wire import decode, encode
 from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address, parse_address
+from gossip_price.proofs.handover import HANDOVER_TYPE
 from gossip_price.proofs.merkle import compute_leaf, compute_root
 from gossip_price.proofs.types import (
     Observation,

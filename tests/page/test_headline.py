@@ -7,8 +7,8 @@ from playwright.async_api import Page, expect
 from starlette.responses import JSONResponse
 
 from gossip_price import crypto
-from gossip_price.core.handovers import Handover, compute_handover_digest
 from gossip_price.formats.price_json import make_epochs
+from gossip_price.proofs.handover import Handover, compute_handover_digest
 from page.checks import MARKUP, expect_no_overflow, expect_text
 from page.chromium import OpenPage
 from support.api.fake_history import make_problem

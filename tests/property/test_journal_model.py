@@ -12,14 +12,13 @@ from gossip_price.core.events import (
     Forget,
     HandoverRecord,
     LeftToOthers,
-    ProvenRecord,
     Record,
     RoundRecord,
     StoredRecord,
     VoteRecord,
 )
 from gossip_price.ports import JournalError
-from gossip_price.proofs.types import Observation
+from gossip_price.proofs.types import Observation, ProvenRecord
 from support.journal.journal_cases import make_id, make_proven, make_vote, open_journal
 from support.project.property_settings import examples
 

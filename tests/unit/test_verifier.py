@@ -14,10 +14,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from gossip_price.core.handovers import compute_handover_digest
 from gossip_price.crypto import sign
 from gossip_price.formats.price_json import make_epochs, make_price
 from gossip_price.network.keys import format_address
+from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.verifier import PriceFormatError, UndecidedError, UnprovenError, verify
 from support.protocol.networks import PAIR, SampleNetwork, make_network
 

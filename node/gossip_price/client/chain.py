@@ -12,11 +12,11 @@ import msgspec
 from gossip_price.adapters.node_api import NodeError
 from gossip_price.client.errors import ClientError
 from gossip_price.client.lists import parse_list, read_integer
-from gossip_price.core.handovers import HANDOVER_TYPE
 from gossip_price.crypto import keccak256
 from gossip_price.network.document import MEMBERS_MAX, Document
 from gossip_price.network.epochs import is_link
 from gossip_price.proofs.epoch_book import EpochBook, find_conflict
+from gossip_price.proofs.handover import HANDOVER_TYPE
 from gossip_price.proofs.proof import parse_hash, recover_signer
 from gossip_price.verifier import UnprovenError
 

@@ -43,7 +43,7 @@ from gossip_price.config.setting_paths import (
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.markets.price_policy import PriceBounds, Weights
-from gossip_price.markets.source_mapping import parse_sources
+from gossip_price.markets.source_mapping import DerivedPairs, parse_sources
 from gossip_price.markets.sources import MAX_AGE_S, Source
 from gossip_price.network.admission import Access
 from gossip_price.network.document import DAY_S, MEMBERS_MAX
@@ -54,7 +54,7 @@ from gossip_price.network.transports import TransportName
 from gossip_price.parsing import api_limits
 from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.parsing.durations import format_duration, parse_duration
-from gossip_price.parsing.fields import SOURCES_MAX, DerivedPairs, check_proxy
+from gossip_price.parsing.fields import SOURCES_MAX, check_proxy
 from gossip_price.parsing.go_settings import find_go_file, find_go_settings
 from gossip_price.parsing.history_limits import (
     check_order,

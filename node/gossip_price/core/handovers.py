@@ -13,72 +13,22 @@ losing its quorum; consumers then need the new epoch hash (HAND-1 to HAND-3).
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from itertools import pairwise
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
 from gossip_price.core import events as ev
 from gossip_price.core.limits import HANDOVERS_MAX
 from gossip_price.core.signing import Signing
 from gossip_price.core.step import StepEffects
 from gossip_price.core.wire import Heartbeat, WireError, decode_handovers, encode_handovers
-from gossip_price.crypto import SignatureError, StructType, keccak256, recover
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
-
-HANDOVER_TYPE: Final = StructType(
-    "Handover(bytes32 epoch,bytes32 next,uint64 start,address[] signers,uint256 minimumSigners)"
+from gossip_price.proofs.handover import (
+    Handover,
+    compute_handover_digest,
+    is_signed_by,
+    make_handover_preimage,
 )
-
-Handover = tuple[tuple[bytes, bytes], ...]
-"""The (address, signature) pairs that approve an epoch's successor, sorted by address."""
-
-
-def compute_handover_digest(document: Document, following: Document) -> bytes:
-    """Return the digest that the members of `document` sign to approve the epoch `following`.
-
-    It covers the new start, signers and quorum, so that a contract can follow the change without
-    the epoch documents.
-    """
-    return keccak256(_make_preimage(document, following))
-
-
-def _make_preimage(document: Document, following: Document) -> bytes:
-    return HANDOVER_TYPE.make_preimage(
-        document.separator,
-        document.hash,
-        following.hash,
-        following.start,
-        following.addresses,
-        following.minimum_signers,
-    )
-
-
-def count_handover_signers(
-    document: Document, following: Document, handover: Iterable[tuple[bytes, bytes]]
-) -> int:
-    """Count the distinct members of `document` with a valid handover signature for `following`."""
-    digest = compute_handover_digest(document, following)
-    signers = {
-        address
-        for address, signature in handover
-        if address in document.index_by_address and _is_signed(digest, address, signature)
-    }
-    return len(signers)
-
-
-def is_handed_over(
-    document: Document, following: Document, handover: Iterable[tuple[bytes, bytes]]
-) -> bool:
-    """Return whether a quorum of `document` signed the handover to `following`."""
-    return count_handover_signers(document, following, handover) >= document.minimum_signers
-
-
-def _is_signed(digest: bytes, address: bytes, signature: bytes) -> bool:
-    try:
-        return recover(digest, signature) == address
-    except SignatureError:
-        return False
 
 
 class _Link(NamedTuple):
@@ -121,7 +71,7 @@ class Handovers:
                 link = self._links[document.hash] = _Link(document, following, digest)
                 self._signatures.setdefault(document.hash, {})
             if self._is_unsigned(link):
-                preimage = _make_preimage(document, following)
+                preimage = make_handover_preimage(document, following)
                 self._signing.request(preimage, ev.Purpose.HANDOVER, mono_ms)
 
     def take_signature(self, event: ev.Signed) -> bool:
@@ -150,7 +100,7 @@ class Handovers:
                 continue
             if self._refused.get((epoch, index)) == signature:
                 continue
-            if _is_signed(link.digest, heartbeat.member, signature):
+            if is_signed_by(link.digest, heartbeat.member, signature):
                 self._keep(link, index, signature)
             else:
                 self._refused[epoch, index] = signature

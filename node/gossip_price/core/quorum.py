@@ -6,10 +6,16 @@ the result and lost signatures can be merged later.
 
 from __future__ import annotations
 
-from gossip_price.core.events import ProvenRecord
 from gossip_price.network.document import Document
 from gossip_price.proofs.leaders import order_leaders, rank_members
-from gossip_price.proofs.types import Now, Observation, Report, Signature, SignedReport
+from gossip_price.proofs.types import (
+    Now,
+    Observation,
+    ProvenRecord,
+    Report,
+    Signature,
+    SignedReport,
+)
 
 
 def read_signers(signed: SignedReport) -> int:

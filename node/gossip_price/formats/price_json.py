@@ -21,7 +21,6 @@ from typing import Annotated, Any, Final, TypeVar
 import msgspec
 from msgspec import UNSET, Meta
 
-from gossip_price.core.handovers import Handover
 from gossip_price.formats import rfc3339
 from gossip_price.formats.json_times import matches_time
 from gossip_price.formats.json_values import (
@@ -38,6 +37,7 @@ from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address
 from gossip_price.proofs.bands import Band, GivenBand, verify_band
 from gossip_price.proofs.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
+from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.merkle import compute_leaf, compute_root
 from gossip_price.proofs.proof import (
     Price,

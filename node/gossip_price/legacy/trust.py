@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import NoReturn
 
-from gossip_price.core.handovers import Handover
 from gossip_price.legacy.documents import Format1Document
 from gossip_price.network.document import Document
 from gossip_price.proofs.epoch_book import EpochBook
 from gossip_price.proofs.errors import UndecidedError, UnprovenError
+from gossip_price.proofs.handover import Handover
 
 AnyDocument = Document | Format1Document
 Epochs = dict[AnyDocument, Handover | None]

@@ -14,6 +14,7 @@ from dataclasses import replace
 from typing import Annotated, Any, Final, Literal
 
 from pydantic import (
+    AfterValidator,
     BeforeValidator,
     Field,
     StrictBool,
@@ -24,6 +25,7 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 
 from gossip_price.markets.chain_markets import Chain
+from gossip_price.markets.conversions import Derived, order_derived
 from gossip_price.markets.presets import PRESETS, customise_preset
 from gossip_price.markets.source_syntax import URL_LENGTH_MAX, Credential
 from gossip_price.markets.sources import ECHOES_MAX, NAME_PATTERN, PATH_LENGTH_MAX, Source, Stream
@@ -32,9 +34,11 @@ from gossip_price.parsing.fields import (
     Listed,
     Name,
     Number,
+    Pair,
     Part,
     SourceAge,
     Text,
+    as_tuple,
 )
 from gossip_price.parsing.problems import collect_problems, make_hidden_error, show, suggest
 
@@ -504,4 +508,32 @@ SourceValue = Annotated[
     Source,
     BeforeValidator(parse_source),
     WithJsonSchema({"type": "object", "title": SourceSpec.__name__}),
+]
+
+
+#: Maximum number of derived pairs in a configuration.
+DERIVED_MAX: Final = 256
+
+
+def _as_parts(value: object) -> object:
+    """Accept a single pair name, as used for an inverse, in place of a list."""
+    return (value,) if isinstance(value, str) else as_tuple(value)
+
+
+def _check_derived(derived: Derived) -> Derived:
+    try:
+        order_derived(derived)
+    except ValueError as error:
+        raise make_hidden_error(str(error), is_sentence=True) from None
+    return derived
+
+
+#: Maps each derived pair to the one or two pairs from which it is computed.
+DerivedPairs = Annotated[
+    dict[
+        Pair,
+        Annotated[tuple[Pair, ...], BeforeValidator(_as_parts), Field(min_length=1, max_length=2)],
+    ],
+    AfterValidator(_check_derived),
+    Field(max_length=DERIVED_MAX),
 ]

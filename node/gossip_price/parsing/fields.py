@@ -26,7 +26,6 @@ from pydantic import (
 )
 from pydantic.alias_generators import to_camel
 
-from gossip_price.markets.conversions import Derived, order_derived
 from gossip_price.network.document import DAY_S, PAIR_PATTERN
 from gossip_price.network.keys import (
     PEER_ID_KEYS,
@@ -39,8 +38,6 @@ from gossip_price.parsing.durations import parse_duration
 from gossip_price.parsing.empty_sections import omit_empty_sections
 from gossip_price.parsing.problems import make_hidden_error
 
-#: Maximum number of derived pairs in a configuration.
-DERIVED_MAX: Final = 256
 SOURCES_MAX: Final = 32
 #: The longest duration among a source's settings, enough for a value that is published monthly.
 SOURCE_AGE_MAX_S: Final = 45 * DAY_S
@@ -118,20 +115,8 @@ def _check_plain_proxy(value: object) -> str:
     return url
 
 
-def _as_parts(value: object) -> object:
-    """Accept a single pair name, as used for an inverse, in place of a list."""
-    return (value,) if isinstance(value, str) else _as_tuple(value)
-
-
-def _check_derived(derived: Derived) -> Derived:
-    try:
-        order_derived(derived)
-    except ValueError as error:
-        raise make_hidden_error(str(error), is_sentence=True) from None
-    return derived
-
-
-def _as_tuple(value: object) -> object:
+def as_tuple(value: object) -> object:
+    """Return a list as a tuple. Raises ValueError for any other value."""
     if isinstance(value, str) or not isinstance(value, Sequence):
         raise ValueError("a list")
     return tuple(value)
@@ -199,7 +184,7 @@ Name = Annotated[
     StrictStr, Field(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", min_length=1, max_length=63)
 ]
 Text = Annotated[StrictStr, Field(min_length=1, max_length=1024)]
-Listed = BeforeValidator(_as_tuple)
+Listed = BeforeValidator(as_tuple)
 Pair = Annotated[
     StrictStr,
     AfterValidator(check_pair_name),
@@ -207,15 +192,6 @@ Pair = Annotated[
         description="A pair name such as ETH-USD, spelled the same for all members and sources.",
         json_schema_extra={"pattern": f"^{PAIR_PATTERN.pattern}$", "maxLength": 25},
     ),
-]
-#: Maps each derived pair to the one or two pairs from which it is computed.
-DerivedPairs = Annotated[
-    dict[
-        Pair,
-        Annotated[tuple[Pair, ...], BeforeValidator(_as_parts), Field(min_length=1, max_length=2)],
-    ],
-    AfterValidator(_check_derived),
-    Field(max_length=DERIVED_MAX),
 ]
 PlainProxy = Annotated[
     str,

@@ -12,11 +12,11 @@ import math
 from collections.abc import Collection, Mapping, MutableMapping
 from typing import Final, NoReturn, TypeVar
 
-from gossip_price.core.handovers import Handover, count_handover_signers, is_handed_over
 from gossip_price.network.document import ZERO_HASH, Document
 from gossip_price.network.epochs import is_link
 from gossip_price.network.protocols import PROTOCOLS_KNOWN
 from gossip_price.proofs.errors import UndecidedError, UnprovenError
+from gossip_price.proofs.handover import Handover, count_handover_signers, is_handed_over
 from gossip_price.proofs.notation import parse_hash
 from gossip_price.proofs.types import ClaimedRow
 

@@ -10,7 +10,6 @@ from typing import Final
 
 from msgspec import Struct
 
-from gossip_price.core.events import ProvenRecord
 from gossip_price.crypto import SIGNATURE_LENGTH
 from gossip_price.network.document import Document
 from gossip_price.proofs.merkle import compute_leaf
@@ -18,6 +17,7 @@ from gossip_price.proofs.proof import Price, UnprovenError, verify_price
 from gossip_price.proofs.types import (
     PRICE_BYTES,
     PRICE_MAX,
+    ProvenRecord,
     Report,
     Signature,
     SignedReport,

@@ -13,7 +13,6 @@ from typing import Final, NoReturn, TypeVar
 
 import msgspec
 
-from gossip_price.core.events import ProvenRecord
 from gossip_price.crypto import SIGNATURE_LENGTH, SignatureError, recover
 from gossip_price.network.document import Document
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address
@@ -25,6 +24,7 @@ from gossip_price.proofs.notation import QUOTED_CHARS_MAX, format_price, parse_h
 from gossip_price.proofs.types import (
     PRICE_MAX,
     ClaimedRow,
+    ProvenRecord,
     Report,
     StoredRow,
     compute_price_id,

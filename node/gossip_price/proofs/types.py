@@ -378,3 +378,14 @@ class Verdict(NamedTuple):
 
 #: The only accepting verdict, so callers may compare it by identity.
 ACCEPT: Final = Verdict(Action.ACCEPT, "")
+
+
+class ProvenRecord(Struct, frozen=True):
+    """A proven report. It is written again if it has more signatures when it settles.
+
+    `signed` includes the observations, if known, because they are stored in the report's rows.
+    """
+
+    id: bytes
+    signed: SignedReport
+    last_signed_ms: int

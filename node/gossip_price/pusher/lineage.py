@@ -13,11 +13,11 @@ from functools import lru_cache
 from itertools import pairwise
 from typing import Final
 
-from gossip_price.core.handovers import Handover, count_handover_signers
 from gossip_price.evm.calldata import Signatures, hash_terms
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import is_link
 from gossip_price.proofs.epoch_book import find_conflict
+from gossip_price.proofs.handover import Handover, count_handover_signers
 
 #: Two signed successors are enough to show a conflict.
 _SUCCESSORS_MAX: Final = 2

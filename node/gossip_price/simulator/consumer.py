@@ -8,10 +8,10 @@ from itertools import pairwise, product
 import msgspec
 
 from gossip_price import crypto
-from gossip_price.core.handovers import Handover, compute_handover_digest
 from gossip_price.network.document import Document
 from gossip_price.proofs.epoch_book import EpochBook, merge_epochs
 from gossip_price.proofs.errors import UnprovenError
+from gossip_price.proofs.handover import Handover, compute_handover_digest
 from gossip_price.simulator.checkers.revocation import Decision, Rival
 
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from gossip_price.core import events as ev
 from gossip_price.ports import JournalError
-from gossip_price.proofs.types import Report, StoredRow, unpack_prices
+from gossip_price.proofs.types import ProvenRecord, Report, StoredRow, unpack_prices
 from gossip_price.simulator.facts import AuditRead, Claim, Proven, Row, Watcher
 from gossip_price.simulator.nodes import Node
 
@@ -34,7 +34,7 @@ class WatchedJournal:
             if isinstance(record, ev.VoteRecord):
                 for watcher in self._watchers:
                     watcher.voted(moment, node, record.round, record.id)
-            elif isinstance(record, ev.ProvenRecord):
+            elif isinstance(record, ProvenRecord):
                 signatures = tuple((one.member, one.signature) for one in record.signed.signatures)
                 prices = unpack_prices(record.signed.prices)
                 proven = Proven(record.id, to_claim(record.signed.report), prices, signatures)

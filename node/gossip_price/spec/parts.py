@@ -27,7 +27,7 @@ from pydantic_core import core_schema
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import BoundsSpec
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds, Weights
-from gossip_price.markets.source_mapping import SecretKey, SourceValue
+from gossip_price.markets.source_mapping import DerivedPairs, SecretKey, SourceValue
 from gossip_price.network.bands import add_edges
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
@@ -39,7 +39,6 @@ from gossip_price.network.multiaddrs import HOST_PATTERN, check_host
 from gossip_price.network.transports import TransportChoice
 from gossip_price.parsing.fields import (
     SOURCES_MAX,
-    DerivedPairs,
     Deviation,
     Interval,
     Listed,

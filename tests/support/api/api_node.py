@@ -25,8 +25,7 @@ from gossip_price.api import (
     make_round_routes,
     make_source_routes,
 )
-from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord, StoredRecord
-from gossip_price.core.handovers import Handover
+from gossip_price.core.events import Diagnostic, DiagnosticKind, StoredRecord
 from gossip_price.formats.price_json import make_observed
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import Source
@@ -34,8 +33,16 @@ from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Clock, StoreUnavailableError
+from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.proof import format_price
-from gossip_price.proofs.types import ClaimedRow, Key, SignedReport, StoredRow, unpack_prices
+from gossip_price.proofs.types import (
+    ClaimedRow,
+    Key,
+    ProvenRecord,
+    SignedReport,
+    StoredRow,
+    unpack_prices,
+)
 from gossip_price.readmodel.archive import Archive, HistoryRow, ProvenPrices, RecentPrices
 from gossip_price.readmodel.live import EventRing, LiveBoard
 from support.protocol.networks import SampleNetwork

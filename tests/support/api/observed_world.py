@@ -6,8 +6,9 @@ import json
 from typing import Any
 
 from gossip_price.api import make_app, make_round_routes
-from gossip_price.core.events import Diagnostic, ProvenRecord
+from gossip_price.core.events import Diagnostic
 from gossip_price.engine import Outward
+from gossip_price.proofs.types import ProvenRecord
 from gossip_price.readmodel.live import EventRing, LiveBoard
 from gossip_price.simulator.facts import Moment
 from gossip_price.simulator.nodes import Node as SimulatedNode

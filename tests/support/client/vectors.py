@@ -13,8 +13,8 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from gossip_price import crypto
-from gossip_price.core.handovers import HANDOVER_TYPE, compute_handover_digest
 from gossip_price.formats.price_json import make_brief_price
+from gossip_price.proofs.handover import HANDOVER_TYPE, compute_handover_digest
 from gossip_price.proofs.merkle import compute_leaf
 from gossip_price.proofs.types import Report, compute_price_id
 from support.client.scripted_nodes import attach_bands, follow, get_hash, list_banded, list_epochs

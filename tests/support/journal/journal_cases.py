@@ -5,8 +5,15 @@ from __future__ import annotations
 from pathlib import Path
 
 from gossip_price.adapters.journal.store import SqliteJournal
-from gossip_price.core.events import ProvenRecord, VoteRecord
-from gossip_price.proofs.types import Observation, Report, Signature, SignedReport, pack_prices
+from gossip_price.core.events import VoteRecord
+from gossip_price.proofs.types import (
+    Observation,
+    ProvenRecord,
+    Report,
+    Signature,
+    SignedReport,
+    pack_prices,
+)
 
 ADDRESS = bytes(range(20))
 NETWORK_ID = bytes(range(32))

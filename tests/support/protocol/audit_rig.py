@@ -7,13 +7,13 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final, cast
 
 from gossip_price.core import events as ev
-from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
+from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.storage.audit.scheduler import Audit
 from gossip_price.core.storage.write_queue import WriteQueue
 from gossip_price.engine import run_audit_statement
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Store, StoreRefusedError, StoreUnavailableError
-from gossip_price.proofs.types import Correction, DigestQuery, Now, StoredRow
+from gossip_price.proofs.types import Correction, DigestQuery, Now, ProvenRecord, StoredRow
 from gossip_price.simulator.database import Table
 from support.protocol.networks import PRICE, SampleNetwork
 

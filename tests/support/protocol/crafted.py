@@ -12,7 +12,6 @@ from typing import Final, TypeVar
 import msgspec
 
 from gossip_price import crypto
-from gossip_price.core.handovers import Handover, compute_handover_digest
 from gossip_price.core.wire import (
     UNSIGNED,
     WIRE_VERSION,
@@ -23,6 +22,7 @@ from gossip_price.core.wire import (
     encode,
     encode_heard,
 )
+from gossip_price.proofs.handover import Handover, compute_handover_digest
 from gossip_price.proofs.leaders import order_leaders, order_writers
 from gossip_price.proofs.types import Observation, SignedReport, Vote
 from support.protocol.networks import SampleNetwork

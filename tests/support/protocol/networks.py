@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from gossip_price import crypto
-from gossip_price.core.events import ProvenRecord
 from gossip_price.network.document import (
     ZERO_HASH,
     Document,
@@ -23,6 +22,7 @@ from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.proofs.proof import make_rows
 from gossip_price.proofs.types import (
     Observation,
+    ProvenRecord,
     Report,
     Signature,
     SignedReport,

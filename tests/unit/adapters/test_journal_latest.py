@@ -11,8 +11,15 @@ import pytest
 
 from gossip_price.adapters.journal import latest
 from gossip_price.adapters.journal.store import SqliteJournal
-from gossip_price.core.events import Forget, LeftToOthers, ProvenRecord, StoredRecord
-from gossip_price.proofs.types import Report, Signature, SignedReport, pack_prices, unpack_prices
+from gossip_price.core.events import Forget, LeftToOthers, StoredRecord
+from gossip_price.proofs.types import (
+    ProvenRecord,
+    Report,
+    Signature,
+    SignedReport,
+    pack_prices,
+    unpack_prices,
+)
 from support.journal.journal_cases import make_id, make_proven, open_journal
 
 EPOCH = make_id(1)

@@ -20,9 +20,9 @@ from gossip_price.markets.price_bounds import (
     parse_bounds,
 )
 from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.markets.source_mapping import DERIVED_MAX
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import name_edges
-from gossip_price.parsing.fields import DERIVED_MAX
 from gossip_price.proofs.types import PRICE_MAX
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import NOW_S, ONE, PAIR, at, make_observer, observe_all, priced

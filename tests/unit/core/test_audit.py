@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from gossip_price.core import events as ev
-from gossip_price.core.events import DiagnosticKind, ProvenRecord
+from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import (
     AUDIT_FAILURES_MAX,
     AUDIT_PAUSE_MS,
@@ -28,7 +28,7 @@ from gossip_price.core.storage.audit import inspection, rules, scan, sweep
 from gossip_price.core.storage.audit.pages import compute_page_reports, compute_page_rows
 from gossip_price.core.storage.write_queue import Settled
 from gossip_price.network.epochs import EpochChain
-from gossip_price.proofs.types import ROUND_MAX, StoredRow
+from gossip_price.proofs.types import ROUND_MAX, ProvenRecord, StoredRow
 from gossip_price.simulator.compaction import compact
 from gossip_price.simulator.database import Packed, Table, make_claim
 from support.protocol.audit_rig import AuditRig, make_records

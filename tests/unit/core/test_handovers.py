@@ -7,12 +7,13 @@ import pytest
 from gossip_price import crypto
 from gossip_price.core import events as ev
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.core.handovers import Handovers, compute_handover_digest, count_handover_signers
+from gossip_price.core.handovers import Handovers
 from gossip_price.core.limits import HANDOVERS_MAX
 from gossip_price.core.signing import Signing
 from gossip_price.core.step import StepEffects
 from gossip_price.core.wire import decode_handovers, encode_handovers
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.handover import compute_handover_digest, count_handover_signers
 from gossip_price.simulator.scheme import REAL
 from support.protocol.crafted import make_heartbeat
 from support.protocol.networks import SampleNetwork, make_network

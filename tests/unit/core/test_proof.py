@@ -10,10 +10,10 @@ import msgspec
 import pytest
 
 from gossip_price import crypto
-from gossip_price.core.handovers import Handover
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from gossip_price.proofs import proof
+from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.leaders import order_leaders
 from gossip_price.proofs.merkle import compute_leaf
 from gossip_price.proofs.proof import (

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from gossip_price.core.handovers import compute_handover_digest
+from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.simulator.scheme import REAL
 from support.protocol.networks import make_network
 from support.verification.rotation import (

@@ -30,7 +30,6 @@ from gossip_price.core.events import (
     Forget,
     HandoverRecord,
     LeftToOthers,
-    ProvenRecord,
     Record,
     RestoredState,
     RoundRecord,
@@ -40,7 +39,7 @@ from gossip_price.core.events import (
 from gossip_price.core.key_list import KeyList
 from gossip_price.core.limits import JOURNAL_AGE_S
 from gossip_price.ports import JournalError
-from gossip_price.proofs.types import Key, Observation, SignedReport
+from gossip_price.proofs.types import Key, Observation, ProvenRecord, SignedReport
 
 _SELECT_PROVEN: Final = "SELECT id, last_signed_ms, signed, observations, stored FROM proven"
 #: Values of `proven.stored`. The default, 0, means that the report is pending storage.

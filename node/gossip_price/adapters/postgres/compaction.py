@@ -17,7 +17,6 @@ from gossip_price.adapters.postgres.insert import format_time
 from gossip_price.adapters.postgres.packed import read_packed, to_ms_sql
 from gossip_price.adapters.postgres.packed_ids import IdBatch
 from gossip_price.adapters.postgres.read import SIGN_DATA_MAX, read_epochs
-from gossip_price.core.events import ProvenRecord
 from gossip_price.network.document import Document
 from gossip_price.network.keys import KeyFormatError, format_address, parse_address
 from gossip_price.proofs.leaders import order_leaders
@@ -25,6 +24,7 @@ from gossip_price.proofs.packed import PackedReport, pack_report, unpack_report
 from gossip_price.proofs.proof import parse_hash, parse_price, read_signatures, verify_signatures
 from gossip_price.proofs.row_digest import compute_rows_digest
 from gossip_price.proofs.types import (
+    ProvenRecord,
     Report,
     Signature,
     SignedReport,

@@ -15,9 +15,9 @@ from starlette.routing import Route
 from gossip_price.api.http.cacheable import REVALIDATE, JsonBody, respond
 from gossip_price.api.http.etags import make_etag
 from gossip_price.api.http.parameters import Parameters
-from gossip_price.core.handovers import Handover
 from gossip_price.formats.price_json import make_epochs
 from gossip_price.network.document import Document
+from gossip_price.proofs.handover import Handover
 from gossip_price.readmodel.archive import KnownEpochs
 
 

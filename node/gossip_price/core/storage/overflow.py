@@ -6,8 +6,7 @@ newest. The others are read back in passes over the journal's pending reports, o
 
 from __future__ import annotations
 
-from gossip_price.core.events import ProvenRecord
-from gossip_price.proofs.types import Key
+from gossip_price.proofs.types import Key, ProvenRecord
 
 
 class Overflow:

@@ -20,7 +20,7 @@ from typing import Final, NamedTuple
 
 from msgspec import Struct
 
-from gossip_price.core.events import ProvenRecord, Write
+from gossip_price.core.events import Write
 from gossip_price.core.limits import (
     BATCH_ROWS_MAX,
     JOURNAL_AGE_S,
@@ -37,7 +37,7 @@ from gossip_price.core.storage.overflow import Overflow
 from gossip_price.network.document import Document
 from gossip_price.proofs.leaders import order_writers
 from gossip_price.proofs.proof import make_rows
-from gossip_price.proofs.types import PRICE_BYTES, Now, StoredRow, unpack_prices
+from gossip_price.proofs.types import PRICE_BYTES, Now, ProvenRecord, StoredRow, unpack_prices
 
 
 class Backlog(Struct, frozen=True):

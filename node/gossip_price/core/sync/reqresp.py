@@ -51,7 +51,7 @@ from gossip_price.core.wire import (
     encode_reports,
     encode_sync_request,
 )
-from gossip_price.proofs.types import ACCEPT, Action, Now, SignedReport, Verdict, Vote
+from gossip_price.proofs.types import ACCEPT, Action, Now, ProvenRecord, SignedReport, Verdict, Vote
 
 
 class Requests:
@@ -267,7 +267,7 @@ class Requests:
             self._respond_with_reports(pending, event.records)
 
     def _respond_with_reports(
-        self, pending: PendingRequest, records: Iterable[ev.ProvenRecord]
+        self, pending: PendingRequest, records: Iterable[ProvenRecord]
     ) -> None:
         recalled = {record.id: record.signed for record in records}
         found = [self._reports.find_signed(id_) or recalled.get(id_) for id_ in pending.ids]

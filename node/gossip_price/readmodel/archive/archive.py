@@ -16,11 +16,11 @@ from typing import Final, NamedTuple, Protocol
 
 from msgspec import structs
 
-from gossip_price.core.handovers import Handover
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
+from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.proof import EpochBook, UnprovenError
 from gossip_price.proofs.types import Key, Report, StoredRow
 from gossip_price.readmodel.archive.epochs import KnownEpochs

@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Final, NamedTuple
 
-from gossip_price.core.handovers import Handover
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.proofs.epoch_book import EpochBook
+from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.notation import parse_hash
 from gossip_price.readmodel.archive.found import HistoryRow
 

@@ -13,13 +13,13 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
-from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
+from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.parsing.api_limits import STREAMS_DEFAULT
 from gossip_price.proofs.merkle import PriceTree, compute_leaf
 from gossip_price.proofs.proof import make_rows
-from gossip_price.proofs.types import StoredRow, compute_price_id, make_price_tree
+from gossip_price.proofs.types import ProvenRecord, StoredRow, compute_price_id, make_price_tree
 from gossip_price.readmodel.archive.found import FoundPrice, Rank, make_band
 from gossip_price.readmodel.archive.settled import SettledReport, index_pairs, read_packed_price
 from gossip_price.readmodel.horizon import compute_horizon

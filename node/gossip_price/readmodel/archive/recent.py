@@ -13,13 +13,19 @@ from contextlib import suppress
 from itertools import islice
 from typing import Any, Final, NamedTuple, Protocol
 
-from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord, RestoredState
+from gossip_price.core.events import Diagnostic, DiagnosticKind, RestoredState
 from gossip_price.core.limits import JOURNAL_AGE_S
 from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
 from gossip_price.proofs.merkle import compute_leaf
-from gossip_price.proofs.types import Key, compute_price_id, pack_prices, unpack_prices
+from gossip_price.proofs.types import (
+    Key,
+    ProvenRecord,
+    compute_price_id,
+    pack_prices,
+    unpack_prices,
+)
 from gossip_price.readmodel.archive.found import FoundPrice
 from gossip_price.readmodel.archive.settled import LEAVES_MAX, SettledReport, index_pairs
 from gossip_price.readmodel.horizon import compute_horizon

@@ -6,13 +6,13 @@ from collections.abc import Callable, Collection, Mapping
 from functools import lru_cache
 from typing import Final, NamedTuple
 
-from gossip_price.core.events import ProvenRecord
 from gossip_price.network.document import Document
 from gossip_price.proofs.leaders import order_leaders
 from gossip_price.proofs.merkle import PackedTree, compute_leaf
 from gossip_price.proofs.proof import make_rows
 from gossip_price.proofs.types import (
     PRICE_BYTES,
+    ProvenRecord,
     StoredRow,
     compute_price_id,
     make_price_tree,

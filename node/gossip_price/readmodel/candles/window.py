@@ -8,11 +8,11 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Final, NamedTuple, Protocol
 
-from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
+from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
-from gossip_price.proofs.types import PRICE_BYTES, Key, Prices, pack_prices
+from gossip_price.proofs.types import PRICE_BYTES, Key, Prices, ProvenRecord, pack_prices
 from gossip_price.readmodel.archive import SettledReport
 from gossip_price.readmodel.candles.values import Point
 from gossip_price.readmodel.horizon import compute_horizon

@@ -9,14 +9,14 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from typing import Any, Final
 
-from gossip_price.core.events import Diagnostic, DiagnosticKind, ProvenRecord
+from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
 from gossip_price.network.status_response import Disagreement
 from gossip_price.proofs.proof import format_price
-from gossip_price.proofs.types import pack_prices
+from gossip_price.proofs.types import ProvenRecord, pack_prices
 from gossip_price.readmodel.horizon import compute_horizon, is_ahead
 from gossip_price.readmodel.live.deviations import Deviation, Deviations
 from gossip_price.readmodel.live.disagreements import Disagreements

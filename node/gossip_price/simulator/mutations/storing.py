@@ -19,7 +19,7 @@ from gossip_price.core.step import StepEffects
 from gossip_price.core.storage.audit.scheduler import Audit
 from gossip_price.core.storage.overflow import Overflow
 from gossip_price.core.storage.write_queue import WriteQueue
-from gossip_price.proofs.types import Now, Signature, Vote
+from gossip_price.proofs.types import Now, ProvenRecord, Signature, Vote
 from gossip_price.simulator.mutations.patching import change_all, changed
 
 
@@ -176,7 +176,7 @@ def keep_proven_in_memory() -> AbstractContextManager[None]:
     original = StepEffects.remember
 
     def remember(self: Any, record: ev.Record) -> None:
-        if not isinstance(record, ev.ProvenRecord):
+        if not isinstance(record, ProvenRecord):
             original(self, record)
 
     return changed(StepEffects, "remember", remember)

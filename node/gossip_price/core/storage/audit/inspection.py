@@ -10,7 +10,7 @@ from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Se
 from typing import NamedTuple, TypeVar
 
 from gossip_price.core import events as ev
-from gossip_price.core.events import Diagnostic, DiagnosticKind, Effect, ProvenRecord
+from gossip_price.core.events import Diagnostic, DiagnosticKind, Effect
 from gossip_price.core.limits import (
     AUDIT_DIGEST_ROWS_MAX,
     AUDIT_FAILURES_MAX,
@@ -41,6 +41,7 @@ from gossip_price.proofs.types import (
     FoundPacked,
     FoundRow,
     Now,
+    ProvenRecord,
     Report,
     ReportDigest,
     StoredRow,

@@ -11,7 +11,6 @@ from contextlib import suppress
 from enum import Enum
 from typing import NamedTuple
 
-from gossip_price.core.events import ProvenRecord
 from gossip_price.core.limits import AUDIT_QUORUMS_MAX
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
@@ -30,6 +29,7 @@ from gossip_price.proofs.types import (
     ClaimedRow,
     FoundPacked,
     Now,
+    ProvenRecord,
     Report,
     ReportDigest,
     StoredRow,

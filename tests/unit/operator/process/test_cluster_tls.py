@@ -17,7 +17,7 @@ from gossip_price_operator.cluster import kube
 from gossip_price_operator.process.login import log_in
 from support.sources.certificates import make_private_ca_certificates
 
-HELM_TEST = Path(__file__).parents[3] / "charts/gossip-price/files/check.py"
+HELM_TEST = Path(__file__).parents[4] / "charts/gossip-price/files/check.py"
 
 
 @pytest.fixture(autouse=True)

@@ -72,7 +72,7 @@ def test_environment_without_pip(suggest, monkeypatch):
 
 
 def test_source_tree_that_is_not_installed():
-    checkout = Path(__file__).parents[2]
+    checkout = Path(__file__).parents[3]
     assert extras.make_install_command(None, ["node"])[-2:] == ["-e", f"{checkout}[node]"]
 
 

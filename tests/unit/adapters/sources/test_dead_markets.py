@@ -15,7 +15,7 @@ from gossip_price.network.bands import name_edges
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 
-VENUES = Path(__file__).parents[2] / "golden/venues"
+VENUES = Path(__file__).parents[3] / "golden/venues"
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ import yaml
 from gossip_price.spec.parse import parse_network, parse_yaml
 from gossip_price_operator.manifests.crd import format_crd, make_crd, make_spec_schema
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 FILE = ROOT / "crds" / "pricenetworks.gossip-price.io.yaml"
 VERSION = make_crd()["spec"]["versions"][0]
 SCHEMA = VERSION["schema"]["openAPIV3Schema"]

@@ -26,7 +26,7 @@ from gossip_price.spec.parts import Weights
 from settings_page import fill_page
 from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw
 
-PAGE = Path(__file__).parents[2] / "docs" / "configuration.md"
+PAGE = Path(__file__).parents[3] / "docs" / "configuration.md"
 PEER = compute_peer_id((7).to_bytes(32, "big"))
 SECRET = "hunter2"
 URL = f"postgresql://me:{SECRET}@db.example:5432/prices"

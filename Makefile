@@ -34,7 +34,7 @@ kind: ## run a network in a local kind cluster and verify a stored price (FEED=s
 kind-down: ## delete the kind cluster, with its keys and prices
 	@exec scripts/kind-cluster down
 
-test: .venv/.ready ## run the unit, property, integration and browser tests (no cluster needed)
+test: .venv/.ready ## run the unit, property, browser and most integration tests
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
 	@# Use two more workers than there are cores, because many tests spend their time waiting.

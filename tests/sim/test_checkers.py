@@ -109,7 +109,7 @@ def list_set(tree: ast.AST) -> set[str]:
 
 def test_core_classes_set_all_attributes_in_init() -> None:
     checked = 0
-    for file in Path(core.__path__[0]).glob("*.py"):
+    for file in Path(core.__path__[0]).rglob("*.py"):
         for part in ast.walk(ast.parse(file.read_text())):
             if isinstance(part, ast.ClassDef):
                 named = [one for one in part.body if isinstance(one, ast.FunctionDef)]

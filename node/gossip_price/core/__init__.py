@@ -24,9 +24,7 @@ Stateful components, from the top layer down. No component depends on its caller
     storing        stores settled reports, handles receipts and restores state at startup
     reqresp        sends requests to peers and responds to theirs
     consensus      runs rounds: observe, propose, validate, vote, merge, settle, expire
-    audit          schedules the receipt checks (audit_receipts), scans (audit_scan, audit_sweep)
-                   and reads ahead (audit_rounds), which use the database through audit_inspection
-    audit_cache    remembers the digests that the audit has confirmed
+    audit          compares the database's rows with the proven reports
     repair         schedules requests for reports and signatures that gossip lost
     catchup        schedules requests for reports missed during a longer outage
     heartbeats     tracks other members' heartbeats, and schedules and builds this node's
@@ -46,26 +44,19 @@ Stateless rules:
 
     observations   aggregates observations into a median price for each pair
     validation     accepts, ignores or rejects incoming messages
-    leaders        orders the members as proposers and as database writers
     reachability   derives connectivity from the members' heartbeats
-    audit_rules    classifies database rows as valid, invalid or undecidable
-    audit_pages    sizes the audit's statements
-    row_digest     hashes the rows of a report, as the database does
-    proof          verifies prices; also used outside the node
-    epoch_book     decides which epochs a verifier trusts
 
 Data types:
 
     quorum         a report and the signatures collected for it
-    merkle         the Merkle tree over a report's prices
-    packed         the form in which compaction stores a report
     pruned_votes   the rounds whose votes a journal has deleted
     proven_rounds  the rounds that are known to have a proven report
     key_list       a compact list of report keys
     days           hourly and daily hashes of the proven reports
     events         the inputs and outputs of the state machine
     wire           the encoding of network messages
-    notation       the text forms of hashes and prices
-    proof_errors   the errors of verification
-    types, limits  the protocol's value types, timeouts and size limits
+    limits         the protocol's timeouts and size limits
+
+`reqresp`, `repair` and `catchup` are in `sync`. `storing`, `write_queue`, `overflow` and `audit`
+are in `storage`. The values and rules that verifiers share are in `gossip_price.proofs`.
 """

@@ -1,4 +1,4 @@
-"""The network model: epoch documents, the PriceNetwork spec, price sources and key formats.
+"""The network model: epoch documents, membership, key formats and the epoch planner.
 
 This package performs no I/O and is shared by the node and the operator.
 """

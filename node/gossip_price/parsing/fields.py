@@ -1,7 +1,7 @@
 """Value types of the PriceNetwork spec: pairs, durations, and bounded strings and numbers.
 
 Validators raise ValueError with a description of the expected value. Price sources are parsed in
-`source_mapping`.
+`markets.source_mapping`.
 """
 
 from __future__ import annotations

@@ -35,13 +35,13 @@ from gossip_price_operator.cluster.kube import (
     UnreachableError,
     get_kind,
 )
+from gossip_price_operator.model.admission import DENIED, METADATA_HINT
 from gossip_price_operator.model.names import (
     FIELD_MANAGER,
     MANAGED_BY,
 )
 from gossip_price_operator.model.values import Manifest, Wait
 from gossip_price_operator.resources.metadata import compute_hash
-from gossip_price_operator.status.policy_hints import DENIED, METADATA_HINT
 
 log = logging.getLogger(__name__)
 

@@ -1,7 +1,7 @@
 """Generates the alert rule files for a standalone Prometheus, and Alertmanager's inhibition rules.
 
-`python -m gossip_price_operator.manifests.rule_files deploy` writes them. The rules identify a network by the
-`job` label, so each network's nodes need their own scrape job, and so does each pusher.
+`python -m gossip_price_operator.manifests.rule_files deploy` writes them. The rules identify a
+network by the `job` label, so each network's nodes and each pusher need their own scrape job.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """A psql script that creates the price database and its owner, writer and reader roles.
 
 `gossip-price migrate` later grants table privileges to the writer and reader roles by name. `python
--m gossip_price_operator.model.database_roles` prints the script as deploy/roles.sql, which is used by
-compose.yaml and for external databases.
+-m gossip_price_operator.model.database_roles` prints the script as deploy/roles.sql, which is used
+by compose.yaml and for external databases.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Name the field that satisfies a NetworkPolicy or an admission policy that may cause a failure.
+"""Name the field that opens a NetworkPolicy which may cause a failure.
 
 A NetworkPolicy cannot follow a port that is remapped behind an IP address or an external name, and
 a blocked connection looks like any other outage.
@@ -28,19 +28,6 @@ _BLOCKED: Final = re.compile(
 #: A process that exits while starting has connected to nothing but its signer.
 _SIGNER: Final = re.compile(r"[Ss]igner|KMS|\bError: ")
 _EXTRA: Final = "spec.access.extraEgress"
-#: How the API server reports the refusal of an admission policy, built in or in a webhook.
-DENIED: Final = re.compile(r"ValidatingAdmissionPolicy '|admission webhook \S+ denied")
-METADATA_HINT: Final = "labels and annotations that a policy requires go in spec.inheritedMetadata"
-
-
-def add_admission_hint(condition: Condition) -> Condition:
-    """Return the condition, with a hint if it reports that a policy refused an object or pod."""
-    if not DENIED.search(condition.message):
-        return condition
-    hint = f"; {METADATA_HINT}"
-    length_max = MESSAGE_LENGTH_MAX - len(hint)
-    message = shorten(condition.message, length_max)
-    return condition if hint in message else replace(condition, message=message + hint)
 
 
 def add_policy_hints(

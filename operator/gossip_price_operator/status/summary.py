@@ -15,6 +15,7 @@ from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
+from gossip_price_operator.model.admission import add_admission_hint
 from gossip_price_operator.model.conditions import (
     Condition,
     Truth,
@@ -38,7 +39,6 @@ from gossip_price_operator.status.node import (
     check_peers,
 )
 from gossip_price_operator.status.policy_hints import (
-    add_admission_hint,
     add_policy_hints,
     add_pusher_hints,
 )

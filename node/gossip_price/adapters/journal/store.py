@@ -63,7 +63,7 @@ class SqliteJournal:
 
     The file is bound to one signing key (`address`, 20 bytes) and one network (`network_id`, 32
     bytes). A new file records `now_ms` as its creation time. The journal's files stay within
-    `max_bytes` and within their volume (see `journal_space`). Any thread may call the methods, but
+    `max_bytes` and within their volume (see `space`). Any thread may call the methods, but
     calls must not overlap.
 
     Raises JournalError if the file is locked by another process, damaged or not writable. Raises

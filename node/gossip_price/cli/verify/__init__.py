@@ -1,8 +1,8 @@
 """`gossip-price verify`: verify prices without a running network, as history or as current.
 
-This package reads the prices and reports the result; `proofs.proof` implements the checks. By default
-the command stops at the first invalid or undecided price, because one is enough to distrust the
-rest. With `--all` or `--json` it continues and lists the failures.
+This package reads the prices and reports the result; `proofs.proof` implements the checks. By
+default the command stops at the first invalid or undecided price, because one is enough to distrust
+the rest. With `--all` or `--json` it continues and lists the failures.
 """
 
 from __future__ import annotations

@@ -44,7 +44,7 @@ def read_state(cluster: FakeCluster) -> tuple[str, str, str | None]:
 
 
 def test_routes_publish_every_path_except_metrics_and_probes() -> None:
-    source = "".join(file.read_text() for file in Path(gossip_price.api.__path__[0]).glob("*.py"))
+    source = "".join(file.read_text() for file in Path(gossip_price.api.__path__[0]).rglob("*.py"))
     paths = set(re.findall(r'Route\(\s*"([^"]+)"', source))
     prefixes = tuple(f"{prefix}/" for prefix in PREFIXES)
     hidden = {path for path in paths - set(FILES) if not f"{path}/".startswith(prefixes)}

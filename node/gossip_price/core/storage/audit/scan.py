@@ -2,7 +2,7 @@
 
 The scan first compares each report in the journal with its digest. That takes a bounded number of
 statements, whatever else the tables hold. Rounds that hold anything else are only noted, and are
-swept afterwards (`audit_sweep`).
+swept afterwards (`sweep`).
 """
 
 from __future__ import annotations

@@ -6,7 +6,7 @@
     reads ahead      find stored rounds that lie ahead, after a reconnect or a clock step
 
 They take turns, one statement at a time, and none starts while a write is in flight (AUDIT-1,
-AUDIT-2). `audit_receipts`, `audit_scan` and `audit_rounds` decide what each of them reads.
+AUDIT-2). `receipts`, `scan` and `rounds` decide what each of them reads.
 """
 
 from __future__ import annotations

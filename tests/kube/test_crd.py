@@ -11,13 +11,13 @@ import pytest
 import yaml
 
 from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.spec.parse import parse_network, parse_yaml
+from gossip_price.spec.parse import parse_network
 from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.status.summary import View, compute_status
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster, find_crd
 from support.kube.operator_cases import START, make_desired, make_inputs, observe_running
-from support.protocol.spec_cases import EMPTY_SECTIONS
+from support.protocol.spec_cases import EMPTY_SECTIONS, parse_yaml
 
 EXAMPLES = {
     file.name: file.read_text() for file in (Path(__file__).parents[2] / "examples").glob("*.yaml")

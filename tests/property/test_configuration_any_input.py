@@ -13,11 +13,11 @@ from gossip_price.config.settings import Settings, SettingsError, load_settings
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
 from gossip_price.network.multiaddrs import check_dial, check_full, check_listen, parse_multiaddr
 from gossip_price.parsing.problems import Problem
-from gossip_price.spec.parse import SpecError, make_document, parse_network, parse_yaml
+from gossip_price.spec.parse import SpecError, make_document, parse_network
 from gossip_price.spec.parts import NetworkSpec
 from support.project.property_settings import examples
 from support.protocol.networks import make_network
-from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw
+from support.protocol.spec_cases import NETWORK_ID, make_members, make_raw, parse_yaml
 
 NETWORK_FILE = NetworkFile((make_network(4).document,), Peers(("/dns4/a/tcp/1",))).encode()
 SCALARS = st.one_of(

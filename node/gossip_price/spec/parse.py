@@ -175,11 +175,6 @@ def parse_network(raw: object) -> PriceNetwork:
     return network
 
 
-def parse_yaml(text: str) -> PriceNetwork:
-    """Parse the one PriceNetwork in a YAML or JSON file. Raises SpecError."""
-    return parse_network(load_yaml(text))
-
-
 def load_yaml(text: str) -> dict[str, Any]:
     """Decode a PriceNetwork file without validating it. Raises SpecError with the line number."""
     if API_VERSION not in text and (hint := find_go_file(text)):

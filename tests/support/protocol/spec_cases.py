@@ -7,6 +7,8 @@ from typing import Any
 from gossip_price.crypto import get_address
 from gossip_price.network.document import Member
 from gossip_price.network.keys import compute_peer_id, format_address
+from gossip_price.spec.parse import load_yaml, parse_network
+from gossip_price.spec.parts import PriceNetwork
 
 NETWORK_ID = bytes(range(32))
 #: Specs with null sections, which YAML produces when all lines of a section are commented out.
@@ -26,6 +28,10 @@ def drop_nulls(value):
     if isinstance(value, dict):
         return {key: drop_nulls(item) for key, item in value.items() if item is not None}
     return value
+
+
+def parse_yaml(text: str) -> PriceNetwork:
+    return parse_network(load_yaml(text))
 
 
 def make_raw(spec: object = None, **fields: object) -> dict[str, Any]:

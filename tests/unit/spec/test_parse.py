@@ -15,7 +15,6 @@ from gossip_price.spec.parse import (
     SpecError,
     make_document,
     parse_network,
-    parse_yaml,
 )
 from gossip_price.spec.parts import DeletionPolicy
 from support.protocol.spec_cases import (
@@ -24,6 +23,7 @@ from support.protocol.spec_cases import (
     drop_nulls,
     make_members,
     make_raw,
+    parse_yaml,
 )
 
 EXAMPLES = Path(__file__).parents[3] / "examples"

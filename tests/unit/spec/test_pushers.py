@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from gossip_price.spec.parse import SpecError, make_resource, parse_network, parse_yaml
+from gossip_price.spec.parse import SpecError, make_resource, parse_network
 from support.kube.pusher_cases import ACCEPTED, CONTRACT, KEY, REJECTED, URL, make_pusher
+from support.protocol.spec_cases import parse_yaml
 
 
 @pytest.mark.parametrize(("pushers", "text"), REJECTED)

@@ -13,7 +13,7 @@ import pytest
 from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.parsing.quantities import GIB, parse_quantity
 from gossip_price.spec.history import HistoryPart
-from gossip_price.spec.parse import make_resource, parse_network, parse_yaml
+from gossip_price.spec.parse import make_resource, parse_network
 from gossip_price.spec.sizing import (
     Shape,
     compute_journal_limit,
@@ -30,6 +30,7 @@ from gossip_price_operator.status.storage import check_storage
 from gossip_price_operator.status.summary import View, compute_status
 from sizing_page import fill_sizing_page
 from support.kube.operator_cases import START, make_desired, make_inputs, observe_running
+from support.protocol.spec_cases import parse_yaml
 
 ROOT = Path(__file__).parents[3]
 BUSY = Shape(200, 4, 5)

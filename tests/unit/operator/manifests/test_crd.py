@@ -11,8 +11,9 @@ from typing import Any
 import pytest
 import yaml
 
-from gossip_price.spec.parse import parse_network, parse_yaml
+from gossip_price.spec.parse import parse_network
 from gossip_price_operator.manifests.crd import format_crd, make_crd, make_spec_schema
+from support.protocol.spec_cases import parse_yaml
 
 ROOT = Path(__file__).parents[4]
 FILE = ROOT / "crds" / "pricenetworks.gossip-price.io.yaml"

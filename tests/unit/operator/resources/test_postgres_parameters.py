@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.spec.parse import SpecError, parse_yaml
+from gossip_price.spec.parse import SpecError
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Database
@@ -16,6 +16,7 @@ from gossip_price_operator.resources.postgres import make_postgres
 from gossip_price_operator.status.storage import check_storage
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_inputs
+from support.protocol.spec_cases import parse_yaml
 
 NAME = "eth-postgres"
 HEAD = "apiVersion: gossip-price.io/v1alpha1\nkind: PriceNetwork\nmetadata: {name: eth}\n"

@@ -99,7 +99,9 @@ class NodeApi:
         headers = {"if-none-match": etag} if etag else {}
         try:
             async with asyncio.timeout(self._timeout_s), self._open(path, query, headers) as found:
-                body = await read_body(found, self._limit) if found.status_code == 200 else b""
+                # A 304 has no body, but its connection is reused only if it is read to the end.
+                is_new = found.status_code == 200
+                body = await (read_body(found, self._limit) if is_new else found.aread())
         except TimeoutError:
             raise NodeTimeoutError(f"no complete response within {self._timeout_s:g} s") from None
         return body, found

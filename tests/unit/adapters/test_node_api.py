@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import closing
+
 import httpx
 import pytest
 from hypothesis import given
@@ -46,3 +49,19 @@ async def test_status_and_delay_are_fields() -> None:
     with pytest.raises(NodeError, match="status 429: slow down") as caught:
         await api.request("epochs", {})
     assert (caught.value.status, caught.value.retry_after_s) == (429, 7)
+
+
+async def test_unchanged_response_keeps_its_connection() -> None:
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with closing(writer):
+            for _ in range(2):
+                await reader.readuntil(b"\r\n\r\n")
+                port = writer.get_extra_info("peername")[1]
+                writer.write(b"HTTP/1.1 304 \r\ncontent-encoding: gzip\r\nport: %d\r\n\r\n" % port)
+
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    async with server, httpx.AsyncHTTPTransport() as transport:
+        url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+        api = NodeApi(url, transport.handle_async_request, 9, 99)
+        (_, first), (body, second) = [await api.request("epochs", {}, '"a"') for _ in range(2)]
+    assert (body, second.headers["port"]) == (b"", first.headers["port"])

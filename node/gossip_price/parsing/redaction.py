@@ -25,6 +25,8 @@ _WORD_LENGTH_MIN: Final = 4
 _PARTS: Final = re.compile(r"([a-z][a-z0-9+.-]*://)?(?:([^/?#]*)@)?([^/?#]*)(.*)", re.I | re.S)
 #: Any URL, including one that a server redirected to. JSON may escape its slashes.
 _URL: Final = re.compile(r"\b(?:https?|wss?):(?:\\*/){2}\S*", re.IGNORECASE)
+#: A long run of backslashes is shortened, because searching it for a secret takes quadratic time.
+_BACKSLASHES: Final = re.compile(r"(\\{64})\\+")
 #: Matches an escape sequence that was truncated in the middle.
 _PARTIAL_ESCAPE: Final = re.compile(rf"[\\%&][^\s{CUT}]{{0,5}}(?={CUT})")
 #: The forms of a password that can be recognised in any text. Group 1 precedes the password.
@@ -46,7 +48,7 @@ def redact_url(text: str, *urls: str, credentials: Iterable[str] = ()) -> str:
     Servers echo secrets in their errors, so escaped, shortened and truncated forms are found too.
     """
     words, fragments = _compile(urls, tuple(credentials))
-    text = _URL.sub("<URL>", text)
+    text = _URL.sub("<URL>", _BACKSLASHES.sub(r"\1", text))
     for whole, word in words:
         text = whole.sub(_HIDDEN, text)
         if CUT in text:

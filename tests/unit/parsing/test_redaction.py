@@ -33,3 +33,8 @@ def test_subdomains_basic_credentials_and_other_urls_are_redacted() -> None:
 
 def test_text_without_a_secret_is_unchanged() -> None:
     assert redact_url("status 503: busy", "http://h:8080/") == "status 503: busy"
+
+
+def test_run_of_backslashes_is_shortened_and_does_not_shield_a_key() -> None:
+    run, kept = "\\" * 3000, "\\" * 64
+    assert redact_url(f"{run} zq{run}xj{run}Key", "https://h/zqxjKey") == f"{kept} ***"

@@ -98,7 +98,9 @@ def _compile(
 
 def _list_secrets(url: str) -> set[str]:
     _, userinfo, host, rest = _PARTS.findall(url.strip())[0]
-    parts = [*userinfo.split(":", 1), *re.split(r"[/?#&=;]", rest)]
+    # A small number, as in `limit=1`, is no key, and would garble statuses and IP addresses.
+    parts = [one for one in re.split(r"[/?#&=;]", rest) if not re.fullmatch("[0-9]{1,3}", one)]
+    parts += userinfo.split(":", 1)
     parts += [label for label in host.split(".")[:-2] if len(label) >= _RUN_LENGTH]
     if "@" in rest:  # see `show_url`
         parts += host.split(":")

@@ -38,3 +38,8 @@ def test_text_without_a_secret_is_unchanged() -> None:
 def test_run_of_backslashes_is_shortened_and_does_not_shield_a_key() -> None:
     run, kept = "\\" * 3000, "\\" * 64
     assert redact_url(f"{run} zq{run}xj{run}Key", "https://h/zqxjKey") == f"{kept} ***"
+
+
+def test_small_numbers_are_secret_only_in_the_userinfo() -> None:
+    url = "https://me:77@h/1/2468?limit=500"
+    assert redact_url("status 500 at 10.0.0.1: 77 2468", url) == "status 500 at 10.0.0.1: *** ***"

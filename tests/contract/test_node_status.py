@@ -20,7 +20,8 @@ from gossip_price.network.status_response import Disagreement, make_status_decod
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price_operator.cluster.health import HealthError, parse_health
-from gossip_price_operator.model.values import LastPrice
+from gossip_price_operator.model.conditions import Cause
+from gossip_price_operator.model.values import LastPrice, MemberProblem
 from support.api.disagreement import DISAGREEMENT
 from support.protocol.networks import make_network
 
@@ -79,10 +80,10 @@ async def test_operator_reads_status_of_running_node() -> None:
     board.observe(Diagnostic(DiagnosticKind.STORE_DOWN, reason="SQLSTATE 28P01: password"))
     health = parse_health(await read(board))
     assert (health.store_up, health.store_problem) == (False, "SQLSTATE 28P01: password")
-    assert not health.needs_migration
+    assert Cause.NOT_MIGRATED not in health.store_cause
     problem = "the database has no schema yet: run gossip-price migrate"
     board.observe(Diagnostic(DiagnosticKind.STORE_DOWN, reason=problem))
-    assert parse_health(await read(board)).needs_migration
+    assert Cause.NOT_MIGRATED in parse_health(await read(board)).store_cause
 
 
 async def test_operator_reads_source_results_and_member_problems() -> None:
@@ -96,7 +97,7 @@ async def test_operator_reads_source_results_and_member_problems() -> None:
         )
     )
     assert (health.priced, health.source_problem) == (0, "ETH-USD: kraken: timeout")
-    assert health.degraded == ((ME.address, "is silent"),)
+    assert health.degraded == (MemberProblem(ME.address, "is silent"),)
 
 
 async def test_operator_reads_disagreement() -> None:
@@ -277,4 +278,4 @@ def test_old_and_new_wording_of_a_member_problem_count_together() -> None:
         parse_health(encode_with("degraded.problem", problem)).degraded
         for problem in ("has a clock that is off", "has a skewed clock")
     )
-    assert old == new == ((ME.address, "has a skewed clock"),)
+    assert old == new == (MemberProblem(ME.address, "has a skewed clock"),)

@@ -23,6 +23,8 @@ PEER_IDS_MAX: Final = 512
 PROBLEM_CHARS_MAX: Final = 500
 #: Maximum length of `disagreement.pairs`.
 DISAGREEING_PAIRS_MAX: Final = 10
+#: The `degraded` problem of a member without a heartbeat since the node or the epoch started.
+NOT_SEEN: Final = "has not been seen"
 
 Hash = Annotated[
     str, Meta(pattern="^0x[0-9a-f]{64}$", description="32 bytes, as 0x and 64 hex digits.")

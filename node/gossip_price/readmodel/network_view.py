@@ -29,7 +29,7 @@ from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
 from gossip_price.network.protocols import LEVEL_BANDS, parse_advertised_protocol
-from gossip_price.network.status_response import Disagreement
+from gossip_price.network.status_response import NOT_SEEN, Disagreement
 from gossip_price.ports import Connection
 from gossip_price.proofs.types import Now
 from gossip_price.readmodel.live import Deviation
@@ -128,7 +128,7 @@ def _find_member_problems(
     if member["state"] == "silent":
         yield "is silent", f"for {(member['silentMs'] or 0) // 1000} s"
     elif member["state"] == "never":
-        yield "has not been seen", "since this node started"
+        yield NOT_SEEN, "since this node started"
     elif member["address"] in network["isolated"]:
         yield "is isolated", "(most other members receive nothing from it)"
     if member["address"] in network["deaf"]:

@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any, Final, TypeVar
 
 from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.causes import classify
 from gossip_price_operator.cluster.drift import (
     add_applied_hash,
     compute_shape,
@@ -35,7 +36,8 @@ from gossip_price_operator.cluster.kube import (
     UnreachableError,
     get_kind,
 )
-from gossip_price_operator.model.admission import DENIED, METADATA_HINT
+from gossip_price_operator.model.admission import METADATA_HINT
+from gossip_price_operator.model.conditions import Cause
 from gossip_price_operator.model.names import (
     FIELD_MANAGER,
     MANAGED_BY,
@@ -246,7 +248,9 @@ class Writer:
         pause_s = max(0.0, known.next_s - now_s)
         self.recheck_s = pause_s if self.recheck_s is None else min(self.recheck_s, pause_s)
         reason = "Refused" if known.is_stalled else "Retrying"
-        self.waits.append(Wait(reason, known.message, is_stalled=known.is_stalled))
+        self.waits.append(
+            Wait(reason, known.message, is_stalled=known.is_stalled, cause=known.cause)
+        )
         return None
 
     def _may_apply(self, key: Key, digest: str) -> bool:
@@ -335,6 +339,7 @@ class Failure:
     status: int
     message: str
     is_stalled: bool
+    cause: Cause
 
 
 def record_failure(
@@ -366,6 +371,7 @@ def record_failure(
         error.status,
         message,
         is_refused or count >= _FAILURES_STALLED,
+        classify(error.message),
     )
 
 
@@ -375,7 +381,7 @@ def _find_remedy(error: KubeError, live: Manifest | None) -> str:
             "set allowVolumeExpansion on the StorageClass if its driver supports that, or revert"
             " the size and replace the volume (see docs/database.md)"
         )
-    if DENIED.search(error.message):
+    if Cause.DENIED in classify(error.message):
         return f"satisfy the policy or exempt the object; {METADATA_HINT}"
     if error.status == 403:
         return "permit the write or revert the change that needs it; it is retried every minute"

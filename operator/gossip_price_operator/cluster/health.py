@@ -21,7 +21,9 @@ from gossip_price.network.status_response import (
     PROBLEM_CHARS_MAX,
     make_status_decoder,
 )
+from gossip_price_operator.cluster.causes import classify, classify_readiness, read_member_problem
 from gossip_price_operator.cluster.pusher_health import parse_pusher_health
+from gossip_price_operator.model.conditions import shorten
 from gossip_price_operator.model.values import HTTP_PORT, LastPrice, NodeHealth, PusherHealth
 
 #: A healthy node responds from memory within milliseconds.
@@ -34,16 +36,6 @@ CONCURRENT_REQUESTS_MAX: Final = 64
 
 #: Allows several problems for each of 256 members.
 _DEGRADED_MAX: Final = 2048
-#: Member problems as an older release words them. The Degraded condition counts nodes that report
-#: identical text, so both wordings must count together during a rolling upgrade.
-_REWORDED: Final = {
-    "was never heard": "has not been seen",
-    "is deaf": "is not receiving messages",
-    "has a clock that is off": "has a skewed clock",
-    "sees prices that are off and do not count": "observes deviating prices that are excluded",
-}
-#: Nodes report an outdated schema or missing privileges only as text, with this remedy.
-_MIGRATION_REMEDY: Final = "gossip-price migrate"
 
 _PROBLEM: Final = Meta(max_length=PROBLEM_CHARS_MAX)
 _DECODER: Final = make_status_decoder(
@@ -100,6 +92,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         protocol=status.protocol,
         disagreement=status.disagreement,
         problems=status.problems,
+        cause=classify_readiness(status.problems),
         peers=status.peers.connected,
         peer_ids=frozenset(status.peers.ids),
         known_epoch=status.epoch.number,
@@ -117,12 +110,11 @@ def parse_health(raw: bytes) -> NodeHealth:
         settled_round=status.settled_round,
         store_up=status.database.reachable,
         store_problem=status.database.problem,
-        needs_migration=_MIGRATION_REMEDY in (status.database.problem or ""),
+        store_cause=classify(status.database.problem),
         priced=status.sources.priced,
         source_problem=status.sources.problem,
-        degraded=tuple(
-            (one.member, _REWORDED.get(one.problem, one.problem)) for one in status.degraded
-        ),
+        source_cause=classify(shorten(status.sources.problem or "")),
+        degraded=tuple(read_member_problem(one.member, one.problem) for one in status.degraded),
     )
 
 

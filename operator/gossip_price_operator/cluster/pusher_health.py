@@ -6,13 +6,13 @@ The response is untrusted: it quotes the RPC provider and the nodes, and `image`
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 from typing import Annotated, Final
 
 import msgspec
 from msgspec import Meta
 
 from gossip_price.spec.pushers import CHAIN_ID_MAX
+from gossip_price_operator.cluster.causes import classify
 from gossip_price_operator.model.conditions import make_printable, shorten
 from gossip_price_operator.model.values import Blocker, PusherHealth
 
@@ -53,25 +53,18 @@ def parse_pusher_health(raw: bytes) -> PusherHealth | None:
         return None
     chain_id = status.chain_id
     return PusherHealth(
-        problems=_convert(status.problems),
-        warnings=_convert(status.warnings),
+        problems=tuple(map(_convert, status.problems)),
+        warnings=tuple(map(_convert, status.warnings)),
         # The provider chooses this number, and one that does not fit would fail the status write.
         chain_id=chain_id if chain_id is not None and 0 <= chain_id <= CHAIN_ID_MAX else None,
         contract_version=status.contract_version,
     )
 
 
-def _convert(findings: Iterable[_Finding]) -> tuple[Blocker, ...]:
-    return tuple(
-        Blocker(
-            one.reason.title().replace("_", "") if _REASON.fullmatch(one.reason) else "Failing",
-            _convert_detail(one.detail),
-        )
-        for one in findings
-    )
-
-
-def _convert_detail(detail: str) -> str:
-    text = make_printable(detail[: 2 * DETAIL_LENGTH_MAX])
+def _convert(finding: _Finding) -> Blocker:
+    is_valid = _REASON.fullmatch(finding.reason)
+    reason = finding.reason.title().replace("_", "") if is_valid else "Failing"
+    text = make_printable(finding.detail[: 2 * DETAIL_LENGTH_MAX])
     text = _OPTION.sub(lambda found: _FIELDS.get(found[0], found[0]), text)
-    return shorten(text, DETAIL_LENGTH_MAX)
+    text = shorten(text, DETAIL_LENGTH_MAX)
+    return Blocker(reason, text, classify(f"{reason} {text}"))

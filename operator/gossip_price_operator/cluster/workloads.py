@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from gossip_price_operator.cluster.causes import classify, find_volume_major
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import PROBLEM_LENGTH_MAX, shorten
 from gossip_price_operator.model.postgres_log import find_crash_cause
@@ -42,14 +43,18 @@ def get_number(live: Mapping[str, Any]) -> int | None:
 
 
 def read_workload(
-    live: Manifest, pods: Iterable[Manifest] = (), *, is_drifted: bool = False
+    live: Manifest, pods: Iterable[Manifest] = (), *, refusal: str | None = None
 ) -> Workload:
-    """Summarise a Deployment or StatefulSet, including its pods' placement and failures."""
+    """Summarise a Deployment or StatefulSet, including its pods' placement and failures.
+
+    `refusal` says why its controller cannot create a pod.
+    """
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     containers = spec["template"]["spec"]["containers"]
     newest_first = sorted(pods, key=_get_creation_time, reverse=True)
     placed = [pod["spec"]["nodeName"] for pod in newest_first if _is_placed(pod)]
     lost = [pod["spec"]["nodeName"] for pod in newest_first if _is_machine_lost(pod)]
+    problem = find_workload_problem(live, newest_first) or refusal
     return Workload(
         template_hash=get_template_hash(live),
         image=(metadata.get("annotations") or {}).get(names.REQUESTED_IMAGE)
@@ -58,11 +63,12 @@ def read_workload(
         updated=status.get("updatedReplicas", 0),
         ready=status.get("readyReplicas", 0),
         is_current=status.get("observedGeneration", 0) >= metadata.get("generation", 1),
-        problem=find_workload_problem(live, newest_first),
+        problem=problem,
+        cause=classify(problem),
+        volume_major=find_volume_major(problem),
         machine=placed[0] if placed else None,
         lost_machine=lost[0] if lost else None,
         is_placed=any(map(_may_run, newest_first)),
-        is_drifted=is_drifted,
     )
 
 

@@ -1,23 +1,20 @@
-"""Recognise the refusal of an admission policy, and name the field that may satisfy it."""
+"""Name the field that may satisfy an admission policy."""
 
 from __future__ import annotations
 
-import re
 from dataclasses import replace
 from typing import Final
 
-from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Condition, shorten
+from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Cause, Condition, shorten
 
-#: How the API server reports the refusal of an admission policy, built in or in a webhook.
-DENIED: Final = re.compile(r"ValidatingAdmissionPolicy '|admission webhook \S+ denied")
 METADATA_HINT: Final = "labels and annotations that a policy requires go in spec.inheritedMetadata"
 
 
 def add_admission_hint(condition: Condition) -> Condition:
     """Return the condition, with a hint if it reports that a policy refused an object or pod."""
-    if not DENIED.search(condition.message):
+    if Cause.DENIED not in condition.cause:
         return condition
     hint = f"; {METADATA_HINT}"
-    length_max = MESSAGE_LENGTH_MAX - len(hint)
-    message = shorten(condition.message, length_max)
+    message = shorten(condition.message, MESSAGE_LENGTH_MAX - len(hint))
+    # The remedy of a failed write has the hint already, unless a long error displaces it.
     return condition if hint in message else replace(condition, message=message + hint)

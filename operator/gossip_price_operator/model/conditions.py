@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from enum import Enum
+from enum import Enum, Flag, auto
+from functools import partial
 from typing import Any, Final
 
 #: Maximum length of a condition message. The API allows 32768 characters; this limit keeps messages
@@ -23,6 +24,37 @@ class Truth(Enum):
     UNKNOWN = "Unknown"
 
 
+class Cause(Flag):
+    """The possible causes of a failure, which `cluster.causes` finds in external error text."""
+
+    NONE = 0
+    DNS = auto()
+    #: A connection was refused or timed out.
+    BLOCKED = auto()
+    CERTIFICATE = auto()
+    SIGNER = auto()
+    DISK_FULL = auto()
+    JOURNAL_FULL = auto()
+    #: The schema is outdated or privileges are missing.
+    NOT_MIGRATED = auto()
+    #: Postgres rejects a parameter.
+    BAD_PARAMETER = auto()
+    #: The roles script has a command that the server's psql lacks.
+    OLD_ROLES_SCRIPT = auto()
+    #: A pod's volume limits it to Kubernetes nodes on which it cannot be scheduled.
+    VOLUME_BOUND = auto()
+    #: An admission policy, built in or in a webhook, refuses an object or pod.
+    DENIED = auto()
+
+
+@dataclass(frozen=True)
+class Problem:
+    """The text of a failure, and its causes."""
+
+    text: str
+    cause: Cause = Cause.NONE
+
+
 @dataclass(frozen=True)
 class Condition:
     """A status condition without its timestamp and generation. `type` is a name like `Ready`."""
@@ -33,6 +65,8 @@ class Condition:
     message: str
     #: The message says what to do. Only False conditions that Stalled may quote need to set it.
     has_remedy: bool = False
+    #: The causes of the failures that the message quotes.
+    cause: Cause = Cause.NONE
 
     def with_remedy(self, remedy: str) -> Condition:
         """Return the condition with a remedy, unless it is empty, at the end of its message."""
@@ -96,18 +130,22 @@ def format_nodes(numbers: Iterable[int]) -> str:
     return f"node{'' if is_one else 's'} {', '.join(parts)}"
 
 
-def format_node_problems(messages: Mapping[int, str], groups_max: int = 2) -> str:
-    """Format per-node problems, grouping nodes with the same text: `nodes 0, 2: no disk`.
+def join_node_problems(problems: Mapping[int, Problem], groups_max: int = 2) -> Problem:
+    """Join per-node problems, grouping nodes with the same text: `nodes 0, 2: no disk`.
 
-    Only the `groups_max` largest groups are shown with their text.
+    Only the `groups_max` largest groups contribute their text and causes.
     """
     by_text: dict[str, list[int]] = {}
-    for number, text in sorted(messages.items()):
-        by_text.setdefault(text, []).append(number)
+    for number, problem in sorted(problems.items()):
+        by_text.setdefault(problem.text, []).append(number)
     groups = sorted(by_text.items(), key=lambda group: (-len(group[1]), group[1]))
-    parts = [f"{format_nodes(numbers)}: {text}" for text, numbers in groups[:groups_max]]
-    rest = [number for _, numbers in groups[groups_max:] for number in numbers]
-    return "; ".join([*parts, f"{format_nodes(rest)}: other problems"] if rest else parts)
+    parts, cause = [], Cause.NONE
+    for text, numbers in groups[:groups_max]:
+        parts.append(f"{format_nodes(numbers)}: {text}")
+        cause |= problems[numbers[0]].cause
+    if rest := [number for _, numbers in groups[groups_max:] for number in numbers]:
+        parts.append(f"{format_nodes(rest)}: other problems")
+    return Problem("; ".join(parts), cause)
 
 
 def format_machine_remedy(machines: Sequence[str]) -> str:
@@ -116,6 +154,6 @@ def format_machine_remedy(machines: Sequence[str]) -> str:
     return f"restore the Kubernetes node or, if it cannot recover, run {command}"
 
 
-def make_condition_factory(name: str) -> Callable[[Truth, str, str], Condition]:
+def make_condition_factory(name: str) -> partial[Condition]:
     """Return a function that creates conditions of the type `name`."""
-    return lambda truth, reason, message: Condition(name, truth, reason, message)
+    return partial(Condition, name)

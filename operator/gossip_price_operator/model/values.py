@@ -17,6 +17,7 @@ from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.network.status_response import Disagreement
 from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import Cause
 
 Manifest = dict[str, Any]
 
@@ -239,6 +240,9 @@ class Workload:
     is_drifted: bool = False
     #: Why no pod becomes ready, if Kubernetes reports a cause such as "ImagePullBackOff: …".
     problem: str | None = None
+    cause: Cause = Cause.NONE
+    #: The Postgres version that created the volume, if the server refuses to open it.
+    volume_major: str | None = None
     #: At least one pod is scheduled to a Kubernetes node and may be running.
     is_placed: bool = True
     #: The Kubernetes node of the newest pod, and an unreachable Kubernetes node that has a pod.
@@ -279,6 +283,15 @@ class LastPrice:
     time: int
 
 
+@dataclass(frozen=True, order=True)
+class MemberProblem:
+    """A node's report about a member. `is_unseen` means that no heartbeat has arrived yet."""
+
+    address: str
+    text: str
+    is_unseen: bool = False
+
+
 @dataclass(frozen=True)
 class NodeHealth:
     """A node's response to the operator's status request. None means that it did not report.
@@ -287,13 +300,14 @@ class NodeHealth:
     newest epoch that the node has loaded, `proven_epoch` the newest with a proven round, and
     `settled_round` the newest settled round. `store_up` is whether the database is reachable, and
     `store_problem` explains a failure. `priced` counts the pairs that the last source poll priced,
-    and `source_problem` explains the rest. `degraded` lists the (address, problem) of each member
-    that the node considers degraded. `protocol` is its support level (see `protocols`).
+    and `source_problem` explains the rest. `cause`, `store_cause` and `source_cause` classify
+    `problems` and those two texts. `protocol` is the node's support level (see `protocols`).
     `disagreement` lists the pairs whose observations were too far apart in its latest round.
     """
 
     ready: bool
     problems: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+    cause: Cause = Cause.NONE
     peers: int | None = None
     peer_ids: frozenset[str] | None = None
     known_epoch: int | None = None
@@ -302,11 +316,11 @@ class NodeHealth:
     settled_round: int | None = None
     store_up: bool | None = None
     store_problem: str | None = None
-    #: The node cannot use the database until the migration runs.
-    needs_migration: bool = False
+    store_cause: Cause = Cause.NONE
     priced: int | None = None
     source_problem: str | None = None
-    degraded: tuple[tuple[str, str], ...] = ()
+    source_cause: Cause = Cause.NONE
+    degraded: tuple[MemberProblem, ...] = ()
     protocol: int = PROTOCOL_VERSION
     disagreement: Disagreement | None = None
 
@@ -325,6 +339,7 @@ class Blocker:
 
     reason: str
     message: str
+    cause: Cause = Cause.NONE
 
 
 @dataclass(frozen=True)
@@ -354,6 +369,7 @@ class Observed:
     postgres: Workload | None = None
     migration: JobState = JobState.MISSING
     migration_problem: str | None = None
+    migration_cause: Cause = Cause.NONE
     health: Mapping[int, NodeHealth] = field(default_factory=lambda: MappingProxyType({}))
     file: NetworkFile | None = None
     is_file_published: bool = False
@@ -387,6 +403,7 @@ class Wait:
     reason: str
     message: str
     is_stalled: bool = False
+    cause: Cause = Cause.NONE
 
 
 @dataclass(frozen=True)

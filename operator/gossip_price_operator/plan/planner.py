@@ -40,9 +40,11 @@ from gossip_price.network.protocols import compute_protocol
 from gossip_price.spec.parse import list_new_settings, make_document, make_network_file
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model.conditions import (
-    format_node_problems,
+    Cause,
+    Problem,
     format_nodes,
     format_time,
+    join_node_problems,
     shorten,
 )
 from gossip_price_operator.model.rotation import count_retired, list_member_nodes
@@ -491,7 +493,7 @@ def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: 
     update = _plan_update(desired, observed, file, sorted({*outdated} - {*down}), now)
     waits = update.waits
     if unready := _list_unready(desired, observed, desired.numbers):
-        waits = (Wait("NodesNotReady", _describe_unready(observed, unready)), *waits)
+        waits = (_describe_unready(observed, unready), *waits)
     return replace(update, apply=(*missing, *down, *steady, *update.apply), waits=waits)
 
 
@@ -647,12 +649,14 @@ def _is_up(observed: Observed, number: int) -> bool:
     return workload is not None and workload.is_ready and (health is None or health.ready)
 
 
-def _describe_unready(observed: Observed, numbers: Sequence[int]) -> str:
-    message = {}
+def _describe_unready(observed: Observed, numbers: Sequence[int]) -> Wait:
+    problems = {}
     for number in numbers:
         workload, health = observed.nodes.get(number), observed.health.get(number)
         problem = None if workload is None else workload.problem
         if problem is None and health is not None:
             problem = "; ".join(health.problems.values())
-        message[number] = shorten(problem or "not ready")
-    return format_node_problems(message)
+        cause = Cause.NONE if workload is None else workload.cause
+        problems[number] = Problem(shorten(problem or "not ready"), cause)
+    joined = join_node_problems(problems)
+    return Wait("NodesNotReady", joined.text, cause=joined.cause)

@@ -11,7 +11,7 @@ from typing import Final
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.workloads import has_failed, is_owned, read_job
 from gossip_price_operator.model import names
-from gossip_price_operator.model.values import JobState, Observed
+from gossip_price_operator.model.values import JobState, Observed, Wait
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.resources.backup import make_first_dump
 from gossip_price_operator.resources.migration import get_migration_name
@@ -20,7 +20,9 @@ from gossip_price_operator.status.backup import ObservedBackup
 _FIRST_DUMP: Final = f"{names.GROUP}/first-dump"
 
 
-async def ensure_first_dump(ctx: Context, observed: Observed, backup: ObservedBackup) -> str | None:
+async def ensure_first_dump(
+    ctx: Context, observed: Observed, backup: ObservedBackup
+) -> Wait | None:
     """Create the Job if it is due, and return why that failed. The network is not stalled."""
     inputs, gathered = ctx.inputs, ctx.gathered
     cron_job = gathered.get(k.CRON_JOB, names.backup(inputs.name))
@@ -50,4 +52,4 @@ async def ensure_first_dump(ctx: Context, observed: Observed, backup: ObservedBa
     if not is_busy and await writer.create(job, "the backup schedule is new"):
         record = {"annotations": {_FIRST_DUMP: name}}
         await writer.patch_metadata(cron_job, record, "its first dump has started")
-    return next((wait.message for wait in writer.waits if wait.is_stalled), None)
+    return next((wait for wait in writer.waits if wait.is_stalled), None)

@@ -12,6 +12,7 @@ from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
+from gossip_price_operator.cluster.causes import classify
 from gossip_price_operator.cluster.drift import is_drifted
 from gossip_price_operator.cluster.gather import (
     Gathered,
@@ -25,6 +26,7 @@ from gossip_price_operator.cluster.workloads import (
     read_workload,
 )
 from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import Cause
 from gossip_price_operator.model.values import (
     Blocker,
     JobState,
@@ -100,7 +102,8 @@ def observe(ctx: Context) -> Observed:
     gathered, name = ctx.gathered, ctx.inputs.name
     pods = _group_by_number(gathered.pods)
     job = gathered.get(k.JOB, get_migration_name(ctx.inputs))
-    cause = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
+    refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
+    problem = refusal or find_migration_problem(get_migration_name(ctx.inputs), gathered.pods)
     return Observed(
         nodes={
             number: replace(
@@ -111,8 +114,8 @@ def observe(ctx: Context) -> Observed:
         bootstrap=_read_stateful_set(ctx, names.bootstrap(name), names.BOOTSTRAP),
         postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
         migration=read_job(job),
-        migration_problem=cause
-        or find_migration_problem(get_migration_name(ctx.inputs), gathered.pods),
+        migration_problem=problem,
+        migration_cause=classify(problem),
         health=ctx.health,
         file=ctx.file,
         is_file_published=_is_file_published(gathered, name),
@@ -138,9 +141,7 @@ def _read_stateful_set(ctx: Context, name: str, component: str) -> Workload | No
     if live is None:
         return None
     pods = [pod for pod in ctx.gathered.pods if get_labels(pod).get(names.COMPONENT) == component]
-    workload = read_workload(live, pods)
-    problem = workload.problem or ctx.pod_errors.get(live["metadata"]["uid"])
-    return replace(workload, problem=problem)
+    return read_workload(live, pods, refusal=ctx.pod_errors.get(live["metadata"]["uid"]))
 
 
 def find_drift(ctx: Context, observed: Observed, deployments: Mapping[int, Manifest]) -> Observed:
@@ -186,7 +187,7 @@ def has_lost_schema(ctx: Context, job: Manifest, now_s: float) -> bool:
     done = (job.get("status") or {}).get("completionTime")
     return (
         read_job(job) is JobState.DONE
-        and any(health.needs_migration for health in store_down)
+        and any(Cause.NOT_MIGRATED in health.store_cause for health in store_down)
         and done is not None
         and now_s - read_time(done) > _REMIGRATE_AFTER_S
     )

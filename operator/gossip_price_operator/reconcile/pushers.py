@@ -105,7 +105,7 @@ class Pushers:
         if is_changed and self._observe_removed():
             return _NOT_DELETED  # it may have taken over the wallet
         if is_changed and wait is not None and not wait.is_stalled:
-            return Blocker(STARTING, wait.message)
+            return Blocker(STARTING, wait.message, wait.cause)
         return await self._apply(manifests, stops_at_failure=True)
 
     async def _apply(
@@ -119,7 +119,7 @@ class Pushers:
         for manifest in manifests:
             if not await writer.apply(manifest) and stops_at_failure:
                 break
-        return next((Blocker(wait.reason, wait.message) for wait in writer.waits), None)
+        return next((Blocker(wait.reason, wait.message, wait.cause) for wait in writer.waits), None)
 
     async def _prune(self, shared: Iterable[Manifest]) -> None:
         """Delete the objects of removed pushers. A failure is reported for the network."""

@@ -512,7 +512,8 @@ class Reconciler:
         network = f"{metadata['namespace']}/{metadata['name']}"
         identity = {key: metadata[key] for key in ("name", "namespace", "uid")}
         head = {"apiVersion": resource["apiVersion"], "kind": resource["kind"]}
-        for event in make_events({**resource, **head}, before, status):
+        warnings = view.observed.database_warnings
+        for event in make_events({**resource, **head}, before, status, warnings):
             if view.spec is not None:
                 event["metadata"] = inherit(view.spec, event["metadata"])
             try:

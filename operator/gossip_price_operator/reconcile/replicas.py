@@ -112,9 +112,8 @@ async def reconcile_replicas(
     live = ctx.gathered.get(k.STATEFUL_SET, names.replicas(ctx.inputs.name))
     workload = None
     if live is not None and is_ours(live):
-        workload = read_workload(live, filter(is_replica_object, ctx.gathered.pods))
-        refusal = ctx.pod_errors.get(live["metadata"]["uid"])
-        workload = replace(workload, problem=workload.problem or refusal)
+        pods = filter(is_replica_object, ctx.gathered.pods)
+        workload = read_workload(live, pods, refusal=ctx.pod_errors.get(live["metadata"]["uid"]))
     return ObservedReplicas(part.count, blocker, workload, ctx.replica_health)
 
 
@@ -123,7 +122,7 @@ async def _update(
 ) -> Blocker | None:
     inputs = ctx.inputs
     if (wait := ctx.image_waits.get(REPLICAS_FIELD)) is not None:
-        return Blocker(wait.reason if wait.is_stalled else STARTING, wait.message)
+        return Blocker(wait.reason if wait.is_stalled else STARTING, wait.message, wait.cause)
     if inputs.replicas.blocker is not None:
         return inputs.replicas.blocker
     if (reader := inputs.database.reader) is None:
@@ -157,4 +156,4 @@ async def _prune(ctx: Context, wanted: Iterable[Manifest]) -> None:
 
 
 def _find_failure(waits: Iterable[Wait]) -> Blocker | None:
-    return next((Blocker(wait.reason, wait.message) for wait in waits), None)
+    return next((Blocker(wait.reason, wait.message, wait.cause) for wait in waits), None)

@@ -100,7 +100,7 @@ class Routes:
         writer = self.writer.fork()
         if self.may_write:
             await writer.apply(manifest)
-        failures = (Blocker(wait.reason, wait.message) for wait in writer.waits)
+        failures = (Blocker(wait.reason, wait.message, wait.cause) for wait in writer.waits)
         return next(failures, None) or self.gathered.get(*key) or _SUSPENDED
 
     async def _remove(self, kind: Kind) -> None:

@@ -11,11 +11,13 @@ from gossip_price.parsing.schedule import compute_longest_gap
 from gossip_price.spec.backup import BackupPart
 from gossip_price.spec.object_names import RESTORING
 from gossip_price_operator.model.conditions import (
+    Cause,
     Condition,
     Truth,
     format_time,
     make_condition_factory,
 )
+from gossip_price_operator.model.values import Wait
 
 BACKUP_SUCCEEDED: Final = "BackupSucceeded"
 #: A dump may be late by a quarter of the schedule's longest gap, but at least by this long.
@@ -39,10 +41,11 @@ class ObservedBackup:
     last_success: str = ""
     job: str = ""
     problem: str | None = None
+    cause: Cause = Cause.NONE
     has_ended: bool = False
     is_suspended: bool = False
     is_restoring: bool = False
-    refusal: str | None = None
+    refusal: Wait | None = None
 
 
 def describe_backup(
@@ -62,14 +65,14 @@ def describe_backup(
 def _check(observed: ObservedBackup, success: str, *, is_overdue: bool) -> Condition:
     make = make_condition_factory(BACKUP_SUCCEEDED)
     last = f"the last dump succeeded at {success}" if success else "no dump has succeeded yet"
-    if observed.refusal is not None:
-        return make(Truth.FALSE, "BackupFailed", observed.refusal)
+    if (refusal := observed.refusal) is not None:
+        return make(Truth.FALSE, "BackupFailed", refusal.message, cause=refusal.cause)
     if observed.problem is not None:
         remedy = "fix the cause"
         if not observed.has_ended:
             remedy += f" and, if that changes the spec, run kubectl delete job {observed.job}"
         message = f"Job {observed.job}: {observed.problem}; {last}; remedy: {remedy}"
-        return make(Truth.FALSE, "BackupFailed", message)
+        return make(Truth.FALSE, "BackupFailed", message, cause=observed.cause)
     if is_overdue:
         remedy = (
             "remove spec.suspend from the CronJob"

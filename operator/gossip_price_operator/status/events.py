@@ -22,7 +22,6 @@ from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
-from gossip_price_operator.status.postgres import WARNING
 from gossip_price_operator.status.pusher import PUSHERS_READY
 from gossip_price_operator.status.replica import REPLICAS_READY
 from gossip_price_operator.status.route import AWAITING_REPLICAS, ROUTE_READY
@@ -69,17 +68,21 @@ class _EventData:
 
 
 def make_events(
-    resource: Manifest, before: Mapping[str, Any], after: Mapping[str, Any]
+    resource: Manifest,
+    before: Mapping[str, Any],
+    after: Mapping[str, Any],
+    database_warnings: Sequence[str] = (),
 ) -> list[Manifest]:
     """Return the Event objects for the change from status `before` to status `after`."""
-    return [_make_event(resource, event) for event in _find_events(resource, before, after)]
+    events = _find_events(resource, before, after, database_warnings)
+    return [_make_event(resource, event) for event in events]
 
 
 def _find_events(
-    resource: Manifest, before: Mapping[str, Any], after: Mapping[str, Any]
+    resource: Manifest, before: Mapping[str, Any], after: Mapping[str, Any], warnings: Sequence[str]
 ) -> Iterator[_EventData]:
     yield from _find_condition_events(
-        resource, before.get("conditions") or (), after.get("conditions") or ()
+        resource, before.get("conditions") or (), after.get("conditions") or (), warnings
     )
     epoch = after.get("epoch") or {}
     is_new_epoch = epoch.get("hash") != (before.get("epoch") or {}).get("hash")
@@ -91,7 +94,10 @@ def _find_events(
 
 
 def _find_condition_events(
-    resource: Manifest, before: Sequence[Mapping[str, Any]], after: Sequence[Mapping[str, Any]]
+    resource: Manifest,
+    before: Sequence[Mapping[str, Any]],
+    after: Sequence[Mapping[str, Any]],
+    warnings: Sequence[str],
 ) -> Iterator[_EventData]:
     known = {item["type"]: item for item in before}
     for item in after:
@@ -101,8 +107,10 @@ def _find_condition_events(
     for item in after:
         if item["type"] == STORAGE_SUFFICIENT and item["status"] == "False":
             yield from _warn_about_storage(resource, item, known.get(STORAGE_SUFFICIENT, {}))
-        if item["type"] == "PostgresReady":
-            yield from _warn_about_database(resource, item, known.get("PostgresReady", {}))
+        if item["type"] == "PostgresReady" and item["status"] == "True":
+            yield from _warn_about_database(
+                resource, item, known.get("PostgresReady", {}), warnings
+            )
 
 
 def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
@@ -154,11 +162,13 @@ def _warn_about_storage(
 
 
 def _warn_about_database(
-    resource: Manifest, item: Mapping[str, Any], old: Mapping[str, Any]
+    resource: Manifest, item: Mapping[str, Any], old: Mapping[str, Any], warnings: Sequence[str]
 ) -> Iterator[_EventData]:
-    """Repeat a new warning in the PostgresReady message as an event."""
-    for warning in item["message"].split(WARNING)[1:]:
-        if item["status"] == "True" and warning not in old.get("message", ""):
+    """Announce the warnings that the previous PostgresReady condition did not show."""
+    shown = old.get("message", "")
+    for warning in warnings:
+        # A long message is truncated, so an unchanged one may lack a warning that is not new.
+        if item["message"] != shown and warning not in shown:
             since = f"{item['observedGeneration']} {warning}"
             at = max(item["lastTransitionTime"], _find_last_write(resource) or "")
             yield _EventData("DatabaseWarning", warning, since, at, is_warning=True)

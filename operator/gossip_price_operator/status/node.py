@@ -11,31 +11,30 @@ from gossip_price.network.keys import shorten as shorten_address
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import (
+    Cause,
     Condition,
+    Problem,
     Truth,
     format_machine_remedy,
-    format_node_problems,
     format_nodes,
+    join_node_problems,
     make_condition_factory,
     shorten,
 )
 from gossip_price_operator.model.rotation import list_addresses, list_retired
 from gossip_price_operator.model.values import (
+    MemberProblem,
     NodeHealth,
     Observed,
     Workload,
 )
 from gossip_price_operator.status.view import View
 
-#: Text in the scheduler's message when a pod's volume limits it to certain Kubernetes nodes.
-_VOLUME_BOUND: Final = "volume node affinity"
 #: More claims would not fit into a condition's message.
 _CLAIMS_MAX: Final = 6
 #: Readiness problems that are normal for a node that has just started.
 _TRANSIENT_PROBLEMS: Final = frozenset({"peers"})
-#: What nodes report about a member until its first heartbeat since they or the epoch started.
-_UNSEEN: Final = "has not been seen"
-#: How long after an epoch's start that report is expected.
+#: How long after an epoch's start a member's first heartbeat may take.
 _UNSEEN_S: Final = 60
 _ROLLOUT_REASONS: Final = frozenset({"RollingOut", "RollingWithoutSpare"})
 
@@ -57,6 +56,7 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
         "NotReady",
         f"{min(workload.ready, wanted)} of {wanted} bootstraps are ready{problem}; new nodes need"
         f" at least one to find peers",
+        cause=workload.cause,
     ).with_remedy(remedy)
 
 
@@ -64,29 +64,33 @@ def check_nodes(view: View, spec: NetworkSpec, document: Document | None) -> Con
     """Return NodesReady. `document` is the active epoch, if there is one."""
     condition = make_condition_factory("NodesReady")
     observed, count = view.observed, spec.nodes.count
-    bad: dict[int, str] = {}
+    bad: dict[int, Problem] = {}
     for number in range(count):
         workload, health = observed.nodes.get(number), observed.health.get(number)
         if workload is None:
-            bad[number] = "being created"
+            bad[number] = Problem("being created")
         elif not workload.is_ready:
-            bad[number] = workload.problem or _format_problems(health) or "not ready"
+            bad[number] = _find_problem(workload, health) or Problem("not ready")
         elif health is not None and not health.ready:
-            bad[number] = _format_problems(health) or "reports that it is not ready"
+            bad[number] = _find_problem(None, health) or Problem("reports that it is not ready")
     if bad:
         lost = _find_lost_machines(observed, bad)
         remedy = format_machine_remedy(lost) if lost else ""
-        detail = f"{count - len(bad)} of {count} nodes are ready; {format_node_problems(bad)}"
-        return condition(Truth.FALSE, "NotReady", detail).with_remedy(remedy)
+        problem = join_node_problems(bad)
+        detail = f"{count - len(bad)} of {count} nodes are ready; {problem.text}"
+        return condition(Truth.FALSE, "NotReady", detail, cause=problem.cause).with_remedy(remedy)
     detail = f"{count} of {count} nodes are ready"
     crowded = None if document is None else _find_crowded_machine(view, document)
     return condition(Truth.TRUE, *(crowded or ("Ready", detail)))
 
 
-def _format_problems(health: NodeHealth | None) -> str | None:
-    if health is None or not health.problems:
-        return None
-    return shorten("; ".join(health.problems.values()))
+def _find_problem(workload: Workload | None, health: NodeHealth | None) -> Problem | None:
+    """Return the problem that Kubernetes reports or, failing that, those that the node reports."""
+    if workload is not None and workload.problem:
+        return Problem(workload.problem, workload.cause)
+    if health is not None and (text := "; ".join(health.problems.values())):
+        return Problem(shorten(text), health.cause)
+    return None
 
 
 def _find_lost_machines(observed: Observed, numbers: Iterable[int]) -> list[str]:
@@ -151,8 +155,8 @@ def check_peers(observed: Observed, responses: Mapping[int, NodeHealth]) -> Cond
     return condition(Truth.TRUE, "Connected", "every node has at least one peer")
 
 
-def find_lost_quorum(view: View, document: Document) -> tuple[str, str] | None:
-    """Return a message and a remedy if too few members are available to form a quorum.
+def find_lost_quorum(view: View, document: Document) -> tuple[Problem, str] | None:
+    """Return a problem and a remedy if too few members are available to form a quorum.
 
     A member that is merely starting counts as available, since every rollout restarts them.
     """
@@ -165,7 +169,7 @@ def find_lost_quorum(view: View, document: Document) -> tuple[str, str] | None:
     available, needed = len(document.members) - len(unavailable), document.minimum_signers
     retired = list_retired(view.identities.values()) & list_addresses([document])
     if available >= needed > available - len(retired) and not unavailable:
-        return (
+        return Problem(
             f"a key is being rotated and the quorum of {needed} needs the old one, so no price can"
             " be signed until an epoch with the new key starts"
         ), ""
@@ -176,27 +180,29 @@ def find_lost_quorum(view: View, document: Document) -> tuple[str, str] | None:
     remedy = format_machine_remedy(lost) if lost else "run kubectl describe on their pods"
     if not unavailable.keys() & observed.nodes.keys():
         remedy = "see the Stalled and Reconciling conditions"  # there is no pod to describe
-    if bound := [number for number, problem in unavailable.items() if _VOLUME_BOUND in problem]:
+    if bound := [number for number, one in unavailable.items() if Cause.VOLUME_BOUND in one.cause]:
         # The scheduler says the same if the volume's Kubernetes node is only cordoned or full.
         claims = " ".join(names.node(view.name, number) for number in bound[:_CLAIMS_MAX])
         remedy = (
             f"make the Kubernetes nodes with the volumes of {format_nodes(bound)} schedulable; only"
             f" if they are lost, run kubectl delete pvc {claims} and delete those nodes' pods"
         )
-    return (
+    absent = join_node_problems(unavailable)
+    return Problem(
         f"{available} of {len(document.members)} members are available but the quorum is {needed},"
-        f" so no price can be signed; {format_node_problems(unavailable)}"
+        f" so no price can be signed; {absent.text}",
+        absent.cause,
     ), remedy
 
 
-def _find_absence(workload: Workload | None, health: NodeHealth | None) -> str | None:
+def _find_absence(workload: Workload | None, health: NodeHealth | None) -> Problem | None:
     """Return why a member is unavailable, or None if it is ready or merely starting."""
     if workload is None:
-        return "it has no Deployment"
+        return Problem("it has no Deployment")
     if workload.ready:
         return None
     lasting = health is not None and not health.problems.keys() <= _TRANSIENT_PROBLEMS
-    return workload.problem or (_format_problems(health) if lasting else None)
+    return _find_problem(workload, health if lasting else None)
 
 
 def _awaits_heartbeats(view: View, document: Document | None, now: int) -> bool:
@@ -216,21 +222,22 @@ def check_members(
         return condition(Truth.UNKNOWN, "NodesNotAsked", "no node responded to the status request")
     numbers = {one.running_address: number for number, one in view.identities.items()}
     retired = list_retired(view.identities.values())
-    reporters: dict[tuple[str, str], set[int]] = {}
+    reporters: dict[MemberProblem, set[int]] = {}
     for reporter, health in responses.items():
-        for entries in health.degraded:
-            reporters.setdefault(entries, set()).add(reporter)
+        for problem in health.degraded:
+            reporters.setdefault(problem, set()).add(reporter)
     detail = []
-    for (address, problem), by in sorted(reporters.items()):
+    for problem, by in sorted(reporters.items()):
+        address = problem.address
         number = numbers.get(address, -1)
         workload = view.observed.nodes.get(number)
-        if problem == _UNSEEN and number >= 0 and _awaits_heartbeats(view, document, now):
+        if problem.is_unseen and number >= 0 and _awaits_heartbeats(view, document, now):
             continue
         # NodesReady already reports unready nodes, and a replaced key is offline on purpose.
         is_up = address not in retired and (workload is None or workload.ready > 0)
         if is_up and (number in by or 2 * len(by) > len(responses.keys() - {number})):
             subject = f"member {shorten_address(address)}" if number < 0 else f"node {number}"
-            detail.append(f"{subject} {problem}")
+            detail.append(f"{subject} {problem.text}")
     if not detail:
         return condition(Truth.FALSE, "MembersAgree", "no member is degraded")
     more = f" (and {len(detail) - 2} more)" if len(detail) > 2 else ""

@@ -6,27 +6,15 @@ a blocked connection looks like any other outage.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
-from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Condition, shorten
+from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Cause, Condition, shorten
 
-_DNS: Final = re.compile(r"name resolution|cannot resolve|Errno -3", re.IGNORECASE)
-#: Depending on the network plugin, a policy drops packets or refuses the connection.
-_BLOCKED: Final = re.compile(
-    r"timeout|timed out|(response|respond) within|no answer|unreachable|cannot (connect|reach)"
-    r"|Connect(ion)?Error|connection (refused|failed|attempts failed)|\bconnection:"
-    # The status keeps only the end of a container's output, which may be a signer's advice.
-    r"|check the URL and that it is running|network policy",
-    re.IGNORECASE,
-)
-#: A process that exits while starting has connected to nothing but its signer.
-_SIGNER: Final = re.compile(r"[Ss]igner|KMS|\bError: ")
 _EXTRA: Final = "spec.access.extraEgress"
 
 
@@ -37,28 +25,18 @@ def add_policy_hints(
     hinted = []
     for one in conditions:
         purpose = _find_purpose(spec, one)
-        message = one.message
-        if purpose is not None:
-            message = _add_hint(message, network, names.network_policy(network, purpose), _EXTRA)
-        hinted.append(replace(one, message=message))
+        policy = purpose and names.network_policy(network, purpose)
+        hinted.append(_add_hint(one, network, policy, _EXTRA) if policy else one)
     return hinted
 
 
-def add_pusher_hints(
-    network: str, spec: NetworkSpec, entries: Iterable[Mapping[str, Any]]
-) -> list[dict[str, Any]]:
-    """Return the entries of `status.pushers`, with a hint on those that cannot connect."""
-    hinted = [dict(entry) for entry in entries]
-    remote = {part.name for part in spec.pushers if _is_remote(part.signer_uri)}
-    for entry in hinted:
-        is_signer = entry["name"] in remote and _SIGNER.search(
-            entry["reason"] + " " + entry["message"]
-        )
-        if spec.access.has_policies and (is_signer or entry["reason"] == "RpcUnavailable"):
-            policy = names.pusher(network, entry["name"])
-            field = "its extraEgress in spec.pushers"
-            entry["message"] = _add_hint(entry["message"], network, policy, field)
-    return hinted
+def add_pusher_hint(network: str, spec: NetworkSpec, name: str, state: Condition) -> Condition:
+    """Return the state of the named pusher, with a hint if it cannot connect."""
+    has_signer = any(part.name == name and _is_remote(part.signer_uri) for part in spec.pushers)
+    is_suspect = state.reason == "RpcUnavailable" or (has_signer and Cause.SIGNER in state.cause)
+    if not (spec.access.has_policies and is_suspect):
+        return state
+    return _add_hint(state, network, names.pusher(network, name), "its extraEgress in spec.pushers")
 
 
 def _find_purpose(spec: NetworkSpec, condition: Condition) -> str | None:
@@ -69,11 +47,11 @@ def _find_purpose(spec: NetworkSpec, condition: Condition) -> str | None:
         return "sources"
     if condition.reason in ("NotReachable", "MigrationFailing"):
         # The managed database's Service remaps no port, so only DNS can be blocked.
-        is_suspect = spec.postgres.managed is None or _DNS.search(condition.message)
+        is_suspect = spec.postgres.managed is None or Cause.DNS in condition.cause
         return "postgres" if is_suspect else None
     is_about_nodes = condition.type == "NodesReady" or condition.reason == "QuorumLost"
     has_signer = any(_is_remote(entry.signer_uri) for entry in spec.keys.existing)
-    if is_about_nodes and has_signer and _SIGNER.search(condition.message):
+    if is_about_nodes and has_signer and Cause.SIGNER in condition.cause:
         return "signers"
     return None
 
@@ -82,13 +60,15 @@ def _is_remote(signer: SignerUri | None) -> bool:
     return signer is not None and signer.is_remote
 
 
-def _add_hint(message: str, network: str, policy: str, field: str) -> str:
-    if _DNS.search(message):
+def _add_hint(condition: Condition, network: str, policy: str, field: str) -> Condition:
+    if Cause.DNS in condition.cause:
         policy, port = names.network_policy(network, "dns"), "the DNS server's port"
         fix = f"if {port} is not 53 or 5353, set spec.access.networkPolicies to false"
-    elif _BLOCKED.search(message):
+    elif Cause.BLOCKED in condition.cause:
         fix = f"if a Service or proxy remaps the port, add the target port to {field}"
     else:
-        return message
+        return condition
     hint = f"; NetworkPolicy {policy} may block it: {fix}"
-    return shorten(message, MESSAGE_LENGTH_MAX - len(hint)) + hint
+    return replace(
+        condition, message=shorten(condition.message, MESSAGE_LENGTH_MAX - len(hint)) + hint
+    )

@@ -10,6 +10,7 @@ from gossip_price.parsing.quantities import format_quantity
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price.spec.postgres import Managed
 from gossip_price_operator.model.conditions import (
+    Cause,
     Condition,
     Truth,
     format_machine_remedy,
@@ -17,8 +18,6 @@ from gossip_price_operator.model.conditions import (
     make_condition_factory,
     shorten,
 )
-from gossip_price_operator.model.database_roles import GETENV
-from gossip_price_operator.model.postgres_log import BAD_PARAMETER, DISK_FULL, OTHER_MAJOR
 from gossip_price_operator.model.postgres_versions import UPGRADE_REMEDY
 from gossip_price_operator.model.values import (
     JobState,
@@ -29,8 +28,6 @@ from gossip_price_operator.model.values import (
 
 _CHECK_URL: Final = "check the URL in the Secret, the database and its NetworkPolicies"
 _PARAMETERS: Final = "spec.postgres.managed.parameters"
-#: Separates the warnings, which do not affect the status, from the rest of the message.
-WARNING: Final = "; warning: "
 #: A connection error names the server before it gives the cause and the remedy.
 _STORE_PROBLEM_MAX: Final = 400
 
@@ -43,19 +40,19 @@ def check_postgres(
     if condition.truth is not Truth.TRUE:
         return condition
     return replace(
-        condition, message=WARNING.join([condition.message, *observed.database_warnings])
+        condition, message="; warning: ".join([condition.message, *observed.database_warnings])
     )
 
 
 def is_database_full(observed: Observed) -> bool:
     """Return whether the server, the migration or a node reports that the disk is full."""
     server = observed.postgres
-    problems = (
-        None if server is None or server.is_ready else server.problem,
-        None if observed.migration is JobState.DONE else observed.migration_problem,
-        *(one.store_problem for one in observed.health.values() if one.store_up is False),
+    causes = (
+        Cause.NONE if server is None or server.is_ready else server.cause,
+        Cause.NONE if observed.migration is JobState.DONE else observed.migration_cause,
+        *(one.store_cause for one in observed.health.values() if one.store_up is False),
     )
-    return any(DISK_FULL.search(problem) for problem in problems if problem)
+    return any(Cause.DISK_FULL in cause for cause in causes)
 
 
 def describe_full_database(spec: NetworkSpec, observed: Observed) -> str:
@@ -80,16 +77,15 @@ def _check_server(managed: Managed, workload: Workload | None) -> Condition | No
         return None
     if not workload.problem:
         return condition(Truth.FALSE, "Starting", "the database is starting")
-    if match := OTHER_MAJOR.search(workload.problem):
+    if major := workload.volume_major:
         return condition(
             Truth.FALSE,
             "PostgresVersionDiffers",
-            f"the volume was created by Postgres {match[1]} and cannot be opened by"
-            f" {workload.image}",
+            f"the volume was created by Postgres {major} and cannot be opened by {workload.image}",
         ).with_remedy(
-            f"set spec.postgres.managed.image to a Postgres {match[1]} image; {UPGRADE_REMEDY}"
+            f"set spec.postgres.managed.image to a Postgres {major} image; {UPGRADE_REMEDY}"
         )
-    if managed.parameters and BAD_PARAMETER.search(workload.problem):
+    if managed.parameters and Cause.BAD_PARAMETER in workload.cause:
         detail = f"Postgres does not start ({workload.problem})"
         return condition(Truth.FALSE, "ParameterInvalid", detail).with_remedy(
             f"correct {_PARAMETERS}"
@@ -99,16 +95,16 @@ def _check_server(managed: Managed, workload: Workload | None) -> Condition | No
         remedy += f", and check {_PARAMETERS}"
     if workload.lost_machine:
         remedy = format_machine_remedy([workload.lost_machine])
-    elif GETENV in workload.problem:
+    elif Cause.OLD_ROLES_SCRIPT in workload.cause:
         remedy = "delete the database's Secret, which the operator recreates with new passwords"
     detail = f"the database pod is not ready ({workload.problem})"
-    return condition(Truth.FALSE, "NotReady", detail).with_remedy(remedy)
+    return condition(Truth.FALSE, "NotReady", detail, cause=workload.cause).with_remedy(remedy)
 
 
-def _find_remedy(spec: NetworkSpec, problem: str) -> str:
+def _find_remedy(spec: NetworkSpec, cause: Cause) -> str:
     """Return the remedy for a connection error."""
     is_cluster = spec.postgres.cloud_native_pg is not None
-    if "certificate" in problem:
+    if Cause.CERTIFICATE in cause:
         ca = "spec.postgres.external.ca"
         if is_cluster:
             ca = "the Cluster's server CA or, if it is set, spec.postgres.cloudNativePG.ca"
@@ -133,7 +129,10 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
                 Truth.FALSE,
                 "MigrationFailing",
                 f"the schema migration is failing{problem} and will be retried",
-            ).with_remedy("" if spec.postgres.managed else _find_remedy(spec, problem))
+                cause=observed.migration_cause,
+            ).with_remedy(
+                "" if spec.postgres.managed else _find_remedy(spec, observed.migration_cause)
+            )
         case JobState.MISSING | JobState.RUNNING:
             return condition(Truth.FALSE, "Migrating", "the schema migration is in progress")
         case JobState.DONE:
@@ -142,8 +141,10 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
     if store_states and all(store_states):
         return condition(Truth.TRUE, "Reachable", "the database is migrated and nodes can reach it")
     if store_states:
-        problems = [health.store_problem for health in responses.values() if health.store_problem]
-        why = f" ({shorten(problems[0], _STORE_PROBLEM_MAX)})" if problems else ""
+        why, cause = "", Cause.NONE
+        if failing := next((health for health in responses.values() if health.store_problem), None):
+            why = f" ({shorten(failing.store_problem or '', _STORE_PROBLEM_MAX)})"
+            cause = failing.store_cause
         if any(store_states):
             disconnected = format_nodes(
                 number for number in responses if responses[number].store_up is False
@@ -151,8 +152,8 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
             detail = f"{disconnected}: cannot reach the database{why}; other nodes store the prices"
             return condition(Truth.TRUE, "PartlyReachable", detail)
         return condition(
-            Truth.FALSE, "NotReachable", f"no node can reach the database{why}"
-        ).with_remedy(_find_remedy(spec, why))
+            Truth.FALSE, "NotReachable", f"no node can reach the database{why}", cause=cause
+        ).with_remedy(_find_remedy(spec, cause))
     if spec.postgres.managed is not None:
         return condition(Truth.TRUE, "Running", "the database is running and migrated")
     return condition(Truth.UNKNOWN, "NodesNotAsked", "no node has reported its database connection")

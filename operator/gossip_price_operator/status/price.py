@@ -10,9 +10,10 @@ from gossip_price.network.document import Document
 from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model.conditions import (
     Condition,
+    Problem,
     Truth,
-    format_node_problems,
     format_time,
+    join_node_problems,
     make_condition_factory,
     shorten,
 )
@@ -54,7 +55,9 @@ def check_prices(
     is_due = now >= max(document.start, view.created) + age_max
     has_begun = _has_begun(view, document, last_price)
     if (has_begun or is_due) and (lost := find_lost_quorum(view, document)):
-        return _condition(Truth.FALSE, QUORUM_LOST, lost[0]).with_remedy(lost[1])
+        return _condition(Truth.FALSE, QUORUM_LOST, lost[0].text, cause=lost[0].cause).with_remedy(
+            lost[1]
+        )
     late = _find_late(view, document, responses, now - age_max)
     failing = _find_failing_sources(view, document, responses)
     if not late:
@@ -75,11 +78,11 @@ def _has_begun(view: View, document: Document, last_price: Mapping[str, Any] | N
 
 def _find_failing_sources(
     view: View, document: Document, responses: Mapping[int, NodeHealth]
-) -> dict[int, str]:
+) -> dict[int, Problem]:
     """Return the members' source problems, unless the other members still form a quorum."""
     members = list_members(view, document)
     problems = {
-        number: shorten(health.source_problem)
+        number: Problem(shorten(health.source_problem), health.source_cause)
         for number, health in responses.items()
         if number in members and health.priced is not None and health.source_problem
     }
@@ -87,7 +90,9 @@ def _find_failing_sources(
     return problems if len(document.members) - len(problems) < document.minimum_signers else {}
 
 
-def _check_current(responses: Mapping[int, NodeHealth], failing: Mapping[int, str]) -> Condition:
+def _check_current(
+    responses: Mapping[int, NodeHealth], failing: Mapping[int, Problem]
+) -> Condition:
     """Return PricesFlowing when no pair is late."""
     if {health.store_up for health in responses.values()} - {None} == {False}:
         return _condition(
@@ -99,19 +104,22 @@ def _check_current(responses: Mapping[int, NodeHealth], failing: Mapping[int, st
     if disagreeing := _check_agreement(responses, (), failing):
         return disagreeing
     if failing:
-        detail = f"prices are still current; {format_node_problems(failing)}"
-        return _condition(Truth.TRUE, "SourcesFailing", detail)
+        problem = join_node_problems(failing)
+        detail = f"prices are still current; {problem.text}"
+        return _condition(Truth.TRUE, "SourcesFailing", detail, cause=problem.cause)
     return _condition(Truth.TRUE, "Flowing", f"every price is at most {LATE_INTERVALS} rounds old")
 
 
-def _check_sources(failing: Mapping[int, str]) -> Condition | None:
+def _check_sources(failing: Mapping[int, Problem]) -> Condition | None:
     """Return PricesFlowing if failing sources explain the late pairs."""
     if not failing:
         return None
+    problem = join_node_problems(failing, 1)
     return _condition(
         Truth.FALSE,
         "SourcesFailing",
-        f"too few members can fetch prices from their sources; {format_node_problems(failing, 1)}",
+        f"too few members can fetch prices from their sources; {problem.text}",
+        cause=problem.cause,
     ).with_remedy("check spec.pairs, spec.price.sources and the pods' access to the sources")
 
 
@@ -166,7 +174,7 @@ def _find_late(
 
 
 def _check_agreement(
-    responses: Mapping[int, NodeHealth], late: Sequence[str], source_problems: Mapping[int, str]
+    responses: Mapping[int, NodeHealth], late: Sequence[str], source_problems: Mapping[int, Problem]
 ) -> Condition | None:
     """Return PricesFlowing for the newest disagreement, unless it cannot explain the late pairs."""
     reported = (one.disagreement for one in responses.values() if one.disagreement is not None)
@@ -175,7 +183,7 @@ def _check_agreement(
         return None
     detail, remedy = format_disagreement(disagreement), _COMPARE_SOURCES
     if source_problems:
-        remedy += f"; sources also fail: {format_node_problems(source_problems, 1)}"
+        remedy += f"; sources also fail: {join_node_problems(source_problems, 1).text}"
     if not late:
         return _condition(
             Truth.TRUE, _DISAGREE, f"prices are still current, but {detail}"

@@ -3,22 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model.conditions import (
     MESSAGE_LENGTH_MAX,
     Condition,
     Truth,
+    make_condition_factory,
     make_printable,
     shorten,
 )
 from gossip_price_operator.model.values import HTTP_PORT, Blocker, PusherHealth, Workload
+from gossip_price_operator.status.policy_hints import add_pusher_hint
 
 PUSHERS_READY: Final = "PushersReady"
 #: The reason of a working pusher that reports warnings.
 WARNED: Final = "ReadyWithWarnings"
 STARTING: Final = "Starting"
+_condition: Final = make_condition_factory(PUSHERS_READY)
 
 
 @dataclass(frozen=True)
@@ -41,26 +45,30 @@ class ObservedPusher:
     withheld: str | None = None
 
 
-def describe_pushers(pushers: Sequence[ObservedPusher]) -> list[dict[str, Any]]:
-    """Return the entries of `status.pushers`."""
-    entries = []
+def describe_pushers(
+    network: str, spec: NetworkSpec, pushers: Sequence[ObservedPusher]
+) -> tuple[list[dict[str, Any]], list[Condition]]:
+    """Return the entries of `status.pushers` and, if there are any, PushersReady."""
+    entries, states = [], {}
     for pusher in pushers:
-        truth, reason, message = _assess(pusher)
+        state = _assess(pusher)
         if pusher.withheld is not None:
-            reason = WARNED if truth is Truth.TRUE else reason
-            message += f"; {pusher.withheld}"
+            reason = WARNED if state.truth is Truth.TRUE else state.reason
+            state = replace(state, reason=reason, message=f"{state.message}; {pusher.withheld}")
+        state = replace(state, message=shorten(make_printable(state.message), MESSAGE_LENGTH_MAX))
+        state = states[pusher.name] = add_pusher_hint(network, spec, pusher.name, state)
         health = pusher.health or PusherHealth()
         entry = {
             "name": pusher.name,
-            "ready": truth.value,
-            "reason": reason,
-            "message": shorten(make_printable(message), MESSAGE_LENGTH_MAX),
+            "ready": state.truth.value,
+            "reason": state.reason,
+            "message": state.message,
             "wallet": pusher.wallet,
             "chainId": health.chain_id,
             "contractVersion": health.contract_version,
         }
         entries.append({key: value for key, value in entry.items() if value is not None})
-    return entries
+    return entries, [_summarize(states)] if states else []
 
 
 def mark_unchecked(entries: Sequence[Mapping[str, Any]], reason: str) -> list[dict[str, Any]]:
@@ -69,57 +77,58 @@ def mark_unchecked(entries: Sequence[Mapping[str, Any]], reason: str) -> list[di
     return [{**entry, **unknown} for entry in entries]
 
 
-def summarize_pushers(entries: Sequence[Mapping[str, Any]]) -> list[Condition]:
-    """Return PushersReady for the entries of `status.pushers`, or nothing if there are none."""
-    if not entries:
-        return []
-    order = (Truth.FALSE.value, Truth.UNKNOWN.value, Truth.TRUE.value)
+def _summarize(states: Mapping[str, Condition]) -> Condition:
+    order = (Truth.FALSE, Truth.UNKNOWN, Truth.TRUE)
     notable = sorted(
-        (entry for entry in entries if (entry["ready"], entry["reason"]) != ("True", "Ready")),
-        key=lambda entry: (order.index(entry["ready"]), entry["reason"] == STARTING),
+        (name for name, one in states.items() if (one.truth, one.reason) != (Truth.TRUE, "Ready")),
+        key=lambda name: (order.index(states[name].truth), states[name].reason == STARTING),
     )
-    ready = sum(entry["ready"] == Truth.TRUE.value for entry in entries)
-    count = f"{ready} of {len(entries)} pushers are ready"
+    ready = sum(one.truth is Truth.TRUE for one in states.values())
+    count = f"{ready} of {len(states)} pushers are ready"
     if not notable:
-        return [Condition(PUSHERS_READY, Truth.TRUE, "Ready", count)]
+        return _condition(Truth.TRUE, "Ready", count)
     first, *rest = notable
-    others = ", ".join(f"{entry['name']}: {entry['reason']}" for entry in rest)
-    message = f"{count}; {first['name']}: {first['message']}" + (f" (and {others})" if rest else "")
-    return [Condition(PUSHERS_READY, Truth(first["ready"]), first["reason"], message)]
+    others = ", ".join(f"{name}: {states[name].reason}" for name in rest)
+    message = f"{count}; {first}: {states[first].message}" + (f" (and {others})" if rest else "")
+    return replace(states[first], message=message)
 
 
-def _assess(pusher: ObservedPusher) -> tuple[Truth, str, str]:
+def _assess(pusher: ObservedPusher) -> Condition:
     workload, health = pusher.workload, pusher.health
-    if pusher.blocker is not None:
+    if (blocker := pusher.blocker) is not None:
         kept = "" if workload is None else "; the existing Deployment is left unchanged"
-        return Truth.FALSE, pusher.blocker.reason, pusher.blocker.message + kept
+        return _condition(Truth.FALSE, blocker.reason, blocker.message + kept, cause=blocker.cause)
     if workload is None or not workload.is_current:
-        return Truth.FALSE, STARTING, "the pod is being created"
+        return _condition(Truth.FALSE, STARTING, "the pod is being created")
     # Until the pod is replaced, its response describes the previous settings.
     if health is not None and workload.updated:
         if health.problems:
-            return Truth.FALSE, health.problems[0].reason, _join(health.problems)
+            return _quote(Truth.FALSE, health.problems[0].reason, health.problems)
         if health.warnings:
-            return Truth.TRUE, WARNED, _join(health.warnings)
-        return Truth.TRUE, "Ready", "the pusher reports no problem"
+            return _quote(Truth.TRUE, WARNED, health.warnings)
+        return _condition(Truth.TRUE, "Ready", "the pusher reports no problem")
     if pusher.is_image_outdated:
-        return (
+        return _condition(
             Truth.FALSE,
             "ImageOutdated",
             f"image {workload.image} is too old to run a pusher; remedy: set this pusher's image,"
             " or the operator's GPO_NODE_IMAGE, to an image of the operator's release",
         )
     if workload.problem:
-        remedy = f"run kubectl describe on Deployment {pusher.deployment} and its pod"
-        return Truth.FALSE, "NotRunning", f"{workload.problem}; remedy: {remedy}"
+        failing = _condition(Truth.FALSE, "NotRunning", workload.problem, cause=workload.cause)
+        return failing.with_remedy(
+            f"run kubectl describe on Deployment {pusher.deployment} and its pod"
+        )
     if workload.is_ready:
-        remedy = f"allow the operator to reach the pod on port {HTTP_PORT}"
-        return Truth.UNKNOWN, "NotAsked", f"no response to the status request; remedy: {remedy}"
+        silent = _condition(Truth.UNKNOWN, "NotAsked", "no response to the status request")
+        return silent.with_remedy(f"allow the operator to reach the pod on port {HTTP_PORT}")
     logs = f"kubectl logs deployment/{pusher.deployment}"
-    return Truth.FALSE, STARTING, f"the pod is not ready yet; if this lasts, run {logs}"
+    return _condition(Truth.FALSE, STARTING, f"the pod is not ready yet; if this lasts, run {logs}")
 
 
-def _join(findings: Sequence[Blocker]) -> str:
-    """Return the first two messages, and the number of the others."""
+def _quote(truth: Truth, reason: str, findings: Sequence[Blocker]) -> Condition:
+    """Return a state with the first two findings, and the number of the others."""
+    quoted = findings[:2]
     more = f" (and {len(findings) - 2} more)" if len(findings) > 2 else ""
-    return "; ".join(one.message or one.reason for one in findings[:2]) + more
+    message = "; ".join(one.message or one.reason for one in quoted) + more
+    return _condition(truth, reason, message, cause=quoted[0].cause | quoted[-1].cause)

@@ -53,14 +53,16 @@ def check_replicas(replicas: ObservedReplicas | None, epoch: int) -> list[Condit
     count = f"{replicas.ready} of {replicas.count} read replicas are ready"
     if (problem := next(_find_problems(replicas, epoch), None)) is None:
         return [_condition(Truth.TRUE, "Ready", count)]
-    return [_condition(Truth.FALSE, problem.reason, f"{count}; {problem.message}")]
+    return [
+        _condition(Truth.FALSE, problem.reason, f"{count}; {problem.message}", cause=problem.cause)
+    ]
 
 
 def _find_problems(replicas: ObservedReplicas, epoch: int) -> Iterator[Blocker]:
     workload = replicas.workload
     if (blocker := replicas.blocker) is not None:
         kept = "" if workload is None else "; the existing pods are left unchanged"
-        yield Blocker(blocker.reason, blocker.message + kept)
+        yield Blocker(blocker.reason, blocker.message + kept, blocker.cause)
     if workload is None or not workload.is_ready:
         reported = [
             f"replica {ordinal}: {shorten(make_printable('; '.join(health.problems.values())))}"
@@ -69,7 +71,7 @@ def _find_problems(replicas: ObservedReplicas, epoch: int) -> Iterator[Blocker]:
         ][:1]
         # A new pod also reports problems for a few seconds, so only Kubernetes decides the reason.
         if workload is not None and workload.problem:
-            yield Blocker("NotReady", "; ".join([*reported, workload.problem]))
+            yield Blocker("NotReady", "; ".join([*reported, workload.problem]), workload.cause)
         yield Blocker(STARTING, "; ".join(["pods are being created or replaced", *reported]))
     for ordinal, health in sorted(replicas.health.items()):
         if (health.known_epoch or 0) < epoch:

@@ -79,7 +79,7 @@ def describe_routes(routes: Sequence[ObservedRoute]) -> dict[str, str]:
 
 def _find_problems(found: Manifest | Blocker) -> Iterator[Condition]:
     if isinstance(found, Blocker):
-        yield _condition(Truth.FALSE, found.reason, found.message)
+        yield _condition(Truth.FALSE, found.reason, found.message, cause=found.cause)
     elif found["kind"] == "HTTPRoute":
         for parent in found["spec"].get("parentRefs") or ():
             yield from _check_parent(found, parent)

@@ -12,18 +12,16 @@ from gossip_price.spec.postgres import Managed
 from gossip_price.spec.sizing import JOURNAL_DAYS, Shape
 from gossip_price.spec.space_warnings import WARNING_DAYS, find_volume_warnings
 from gossip_price_operator.model.conditions import (
+    Cause,
     Condition,
     Truth,
     format_nodes,
     make_condition_factory,
 )
-from gossip_price_operator.model.postgres_log import DISK_FULL
 from gossip_price_operator.model.values import Observed, Volume
 from gossip_price_operator.status.postgres import describe_full_database, is_database_full
 
 STORAGE_SUFFICIENT: Final = "StorageSufficient"
-#: SQLite's error for a full volume.
-_JOURNAL_FULL: Final = "database or disk is full"
 _Part = TypeVar("_Part", Managed, NodesPart)
 
 
@@ -103,8 +101,7 @@ def _is_journal_unwritable(observed: Observed, number: int) -> bool:
     if (health := observed.health.get(number)) is not None:
         return "journal" in health.problems
     workload = observed.nodes.get(number)
-    problem = "" if workload is None else workload.problem or ""
-    return "journal" in problem and (_JOURNAL_FULL in problem or bool(DISK_FULL.search(problem)))
+    return workload is not None and Cause.JOURNAL_FULL in workload.cause
 
 
 def _use_actual_sizes(spec: NetworkSpec, observed: Observed) -> tuple[NetworkSpec, str]:

@@ -38,10 +38,7 @@ from gossip_price_operator.status.node import (
     check_nodes,
     check_peers,
 )
-from gossip_price_operator.status.policy_hints import (
-    add_policy_hints,
-    add_pusher_hints,
-)
+from gossip_price_operator.status.policy_hints import add_policy_hints
 from gossip_price_operator.status.postgres import check_postgres
 from gossip_price_operator.status.price import (
     AWAITED_S,
@@ -50,12 +47,7 @@ from gossip_price_operator.status.price import (
     check_prices,
     compute_last_price,
 )
-from gossip_price_operator.status.pusher import (
-    PUSHERS_READY,
-    describe_pushers,
-    mark_unchecked,
-    summarize_pushers,
-)
+from gossip_price_operator.status.pusher import PUSHERS_READY, describe_pushers, mark_unchecked
 from gossip_price_operator.status.replica import REPLICAS_READY, check_replicas, describe_replicas
 from gossip_price_operator.status.route import check_routes, describe_routes
 from gossip_price_operator.status.storage import STORAGE_SUFFICIENT, check_storage
@@ -103,8 +95,8 @@ def compute_status(
     ]
     conditions += check_routes(spec, view.routes, view.replicas.ready if view.replicas else 0)
     conditions += check_replicas(view.replicas, document.epoch if document else 0)
-    pushers = add_pusher_hints(view.name, spec, describe_pushers(view.pushers))
-    conditions += summarize_pushers(pushers)
+    pushers, pusher_conditions = describe_pushers(view.name, spec, view.pushers)
+    conditions += pusher_conditions
     backup, backup_conditions = describe_backup(spec.backup, view.backup, now)
     conditions = list(map(add_admission_hint, [*conditions, *backup_conditions]))
     status: dict[str, Any] = {
@@ -269,14 +261,14 @@ def _summarize_overdue(overdue: Iterable[Condition]) -> list[Condition]:
         message += "; remedy: run kubectl describe on the affected pods"
     return [
         Condition("Reconciling", Truth.FALSE, _OVERDUE, "still retrying, without progress"),
-        Condition("Stalled", Truth.TRUE, _OVERDUE, message),
+        Condition("Stalled", Truth.TRUE, _OVERDUE, message, cause=failing[0].cause),
     ]
 
 
 def _quote(name: str, truth: Truth, *groups: Sequence[Condition | Wait]) -> Condition:
     """Return a condition that reports the first of the groups that is not empty."""
     entries = next(filter(None, groups))
-    return Condition(name, truth, entries[0].reason, _format_first(entries))
+    return Condition(name, truth, entries[0].reason, _format_first(entries), cause=entries[0].cause)
 
 
 def _format_first(entries: Sequence[Condition | Wait]) -> str:

@@ -10,6 +10,7 @@ from gossip_price.crypto import get_address
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.spec.parse import make_network_file, parse_network
+from gossip_price_operator.cluster.causes import classify, classify_readiness
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import (
     OWNER_KEY,
@@ -131,8 +132,16 @@ def make_health(now: int, interval: int = 600, **changes: Any) -> NodeHealth:
         settled_round=at,
         store_up=True,
         priced=1,
+        cause=classify_readiness(changes.get("problems", {})),
+        store_cause=classify(changes.get("store_problem")),
+        source_cause=classify(changes.get("source_problem")),
     )
     return replace(health, **changes)
+
+
+def make_failing(problem: str) -> Workload:
+    """Return a workload for which Kubernetes reports this problem."""
+    return Workload("x", problem=problem, cause=classify(problem))
 
 
 def observe_running(desired: Desired, now: int = START + 100, **changes: Any) -> Observed:

@@ -53,7 +53,7 @@ async def test_one_node_that_finds_the_database_full_is_enough() -> None:
     cluster = FakeCluster()
     await cluster.start()
     problem = 'SQLSTATE 53100: could not extend file "base/16387/16410": No space left on device'
-    cluster.health[2] = replace(make_health(cluster.now_s), store_up=False, store_problem=problem)
+    cluster.health[2] = make_health(cluster.now_s, store_up=False, store_problem=problem)
     await cluster.reconcile()
     assert cluster.conditions["Ready"]["reason"] == "VolumeFull"
     cluster.health.clear()

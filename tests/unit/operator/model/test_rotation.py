@@ -16,7 +16,7 @@ from gossip_price.network.planner import plan_path
 from gossip_price.spec.parse import make_network_file
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.model import names
-from gossip_price_operator.model.values import Manifest
+from gossip_price_operator.model.values import Manifest, MemberProblem
 from gossip_price_operator.resources.journal import JOURNAL_PATH
 from gossip_price_operator.resources.network_file import FILE_KEY
 from support.kube.key_cases import KeyCluster
@@ -130,7 +130,7 @@ async def test_replaced_member_is_not_degraded_but_can_cost_the_quorum() -> None
     cluster.set_keys(cluster.add_keys(2, 20))
     await cluster.reconcile()
     assert "prices stop until an epoch" in cluster.conditions["Reconciling"]["message"]
-    silent = replace(make_health(cluster.now_s, 10), degraded=((old, "is silent"),))
+    silent = replace(make_health(cluster.now_s, 10), degraded=(MemberProblem(old, "is silent"),))
     cluster.health = dict.fromkeys(range(3), silent)
     await cluster.reconcile()
     assert cluster.conditions["Degraded"]["status"] == "False"

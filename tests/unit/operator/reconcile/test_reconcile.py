@@ -26,7 +26,7 @@ from gossip_price_operator.cluster.kube import (
     UnreachableError,
 )
 from gossip_price_operator.model import names
-from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX
+from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Cause
 from gossip_price_operator.model.values import NodeHealth
 from gossip_price_operator.reconcile import identities
 from gossip_price_operator.resources import metadata, node
@@ -611,7 +611,9 @@ async def test_missing_schema_reruns_migration_after_a_delay(age_s: int, is_agai
     await cluster.start()
     (job,) = cluster.server.find(k.JOB)
     cluster.now_s += age_s - 100
-    observed: NodeHealth = make_health(int(cluster.now_s), store_up=False, needs_migration=True)
+    observed: NodeHealth = make_health(
+        int(cluster.now_s), store_up=False, store_cause=Cause.NOT_MIGRATED
+    )
     cluster.health = dict.fromkeys(range(4), observed)
     await cluster.reconcile()
     assert (f"delete Job {job}" in cluster.server.writes) is is_again

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import socket
 from collections.abc import Iterable
 from dataclasses import replace
@@ -16,18 +17,18 @@ from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from gossip_price.spec.parse import SpecError
 from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.causes import classify
+from gossip_price_operator.cluster.pusher_health import parse_pusher_health
 from gossip_price_operator.cluster.workloads import find_pod_problem
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Condition, Truth
 from gossip_price_operator.model.values import (
-    Blocker,
     Database,
     Manifest,
     PusherAccess,
-    PusherHealth,
 )
 from gossip_price_operator.resources.network_policy import make_network_policies, make_pusher_policy
-from gossip_price_operator.status.policy_hints import add_policy_hints, add_pusher_hints
+from gossip_price_operator.status.policy_hints import add_policy_hints, add_pusher_hint
 from support.kube.access_cases import BAD_READERS, READERS
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import START, make_file, make_health, make_inputs
@@ -210,10 +211,12 @@ async def test_status_names_the_policy_and_the_field() -> None:
     cluster = FakeCluster({"pushers": [make_pusher()]})
     cluster.server.put(make_pusher_secret(), manager="kubectl")
     await cluster.start()
-    failing = replace(make_health(START + 100), prices=(), priced=0, source_problem=TIMEOUT)
+    failing = make_health(START + 100, prices=(), priced=0, source_problem=TIMEOUT)
     cluster.health = dict.fromkeys(range(4), failing)
-    problem = Blocker("RpcUnavailable", "the RPC endpoint failed (timed out)")
-    cluster.pusher_health["base"] = PusherHealth(problems=(problem,))
+    problem = {"reason": "rpc_unavailable", "detail": "the RPC endpoint failed (timed out)"}
+    cluster.pusher_health["base"] = parse_pusher_health(
+        json.dumps({"problems": [problem]}).encode()
+    )
     await cluster.reconcile()
     ready, pushers = (cluster.conditions[name]["message"] for name in ("Ready", "PushersReady"))
     assert "NetworkPolicy eth-allow-sources" in ready
@@ -241,7 +244,7 @@ async def test_status_names_the_policy_and_the_field() -> None:
 def test_only_connection_failures_get_a_hint(
     spec: dict[str, Any], reason: str, message: str, policy: str | None
 ) -> None:
-    condition = Condition("Any", Truth.FALSE, reason, message)
+    condition = Condition("Any", Truth.FALSE, reason, message, cause=classify(message))
     (hinted,) = add_policy_hints("eth", make_inputs(spec).spec, [condition])
     if policy is None:
         assert hinted == condition
@@ -271,7 +274,7 @@ async def test_exit_because_of_a_blocked_signer_names_the_policy(
     del pusher["walletSecret"]
     spec = make_inputs({**make_keys(uri), "pushers": [pusher]}).spec
 
-    nodes = Condition("NodesReady", Truth.FALSE, "NotReady", problem)
+    nodes = Condition("NodesReady", Truth.FALSE, "NotReady", problem, cause=classify(problem))
     assert "NetworkPolicy eth-allow-signers " in add_policy_hints("eth", spec, [nodes])[0].message
-    entry = {"name": "base", "reason": "NotRunning", "message": problem}
-    assert "NetworkPolicy eth-pusher-base " in add_pusher_hints("eth", spec, [entry])[0]["message"]
+    state = replace(nodes, type="PushersReady", reason="NotRunning")
+    assert "NetworkPolicy eth-pusher-base " in add_pusher_hint("eth", spec, "base", state).message

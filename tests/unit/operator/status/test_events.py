@@ -118,3 +118,12 @@ def test_event_name_is_stable_across_retries_but_not_recurrences() -> None:
     again = make_status(RUNNING, NOW + 90, make_status(down, NOW + 60, before))
     later = make_status(down, NOW + 120, again)
     assert not names[0] & {e["metadata"]["name"] for e in make_events(RESOURCE, again, later)}
+
+
+@pytest.mark.parametrize("warning", ["use TLS", "x" * 2_000], ids=["short", "truncated"])
+def test_database_warning_is_announced_once(warning: str) -> None:
+    before = make_status(RUNNING)
+    after = make_status(replace(RUNNING, database_warnings=(warning,)), NOW, before)
+    (event,) = make_events(RESOURCE, before, after, [warning])
+    assert (event["reason"], event["message"]) == ("DatabaseWarning", warning[:1_000])
+    assert make_events(RESOURCE, after, after, [warning]) == []

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.causes import read_member_problem
 from gossip_price_operator.cluster.kube import RefusedError
 from gossip_price_operator.model.values import LastPrice, NodeHealth, Observed, Workload
 from gossip_price_operator.plan.planner import make_plan
@@ -18,6 +19,7 @@ from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import (
     START,
     make_desired,
+    make_failing,
     make_health,
     make_inputs,
     observe_running,
@@ -113,7 +115,7 @@ async def test_member_is_not_degraded_before_its_first_heartbeat_is_due() -> Non
     await cluster.start()
 
     async def get_degraded(address: str) -> str:
-        unseen = ((address, "has not been seen"),)
+        unseen = (read_member_problem(address, "has not been seen"),)
         health = make_health(cluster.now_s, 10, known_epoch=cluster.chain.newest.epoch)
         cluster.health = dict.fromkeys(range(4), replace(health, degraded=unseen))
         await cluster.reconcile()
@@ -155,7 +157,7 @@ def test_only_volumes_on_a_lost_kubernetes_node_are_to_be_deleted() -> None:
     observed = observe_running(DESIRED)
     nodes = {
         **observed.nodes,
-        1: Workload("x", problem="Unschedulable: 2 had volume node affinity conflict"),
+        1: make_failing("Unschedulable: 2 had volume node affinity conflict"),
         2: Workload("x", problem="OOMKilled"),
     }
     message = get_message(replace(observed, nodes=nodes), "PricesFlowing")
@@ -165,3 +167,14 @@ def test_only_volumes_on_a_lost_kubernetes_node_are_to_be_deleted() -> None:
 def test_bootstrap_with_an_outdated_count_is_not_called_ready() -> None:
     observed = replace(observe_running(DESIRED), bootstrap=Workload("x", updated=0, ready=1))
     assert get_message(observed, "BootstrapReady") == "the bootstrap is being updated"
+
+
+@pytest.mark.parametrize("length", [10, 950])
+async def test_denied_write_has_the_hint_once_however_long_the_error_is(length: int) -> None:
+    cluster = FakeCluster()
+    await cluster.start()
+    error = RefusedError("apply", 400, f'admission webhook "a" denied the request: {"x" * length}')
+    cluster.server.refuse = lambda _verb, kind, _name: error if kind == "Deployment" else None
+    cluster.server.change(k.NETWORK, "eth", spec={"nodes": {"restartedAt": "now"}})
+    await cluster.reconcile()
+    assert cluster.conditions["Stalled"]["message"].count("spec.inheritedMetadata") == 1

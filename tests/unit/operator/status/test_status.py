@@ -9,13 +9,22 @@ import pytest
 
 from gossip_price.network.status_response import Disagreement
 from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX
-from gossip_price_operator.model.values import Blocker, JobState, Observed, Plan, Wait, Workload
+from gossip_price_operator.model.values import (
+    Blocker,
+    JobState,
+    MemberProblem,
+    Observed,
+    Plan,
+    Wait,
+    Workload,
+)
 from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.status.summary import View, compute_status
 from support.api.disagreement import DISAGREEMENT, ETH, OBSERVATIONS
 from support.kube.operator_cases import (
     START,
     make_desired,
+    make_failing,
     make_health,
     make_inputs,
     make_ready,
@@ -206,7 +215,7 @@ def test_lost_quorum_names_the_kubernetes_node_and_a_remedy() -> None:
 
 def test_lost_quorum_is_reported_before_first_price_and_while_stalled() -> None:
     nodes = observe_running(DESIRED).nodes
-    unschedulable = Workload("x", problem="Unschedulable: 3 had volume node affinity conflict")
+    unschedulable = make_failing("Unschedulable: 3 had volume node affinity conflict")
     new = Observed(
         nodes={0: nodes[0], 1: unschedulable, 2: unschedulable, 3: nodes[3]},
         file=observe_running(DESIRED).file,
@@ -243,7 +252,8 @@ def test_reports_kubernetes_node_that_hosts_too_many_members(machines: str, reas
 def accuse(problem: str, by: tuple[int, ...], of: int) -> dict[int, Any]:
     address = DESIRED.inputs.nodes[of].address
     return {
-        n: make_health(NOW, degraded=((address, problem),) if n in by else ()) for n in range(4)
+        n: make_health(NOW, degraded=(MemberProblem(address, problem),) if n in by else ())
+        for n in range(4)
     }
 
 

@@ -20,10 +20,10 @@ from support.kube.kube_rbac import bind
 
 CRDS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 SHORT_DELAYS: Final = """
-from gossip_price_operator import watch_health, watch_session
+from gossip_price_operator.process import watch_health, watch_session
 watch_health.BACKOFF_FIRST_S = watch_health.BACKOFF_MAX_S = 0.1
 watch_session.STREAM_S, watch_session.SILENCE_MAX_S = 1, 2
-from gossip_price_operator import handlers
+from gossip_price_operator.process import handlers
 handlers.RELIST_DELAY_S = 0.1
 """
 
@@ -198,7 +198,7 @@ async def test_crash_inside_kopf_fails_liveness_and_does_not_block_shutdown(
 async def test_blocked_thread_does_not_block_shutdown(operator: Operator) -> None:
     operator.setup = """
 import threading
-from gossip_price_operator import app
+from gossip_price_operator.process import app
 app.SHUTDOWN_TIMEOUT_S = 0.5
 threading.Thread(target=threading.Event().wait).start()
 """

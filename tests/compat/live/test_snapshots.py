@@ -14,12 +14,7 @@ EDITS = (
     ("cli/up.py", '"--for"', '"--during"', "cli gossip-price up --for"),
     ("cli/status.py", '"--url",', '"--url", required=True,', "status ! requires --url"),
     ("docs/configuration.md", "GP_WEIGHTS", "GP_WEIGHT", "env node GP_WEIGHTS"),
-    (
-        "gossip_price_operator/process/settings.py",
-        "GPO_RUNBOOKS",
-        "GPO_X",
-        "env operator GPO_RUNBOOKS",
-    ),
+    ("gossip_price_operator/settings.py", "GPO_RUNBOOKS", "GPO_X", "env operator GPO_RUNBOOKS"),
     ("http/routes.py", '"/livez"', '"/alive"', "http GET /livez"),
     ("http/openapi.py", 'Parameter("cursor"', 'Parameter("page"', "prices query cursor"),
     ("http/answers.py", "    market:", "    symbol:", "sources body.answers[].market"),

@@ -18,8 +18,9 @@ from support.kube.kube_rbac import grant, revoke
 #: The `gossip-price-operator` entry point, with a shorter delay before a new epoch starts.
 _PROGRAM: Final = """\
 import sys
-from gossip_price_operator import __main__, plan
-plan.LEAD_S = 2
+from gossip_price_operator import __main__
+from gossip_price_operator.plan import planner
+planner.LEAD_S = 2
 {setup}
 sys.exit(__main__.main())
 """

@@ -159,7 +159,7 @@ def test_invalid_signature_is_verified_only_once(monkeypatch: pytest.MonkeyPatch
     member = Member(0)
     member.learn()
     member.receive_heartbeat(1, carry(sign(2)))
-    monkeypatch.setattr("gossip_price.core.handovers.recover", None)
+    monkeypatch.setattr("gossip_price.proofs.handover.recover", None)
     member.receive_heartbeat(1, carry(sign(2)))
 
 

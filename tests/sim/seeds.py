@@ -9,6 +9,7 @@ ALWAYS: Final = range(20)
 
 #: Regression seeds: the `gossip-price simulate` flags, and the behaviour that each one checks.
 FAILED: Final[dict[str, str]] = {
+    "--seed 20225": "only the daily audit finds a row that was deleted in a two-hour outage",
     "--seed 2": "a late vote for a proven report counts until it settles (checker bug)",
     "--seed 31": "a quarantined row is not replaced until the price settles (checker bug)",
     "--seed 45": "a leader may propose a report that a Byzantine member sent early (checker bug)",

@@ -50,6 +50,9 @@ _STEP_MS: Final = 20
 #: the hourly audit, which finds tampered rows, and the hour for which a false receipt can delay a
 #: write (docs/protocol.md).
 _RECOVERY_MAX_MS: Final = 3_600_000 + 600_000
+#: Only the daily audit finds a tampered row of a round that is over two hours old (AUDIT-1).
+_RECENT_MS: Final = 7_200_000
+_DAY_MS: Final = 86_400_000
 #: The checkers are polled at this interval, or after a tenth of the time already waited if that is
 #: longer.
 _POLL_MS: Final = 5_000
@@ -221,8 +224,10 @@ class _Run:
         first_ms = world.true_ms
         world.survey()
         self._inspect()
+        has_old_rounds = plan.faults_end_ms - plan.begin_ms > _RECENT_MS
+        last_ms = plan.faults_end_ms + _RECOVERY_MAX_MS + (_DAY_MS if has_old_rounds else 0)
         while not all(checker.is_satisfied() for checker in self._checkers):
-            if world.true_ms >= plan.faults_end_ms + _RECOVERY_MAX_MS:
+            if world.true_ms >= last_ms:
                 break
             waited_ms = world.true_ms - first_ms
             world.run_until_ms(world.true_ms + max(_POLL_MS, waited_ms // _POLL_DIVISOR))

@@ -14,7 +14,14 @@ import pytest
 
 from compat.database import create_database, query
 from compat.processes import PAIRS, Network, create_network
-from compat.source_tree import CURRENT, SAME_PROTOCOL, SINCE_219786A, SourceTree, extract_release
+from compat.source_tree import (
+    CURRENT,
+    SAME_PROTOCOL,
+    SINCE_8DDF1A7,
+    SINCE_219786A,
+    SourceTree,
+    extract_release,
+)
 from gossip_price.cli import run
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.protocols import LEVEL_BANDS
@@ -145,11 +152,12 @@ async def test_released_verifier_accepts_a_banded_price_and_an_edge(
     assert output.split() == ["20", "19"]
 
 
-def test_released_members_are_seen_to_lack_support_for_bands(
+def test_members_that_lack_support_for_bands_are_named(
     release: SourceTree, network: Network, capsys: pytest.CaptureFixture[str]
 ) -> None:
     statuses = [network.get("status", node) for node in range(4)]
-    assert [one.get("protocol", 1) >= LEVEL_BANDS for one in statuses] == [False, False, True, True]
+    lacking = [] if release.path.name in SINCE_8DDF1A7 else statuses[:CURRENT_NODE]
+    assert [one for one in statuses if one.get("protocol", 1) < LEVEL_BANDS] == lacking
     options = (
         "next",
         str(network.file),
@@ -158,7 +166,7 @@ def test_released_members_are_seen_to_lack_support_for_bands(
     )
     assert run(["network", *options, "--add-band=ETH-USD"]) == 0
     outdated = re.findall(r"upgrade (0x\w+)", capsys.readouterr().out)
-    assert set(outdated) == {one["address"] for one in statuses[:CURRENT_NODE]}
+    assert set(outdated) == {one["address"] for one in lacking}
     if release.path.name in SINCE_219786A:
         # The release takes the higher level as support for protocol 2.
         assert "would start" in release.run("network", *options, "--add-pair=S-USD")

@@ -1801,7 +1801,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: 090d3f5b23fede12
+    gossip-price.io/template-hash: 0675bf6494f118c6
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -1836,7 +1836,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: bootstrap
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2119,7 +2119,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 9b663693e0555b21
+    gossip-price.io/template-hash: dc8046a90fc1b11d
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2163,7 +2163,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2406,7 +2406,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: db89e477ab38eb25
+    gossip-price.io/template-hash: bb0a812d42b5d1b3
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2450,7 +2450,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2690,7 +2690,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: c7d6ba7e8e059ef3
+    gossip-price.io/template-hash: 419cd932453177c4
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2734,7 +2734,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2977,7 +2977,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: e0bcca69e4f40936
+    gossip-price.io/template-hash: c3e63f6f9ec260af
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3021,7 +3021,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3261,7 +3261,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: 70357139b5c88149
+    gossip-price.io/template-hash: 9982ef9267938c05
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3305,7 +3305,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3548,7 +3548,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 4486797047676df8
+    gossip-price.io/template-hash: 5ea60a7f731ae591
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3592,7 +3592,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3832,7 +3832,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: 794afc7cba1eb981
+    gossip-price.io/template-hash: 5fe9a9d517c79d59
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3876,7 +3876,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5290,7 +5290,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: dbdbbaa88cc464d9
+    gossip-price.io/template-hash: 004972a6ffd1243b
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -5326,7 +5326,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: replica
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5539,7 +5539,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: treasury-migrate-25ddade12d
+  name: treasury-migrate-4fd97af4b5
   namespace: prices
   labels:
     team: treasury
@@ -5582,7 +5582,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: migrate
-        image: ghcr.io/gossip-price/node:0.2.0
+        image: ghcr.io/gossip-price/node:0.3.0
         imagePullPolicy: IfNotPresent
         args:
         - migrate

@@ -8,9 +8,9 @@ from decimal import Decimal
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.sources.pricing import aggregate
-from gossip_price.adapters.sources.response import Quote, SourceError
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.pricing.aggregation import aggregate
+from gossip_price.pricing.quotes import Quote, SourceError
 
 LIMIT = Decimal("0.05")
 CALM = st.decimals("2990", "3010", places=2)

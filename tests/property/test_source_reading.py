@@ -11,17 +11,12 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from gossip_price.adapters.sources.pricing import aggregate, price_directly
-from gossip_price.adapters.sources.response import (
-    ParsedResponse,
-    Quote,
-    SourceError,
-    check_range,
-    to_units,
-)
+from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.table import find_table
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import Reading
+from gossip_price.pricing.aggregation import aggregate, price_directly
+from gossip_price.pricing.quotes import Quote, SourceError, check_range, to_units
 from gossip_price.proofs.types import PRICE_MAX
 from support.project.property_settings import examples
 

@@ -18,11 +18,11 @@ from typing import Final
 import msgspec
 
 from gossip_price.adapters.postgres.connection import open_connection
-from gossip_price.adapters.sources.response import SourceError, invert_rate, to_units
 from gossip_price.localnet.data_directory import LocalNetwork
 from gossip_price.localnet.feed import SOURCE_NAME, Walk
 from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.network.document import Document
+from gossip_price.pricing.quotes import SourceError, invert_rate, to_units
 from gossip_price.proofs.types import SignedReport, unpack_prices
 
 _COLUMNS: Final = "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1)"

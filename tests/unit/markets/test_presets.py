@@ -15,9 +15,10 @@ import yaml
 from msgspec.structs import replace
 
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
-from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError
+from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import Reading, Single, Source
+from gossip_price.pricing.quotes import Quote, SourceError
 from gossip_price.spec.parse import make_resource, parse_network
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import make_observer

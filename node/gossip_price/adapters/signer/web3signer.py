@@ -12,12 +12,12 @@ import msgspec
 
 from gossip_price.adapters.signer.remote import TIMEOUT_S, CheckedSigner, SignerSetupError
 from gossip_price.adapters.sources.fetch import fetch, make_client, make_tls
-from gossip_price.adapters.sources.response import SourceError
 from gossip_price.crypto import compute_address
 from gossip_price.network.keys import format_address
 from gossip_price.parsing.redaction import redact_url, show_url
 from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
+from gossip_price.pricing.quotes import SourceError
 from gossip_price.system.authorities import load_authorities
 from gossip_price.system.user_files import UserFileError
 

@@ -2,8 +2,8 @@
 
 `fetch` makes one request and `response` parses its body. `stream` receives prices over a WebSocket.
 `client` queries one source for the prices that its stream did not deliver, as `retries` and
-`polling` allow. `observer` queries all sources, `combining` converts and derives their quotes, and
-`pricing` aggregates those of one pair.
+`polling` allow. `observer` queries all sources, and the package `pricing` turns their quotes
+into prices.
 """
 
 from gossip_price.adapters.sources.observer import HttpPriceSource, SourceAnswer

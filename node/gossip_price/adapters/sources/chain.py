@@ -19,15 +19,7 @@ import httpx
 from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
 from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
-from gossip_price.adapters.sources.response import (
-    ParsedResponse,
-    Quote,
-    QuoteResult,
-    SourceError,
-    adjust,
-    show,
-    to_units,
-)
+from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.crypto import keccak256
@@ -41,6 +33,7 @@ from gossip_price.markets.chain_markets import (
 from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.markets.sources import Source
 from gossip_price.ports import Clock
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, adjust, to_units
 
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
 _WORDS: Final = re.compile(r"0x([0-9a-fA-F]{64}){1,64}")

@@ -18,25 +18,16 @@ import httpx
 
 from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
-from gossip_price.adapters.sources.frozen import FROZEN_MS, LastChanges
-from gossip_price.adapters.sources.response import (
-    ParsedResponse,
-    Quote,
-    QuoteResult,
-    SourceError,
-    check_range,
-    get_live_quote,
-    show,
-)
+from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Request, Source
-from gossip_price.parsing.durations import format_duration
 from gossip_price.ports import Clock
-from gossip_price.proofs.types import Now
+from gossip_price.pricing.dead_markets import Freshness
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 
 #: Maximum concurrent requests to one source, which matters when each pair has its own URL.
 REQUESTS_MAX: Final = 16
@@ -59,9 +50,8 @@ GOOD: Final = "ok"
 class SourceClient:
     """Queries one price source. `requests` counts the requests by outcome.
 
-    A quote's timestamp may be at most `max_age_s` in the future, and as far in the past unless the
-    source has its own limit. Each attempt takes at most `timeout_s`, and `sleep` waits for the rate
-    limit. Pairs for which `stream` has a current price need no request.
+    `max_age_s` is as in `Freshness`. Each attempt takes at most `timeout_s`, and `sleep` waits for
+    the rate limit. Pairs for which `stream` has a current price need no request.
     """
 
     def __init__(
@@ -85,9 +75,7 @@ class SourceClient:
         self._client = client
         self._stream = stream
         self._bounds = bounds
-        self._max_age_ms = source.get_max_age_ms(max_age_s)
-        self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
-        self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
+        self._freshness = Freshness(source, max_age_s)
         self._timeout_s = timeout_s
         self._clock = clock
         self._sleep = sleep
@@ -98,8 +86,6 @@ class SourceClient:
         #: When each URL's last attempt (monotonic) returned an error body with status 200.
         self._busy_ms: dict[str, int] = {}
         self._throttle = Throttle(source.limit, clock)
-        #: When each pair's ticker changed, and each table, under the first pair of its request.
-        self._tickers, self._table_prices = LastChanges(), LastChanges()
         #: Each pair's result from the last response, and that response's origin time (monotonic).
         self._recent: dict[str, tuple[QuoteResult, int]] = {}
         #: The table of each request for the current pairs, by URL.
@@ -121,8 +107,7 @@ class SourceClient:
         if tuple(pairs) != self._pairs:
             self._pairs = tuple(pairs)
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
-            self._tickers.keep(pairs)
-            self._table_prices.keep(pairs)
+            self._freshness.keep(pairs)
             self._tables.clear()
         if unlisted := self._unlisted:
             results.update({pair: unlisted[pair][0] for pair in pairs if pair in unlisted})
@@ -181,7 +166,7 @@ class SourceClient:
         valid = {
             pair: quotes[pair]
             for pair in quotes.keys() & pairs
-            if isinstance(self._recheck(pair, quotes[pair], 0, now), Quote)
+            if isinstance(self._freshness.recheck(pair, quotes[pair], 0, now), Quote)
         }
         self._record(context, valid)
         context.streamed.update(valid)
@@ -245,9 +230,12 @@ class SourceClient:
             return False
         now = self._clock.now()
         age_ms = now.mono_ms - min([self._recent[pair][1] for pair in pairs])
-        if age_ms > self._max_age_ms or not self._throttle.is_scarce(age_ms):
+        if age_ms > self._freshness.max_age_ms or not self._throttle.is_scarce(age_ms):
             return False
-        recent = {pair: self._recheck(pair, self._recent[pair][0], age_ms, now) for pair in pairs}
+        recent = {
+            pair: self._freshness.recheck(pair, self._recent[pair][0], age_ms, now)
+            for pair in pairs
+        }
         self._record(context, recent)
         return True
 
@@ -336,7 +324,7 @@ class SourceClient:
         now, time_unit = self._clock.now(), self.source.time_unit
         readings, table = request.readings, self._find_table(request)
         results: dict[str, QuoteResult] = {}
-        if table is not None and cached_ms <= self._max_age_ms:
+        if table is not None and cached_ms <= self._freshness.max_age_ms:
             results.update(parsed.read_table(table))
         if len(results) == len(readings):
             return results
@@ -346,9 +334,11 @@ class SourceClient:
             bounds = self._bounds.get(pair, UNBOUNDED)
             try:
                 results[pair] = quote = parsed.read_quote(reading, time_unit, bounds)
-                self._check(pair, quote, cached_ms, now)
+                self._freshness.check(pair, quote, cached_ms, now)
             except SourceError as error:
-                results[pair] = self._recheck(pair, context.hide_quoted(error), cached_ms, now)
+                results[pair] = self._freshness.recheck(
+                    pair, context.hide_quoted(error), cached_ms, now
+                )
         return results
 
     def _find_frozen(
@@ -358,15 +348,8 @@ class SourceClient:
         limit_s, first = self.source.get_stale_after_s(request), request.readings[0]
         if limit_s is None or (prices := parsed.hash_prices(first)) is None:
             return {}
-        age_ms = self._table_prices.measure_age_ms(first.pair, prices, self._clock.now().mono_ms)
-        if age_ms <= limit_s * 1_000:
-            return {}
-        detail = f"no price in the response has changed for {format_duration(age_ms // 1_000)}"
-        return {
-            pair: SourceError("stale", detail, quote=quote)
-            for pair, result in results.items()
-            if (quote := get_live_quote(result))
-        }
+        mono_ms = self._clock.now().mono_ms
+        return self._freshness.find_frozen(first.pair, prices, results, limit_s, mono_ms)
 
     def _find_table(self, request: Request) -> Table | None:
         if self.source.is_narrowed(self._pairs):
@@ -375,41 +358,6 @@ class SourceClient:
         if known is None or known[0] is not request:
             known = self._tables[request.url] = request, find_table(request.readings)
         return known[1]
-
-    def _recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
-        """Return a result that was received earlier, or the reason why it is not valid now.
-
-        A quote with a wide spread is checked too, because it counts towards a band.
-        """
-        if quote := get_live_quote(result):
-            try:
-                self._check(pair, quote, cached_ms, now)
-            except SourceError as error:
-                return error.with_traceback(None)
-        return result
-
-    def _check(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> None:
-        """Raise `SourceError` if a quote is out of range, stale or dated in the future."""
-        check_range(quote.price)
-        if cached_ms > self._max_age_ms:
-            detail = f"the response is {cached_ms // 1_000} s old by its Date or Age header"
-            raise SourceError("stale", detail, quote=quote)
-        age_ms = cached_ms if quote.time_ms is None else now.wall_ms - quote.time_ms
-        if age_ms > self._max_age_ms:
-            detail = f"the price's timestamp is {age_ms // 1_000} s old"
-            raise SourceError("stale", detail, quote=quote)
-        if age_ms < -self._ahead_max_ms:
-            # The quote is not attached, because its timestamp may be too large to format.
-            detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
-            raise SourceError("ahead", detail)
-        if quote.book is not None:
-            ticker = quote.price, quote.volume, quote.book
-            age_ms = self._tickers.measure_age_ms(pair, ticker, now.mono_ms)
-            if age_ms > self._frozen_ms:
-                detail = (
-                    f"the price, book and volume have not changed for {age_ms // 60_000} minutes"
-                )
-                raise SourceError("stale", detail, quote=quote)
 
 
 @dataclass(frozen=True)

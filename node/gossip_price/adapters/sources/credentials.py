@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from gossip_price.adapters.sources.response import SourceError
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.source_syntax import Credential
 from gossip_price.parsing.redaction import redact_url
+from gossip_price.pricing.quotes import SourceError
 from gossip_price.system.user_files import UserFileError, read_secret, require_regular
 
 #: These contain no key, and their words, such as `symbol`, are common in useful error messages.

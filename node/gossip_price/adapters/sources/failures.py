@@ -14,9 +14,9 @@ from functools import lru_cache
 from typing import Final
 
 from gossip_price.adapters.sources.client import GOOD
-from gossip_price.adapters.sources.pricing import Aggregate, QuoteResults
-from gossip_price.adapters.sources.response import QuoteResult, SourceError
 from gossip_price.ports import Clock
+from gossip_price.pricing.aggregation import Aggregate
+from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError
 
 #: Log rate limit for a flapping source: the number of failures that may be logged in a burst.
 LOG_BURST: Final = 5

@@ -29,7 +29,8 @@ from gossip_price.adapters.http_body import (
     read_body,
     read_date,
 )
-from gossip_price.adapters.sources.response import SourceError, show
+from gossip_price.adapters.sources.response import show
+from gossip_price.pricing.quotes import SourceError
 from gossip_price.system.authorities import load_authorities
 
 #: The largest expected response, all markets of one exchange, is about 1.5 MB.

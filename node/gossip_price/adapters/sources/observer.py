@@ -17,27 +17,11 @@ from typing import Final, NamedTuple
 
 import httpx
 
-from gossip_price.adapters.sources.band import observe_edges
 from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import SourceClient
-from gossip_price.adapters.sources.combining import Combination
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client, make_tls
-from gossip_price.adapters.sources.plan import Plan
 from gossip_price.adapters.sources.polling import Poller, Query
-from gossip_price.adapters.sources.pricing import (
-    Aggregate,
-    aggregate,
-    compute_median,
-    price_directly,
-)
-from gossip_price.adapters.sources.response import (
-    Quote,
-    QuoteResult,
-    SourceError,
-    get_quote,
-    to_units,
-)
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.sources.stream import StreamClient
 from gossip_price.markets.conversions import ARITHMETIC, Derived
@@ -51,6 +35,11 @@ from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import omit_edges
 from gossip_price.ports import Clock
+from gossip_price.pricing.aggregation import Aggregate, aggregate, compute_median, price_directly
+from gossip_price.pricing.band import observe_edges
+from gossip_price.pricing.combining import Combination
+from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote, to_units
 from gossip_price.proofs.types import SourcePrice
 
 #: Attempts per request that take about a second and cover a dropped connection. More are made only

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Final
 
-from gossip_price.adapters.sources.response import Quote, QuoteResult, get_quote, is_unlisted
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.ports import Clock
+from gossip_price.pricing.quotes import Quote, QuoteResult, get_quote, is_unlisted
 from gossip_price.proofs.types import Now
 
 #: The longest delay before a failed poll is repeated.

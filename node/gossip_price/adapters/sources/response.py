@@ -10,17 +10,16 @@ import json
 import re
 from contextlib import suppress
 from datetime import UTC, datetime
-from decimal import Context, Decimal
+from decimal import Decimal
 from typing import Final
-
-from msgspec import Struct
 
 from gossip_price.adapters.sources.table import Table
 from gossip_price.markets.conversions import ARITHMETIC
-from gossip_price.markets.price_policy import SPREAD_MAX_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import ONLY, Reading
 from gossip_price.parsing.redaction import CUT
-from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX
+from gossip_price.pricing.dead_markets import check_market, clamp_to_book
+from gossip_price.pricing.quotes import HIGHEST, LOWEST, Quote, SourceError, adjust, invert_rate
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
 #: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.
@@ -39,87 +38,11 @@ _SHOWN_MAX: Final = 100
 #: An object or list with at least this many entries is taken for a market list, not an error body.
 _MANY: Final = 16
 
-#: With 13 digits, an inverted rate has a relative error below 10^-12. More digits would only expose
-#: the rate's rounding: 0.0003407122231277 inverts to exactly 2935.02825.
-_INVERSION: Final = Context(prec=13)
-#: Exchanges use a larger tick only for prices at which it is a negligible part of the spread.
-_TICK_MAX: Final = Decimal("0.01")
-#: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
-_PEG_TOLERANCE: Final = Decimal("0.005")
 #: Limit on a price's decimal exponent. It is far beyond real prices but keeps arithmetic safe.
 _EXPONENT_MAX: Final = 40
-#: Prices in this range are valid however they are rounded.
-_LOWEST: Final = ARITHMETIC.scaleb(1, -PRICE_DECIMALS)
-_HIGHEST: Final = ARITHMETIC.scaleb(PRICE_MAX, -PRICE_DECIMALS)
-_UNITS: Final = Decimal(10**PRICE_DECIMALS)
-_ONE: Final = Decimal(1)
 #: The path elements for the first positions of a list, which need no index.
 _POSITIONS: Final = {str(position): position for position in range(_MANY)}
 _MISSING: Final = object()
-
-
-class SourceError(Exception):
-    """A source did not provide a usable price.
-
-    `reason` is a metric label and `detail` is a readable explanation. `retry_after_s` is the
-    source's Retry-After delay. `quote` is the rejected quote, if the source sent one. `status` is
-    the HTTP status of a refused request, and otherwise 0.
-    """
-
-    def __init__(
-        self,
-        reason: str,
-        detail: str,
-        *,
-        retry_after_s: int = 0,
-        status: int = 0,
-        quote: Quote | None = None,
-    ) -> None:
-        super().__init__(f"{reason}: {detail}")
-        self.reason = reason
-        self.detail = detail
-        self.retry_after_s = retry_after_s
-        self.status = status
-        self.quote = quote
-
-
-class Quote(Struct, frozen=True, gc=False):
-    """A price from one source, in whole units of the quote currency.
-
-    `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
-    currency. `book` is the best bid and ask and `last` the last trade, as the source wrote them:
-    unscaled, unconverted, and for the opposite pair if `is_inverted`. Each is None if the source
-    does not report it, and `last` also without a book.
-    """
-
-    price: Decimal
-    time_ms: int | None = None
-    volume: Decimal | None = None
-    book: tuple[Decimal, Decimal] | None = None
-    last: Decimal | None = None
-    is_inverted: bool = False
-
-
-QuoteResult = Quote | SourceError
-"""A source's result for one pair: a quote, or the failure."""
-
-
-def get_quote(result: QuoteResult) -> Quote | None:
-    """Return the quote that the source sent, even if it was rejected."""
-    return result.quote if isinstance(result, SourceError) else result
-
-
-def get_live_quote(result: QuoteResult) -> Quote | None:
-    """Return the quote of a market that is trading, even if its price or spread was rejected."""
-    if isinstance(result, Quote):
-        return result
-    is_live = result.reason in ("outlier", "out_of_range", "illiquid")
-    return result.quote if is_live and result.quote and all(result.quote.book or ()) else None
-
-
-def is_unlisted(result: QuoteResult | None) -> bool:
-    """Return whether a result says that the source does not list the pair."""
-    return isinstance(result, SourceError) and result.reason == "unlisted"
 
 
 class _Number(str):
@@ -163,12 +86,10 @@ class ParsedResponse:
         """
         if reading.echoes:
             self._check_echoes(reading)
-        price = last = _read_price(self._follow(reading.path, reading.pair_elements))
+        last = _read_price(self._follow(reading.path, reading.pair_elements))
         book = self._read_book(reading) if reading.bid_path else None
-        if book is not None and all(book):
-            # A last trade outside the book is older than the orders, so the nearer order counts.
-            price = min(max(price, book[0]), book[1])
-        market_price, price = price, adjust(price, reading.scale, is_inverted=reading.is_inverted)
+        market_price = clamp_to_book(last, book)
+        price = adjust(market_price, reading.scale, is_inverted=reading.is_inverted)
         time_ms = None
         if reading.time_path:
             time_ms = _read_time(self._follow(reading.time_path), time_unit)
@@ -182,18 +103,13 @@ class ParsedResponse:
                 if reading.scale:
                     volume /= reading.scale
             except SourceError as error:
-                if error.reason == "zero":
-                    detail = "the 24-hour volume is zero, so the price is at least a day old"
-                    raise SourceError("stale", detail, quote=Quote(price, time_ms)) from None
+                volume = Decimal(0) if error.reason == "zero" else None
         if book is None:
             quote = Quote(price, time_ms, volume)
         else:
             quote = Quote(price, time_ms, volume, book, last, reading.is_inverted)
         is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
-        if is_unchanged and abs(price - 1) > _PEG_TOLERANCE:
-            raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
-        if book is not None:
-            _check_book(quote, *book, bounds.max_spread or SPREAD_MAX_BP)
+        check_market(quote, bounds, is_unchanged=bool(is_unchanged))
         return quote
 
     def read_table(self, table: Table) -> dict[str, Quote]:
@@ -214,7 +130,7 @@ class ParsedResponse:
             text = entries.get(key)
             if isinstance(text, str) and is_plain(text) and (number := Decimal(text)):
                 price = invert_rate(number) if is_inverted else number
-                if _LOWEST <= price <= _HIGHEST:
+                if LOWEST <= price <= HIGHEST:
                     quotes[pair] = Quote(price)
         return quotes
 
@@ -346,68 +262,8 @@ class ParsedResponse:
         return index
 
 
-def _check_book(quote: Quote, low: Decimal, high: Decimal, limit_bp: int) -> None:
-    """Raise `SourceError` if the quote's book does not determine a price."""
-    if not low:
-        raise SourceError("illiquid", "the order book has an empty side", quote=quote)
-    middle = (high + low) / 2
-    excess = high - low - middle * limit_bp / 10_000
-    if excess > 0 and excess > _find_tick(low, high):
-        detail = (
-            f"bid and ask ({low:f}, {high:f}) are {(high - low) / middle:.1%} apart; the limit is"
-            f" {limit_bp / 100:g}% plus one tick"
-        )
-        raise SourceError("illiquid", detail, quote=quote)
-
-
-def _find_tick(low: Decimal, high: Decimal) -> Decimal:
-    """Infer the smallest price step from the last digits of a bid and an ask.
-
-    Some exchanges pad prices with zeros, but round orders also end in zeros. Trailing zeros are
-    therefore ignored only as far as the step stays within a fifth of the ask.
-    """
-
-    def find_step(*prices: Decimal) -> Decimal:
-        return _ONE.scaleb(min(int(price.as_tuple().exponent) for price in prices))
-
-    unpadded = find_step(low.normalize(ARITHMETIC), high.normalize(ARITHMETIC))
-    return min(unpadded, max(find_step(low, high), high / 5), _TICK_MAX)
-
-
 def _is_zero(text: str) -> bool:
     return len(text) <= _NUMBER_LENGTH_MAX and bool(_NUMBER.fullmatch(text)) and not Decimal(text)
-
-
-def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:
-    """Return a pair's price, given the price of the source's market for it."""
-    if is_inverted:
-        price = invert_rate(price)
-    return ARITHMETIC.multiply(price, scale) if scale else price
-
-
-def invert_rate(rate: Decimal) -> Decimal:
-    """Return the price of a pair, given the rate of the opposite pair."""
-    return _INVERSION.divide(_ONE, rate)
-
-
-def to_units(price: Decimal) -> int:
-    """Convert a price to units of 10^-18, rounding half to even.
-
-    Raises `SourceError` if the result is outside 1 to PRICE_MAX.
-    """
-    units = round(ARITHMETIC.multiply(price, _UNITS))
-    if not 1 <= units <= PRICE_MAX:
-        raise SourceError(
-            "out_of_range",
-            f"{price} is outside the range 10^-18 to {PRICE_MAX // 10**PRICE_DECIMALS}",
-        )
-    return units
-
-
-def check_range(price: Decimal) -> None:
-    """Raise `SourceError` if `to_units` would."""
-    if not _LOWEST <= price <= _HIGHEST:
-        to_units(price)
 
 
 def _read_price(value: object) -> Decimal:

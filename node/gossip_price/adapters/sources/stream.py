@@ -23,10 +23,11 @@ from websockets.protocol import Event
 from gossip_price.adapters.http_body import USER_AGENT
 from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.fetch import explain_status
-from gossip_price.adapters.sources.response import ParsedResponse, Quote, SourceError, show
+from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Reading, Source, Stream
 from gossip_price.ports import Clock
+from gossip_price.pricing.quotes import Quote, SourceError
 
 #: Streams are used for rounds of up to 30 s. The extra 3 s allow for a round that starts late.
 SHORT_ROUND_MS: Final = 33_000

@@ -8,9 +8,9 @@ from datetime import UTC, datetime
 from math import ceil
 from typing import Final
 
-from gossip_price.adapters.sources.response import SourceError
 from gossip_price.markets.sources import RateLimit
 from gossip_price.ports import Clock
+from gossip_price.pricing.quotes import SourceError
 
 #: Limits apply per IP address, and the four nodes of a default network often share one. Each node
 #: therefore uses a quarter.

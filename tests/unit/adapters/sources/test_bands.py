@@ -9,10 +9,6 @@ from decimal import Decimal
 
 import pytest
 
-from gossip_price.adapters.sources.band import observe_edges
-from gossip_price.adapters.sources.plan import Plan
-from gossip_price.adapters.sources.pricing import aggregate
-from gossip_price.adapters.sources.response import Quote
 from gossip_price.markets.price_bounds import (
     find_bounds_problems,
     format_bounds,
@@ -23,6 +19,10 @@ from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_mapping import DERIVED_MAX
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import name_edges
+from gossip_price.pricing.aggregation import aggregate
+from gossip_price.pricing.band import observe_edges
+from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.quotes import Quote
 from gossip_price.proofs.types import PRICE_MAX
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import NOW_S, ONE, PAIR, at, make_observer, observe_all, priced

@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters.sources.response import ParsedResponse, SourceError
+from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.bands import name_edges
+from gossip_price.pricing.quotes import SourceError
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 

@@ -7,7 +7,7 @@ import pytest
 
 from gossip_price.adapters.sources.client import QuoteResult
 from gossip_price.adapters.sources.failures import LOG_BURST, LOG_INTERVAL_MS, Failures
-from gossip_price.adapters.sources.response import Quote, SourceError
+from gossip_price.pricing.quotes import Quote, SourceError
 from support.sources.canned_server import ManualClock
 
 ROUND_MS = 15_000

@@ -6,10 +6,10 @@ from collections import deque
 
 import pytest
 
-from gossip_price.adapters.sources.response import SourceError
 from gossip_price.adapters.sources.throttle import RECOVERY_MS, Throttle
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import RateLimit
+from gossip_price.pricing.quotes import SourceError
 from support.sources.canned_server import ManualClock
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE

@@ -15,11 +15,12 @@ from hypothesis import strategies as st
 
 from gossip_price.adapters.sources.client import REQUESTS_MAX, UNLISTED_MS
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch, make_client
-from gossip_price.adapters.sources.response import ParsedResponse, SourceError
+from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets import sources
 from gossip_price.markets.presets import PRESETS, make_coinbase_like
 from gossip_price.markets.source_syntax import Credential
 from gossip_price.markets.sources import Reading, Source
+from gossip_price.pricing.quotes import SourceError
 from gossip_price.proofs.types import PRICE_MAX, SourcePrice
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import (

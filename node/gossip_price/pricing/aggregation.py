@@ -15,15 +15,17 @@ from typing import Final
 
 from msgspec import Struct
 
-from gossip_price.adapters.sources.response import (
+from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply
+from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, UNBOUNDED, PriceBounds
+from gossip_price.pricing.dead_markets import find_thin
+from gossip_price.pricing.quotes import (
     Quote,
     QuoteResult,
+    QuoteResults,
     SourceError,
     check_range,
     to_units,
 )
-from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply
-from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, UNBOUNDED, PriceBounds
 from gossip_price.proofs.types import SourcePrice
 
 #: The smallest number of sources in which the others outvote a wrong quote.
@@ -31,9 +33,6 @@ OUTVOTING: Final = 3
 #: If the two middle quotes differ by more than this factor, the sources form two camps, such as two
 #: assets under one symbol, and the mean is the price of neither.
 MIDDLE_RATIO_MAX: Final = 2
-
-QuoteResults = Mapping[str, QuoteResult]
-"""The results for one pair, by source name."""
 
 
 class Aggregate(Struct, frozen=True, gc=False):
@@ -82,7 +81,7 @@ def aggregate(
     """Return the median of the live quotes, or a failure if there are fewer than `min_sources`."""
     live = {name: one for name, one in results.items() if isinstance(one, Quote)}
     if bounds is not UNBOUNDED:
-        thin = _find_thin(live, bounds)
+        thin = find_thin(live, bounds)
         live = _omit(live, thin)
         outside = _find_outside(live, bounds)
         results = {**results, **thin, **outside}
@@ -182,22 +181,6 @@ def _average(one: Decimal, other: Decimal) -> Decimal:
 
 def _omit(quotes: Mapping[str, Quote], names: Collection[str]) -> dict[str, Quote]:
     return {name: one for name, one in quotes.items() if name not in names}
-
-
-def is_thin(quote: Quote, bounds: PriceBounds) -> bool:
-    """Return whether a quote has a volume, and it is below the pair's minimum."""
-    return bool(bounds.min_volume and quote.volume and quote.volume < bounds.min_volume)
-
-
-def _find_thin(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
-    least = bounds.min_volume
-    return {
-        name: SourceError(
-            "illiquid", f"the daily volume {one.volume:f} is below minVolume {least:f}", quote=one
-        )
-        for name, one in quotes.items()
-        if least and is_thin(one, bounds)
-    }
 
 
 def _find_outside(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:

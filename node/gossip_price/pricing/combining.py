@@ -7,10 +7,10 @@ from functools import cached_property
 from itertools import filterfalse
 from typing import Final
 
-from gossip_price.adapters.sources.plan import Plan
-from gossip_price.adapters.sources.pricing import Aggregate, aggregate, convert, derive
-from gossip_price.adapters.sources.response import Quote, QuoteResult, is_unlisted
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive
+from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted
 
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2

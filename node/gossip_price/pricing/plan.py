@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from gossip_price.adapters.sources.response import SourceError
 from gossip_price.markets.conversions import Derived, find_factors, order_derived
 from gossip_price.markets.coverage import list_provider_warnings, list_requested_pairs
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import find_bands, omit_edges
+from gossip_price.pricing.quotes import SourceError
 
 
 class SourcePlan(NamedTuple):

@@ -6,11 +6,12 @@ import math
 from collections.abc import Mapping
 from decimal import Decimal
 
-from gossip_price.adapters.sources.plan import Plan
-from gossip_price.adapters.sources.pricing import Aggregate, is_thin
-from gossip_price.adapters.sources.response import Quote, get_live_quote
 from gossip_price.markets.conversions import ARITHMETIC, multiply
 from gossip_price.markets.price_policy import BAND_FLOOR_BP, UNBOUNDED, PriceBounds
+from gossip_price.pricing.aggregation import Aggregate
+from gossip_price.pricing.dead_markets import is_thin
+from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.quotes import Quote, get_live_quote
 from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
 
 

@@ -1,0 +1,11 @@
+"""The rules that turn sources' quotes into a member's price and band, without I/O or a clock.
+
+Read the modules in this order:
+
+1. `quotes`: what a source can return.
+2. `plan`: which source is asked for which pair, and which quotes need a conversion rate.
+3. `dead_markets`: which quotes are usable.
+4. `aggregation`: the conversion of a quote, the median of a pair, and the product of components.
+5. `combining`: the order of those steps, and how many sources each needs.
+6. `band`: the uncertainty of the result.
+"""

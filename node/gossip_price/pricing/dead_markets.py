@@ -1,0 +1,175 @@
+"""Decide whether a quote comes from a market that is trading, in the order of the checks."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from decimal import Decimal
+from typing import Final
+
+from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds
+from gossip_price.markets.sources import Source
+from gossip_price.parsing.durations import format_duration
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, check_range, get_live_quote
+from gossip_price.proofs.types import Now
+
+#: In a live market, a trade or an order changes the price, the book or the rolling 24-hour volume
+#: well within this time.
+FROZEN_MS: Final = 3_600_000
+#: Exchanges use a larger tick only for prices at which it is a negligible part of the spread.
+_TICK_MAX: Final = Decimal("0.01")
+#: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
+_PEG_TOLERANCE: Final = Decimal("0.005")
+
+
+def clamp_to_book(last: Decimal, book: tuple[Decimal, Decimal] | None) -> Decimal:
+    """Return a market's price. A last trade outside the book is older than the nearer order."""
+    return min(max(last, book[0]), book[1]) if book is not None and all(book) else last
+
+
+def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> None:
+    """Raise `SourceError` if a quote's volume, 24-hour change or book shows a dead market."""
+    if quote.volume == 0:
+        detail = "the 24-hour volume is zero, so the price is at least a day old"
+        raise SourceError("stale", detail, quote=quote)
+    if is_unchanged and abs(quote.price - 1) > _PEG_TOLERANCE:
+        raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
+    if quote.book is not None:
+        _check_book(quote, *quote.book, bounds.max_spread or SPREAD_MAX_BP)
+
+
+def _check_book(quote: Quote, low: Decimal, high: Decimal, limit_bp: int) -> None:
+    """Raise `SourceError` if the quote's book does not determine a price."""
+    if not low:
+        raise SourceError("illiquid", "the order book has an empty side", quote=quote)
+    middle = (high + low) / 2
+    excess = high - low - middle * limit_bp / 10_000
+    if excess > 0 and excess > _find_tick(low, high):
+        detail = (
+            f"bid and ask ({low:f}, {high:f}) are {(high - low) / middle:.1%} apart; the limit is"
+            f" {limit_bp / 100:g}% plus one tick"
+        )
+        raise SourceError("illiquid", detail, quote=quote)
+
+
+def _find_tick(low: Decimal, high: Decimal) -> Decimal:
+    """Infer the smallest price step from the last digits of a bid and an ask.
+
+    Some exchanges pad prices with zeros, but round orders also end in zeros. Trailing zeros are
+    therefore ignored only as far as the step stays within a fifth of the ask.
+    """
+
+    def find_step(*prices: Decimal) -> Decimal:
+        return Decimal(1).scaleb(min(int(price.as_tuple().exponent) for price in prices))
+
+    unpadded = find_step(low.normalize(ARITHMETIC), high.normalize(ARITHMETIC))
+    return min(unpadded, max(find_step(low, high), high / 5), _TICK_MAX)
+
+
+class Freshness:
+    """Finds one source's quotes that are too old, or that it keeps repeating as if they were new.
+
+    A timestamp may be at most `max_age_s` in the future, and as far in the past unless the source
+    has its own limit. In the methods, `cached_ms` is the age of the response.
+    """
+
+    def __init__(self, source: Source, max_age_s: float) -> None:
+        self.max_age_ms = source.get_max_age_ms(max_age_s)
+        self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
+        self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
+        #: When each pair's ticker changed, and each table, under the first pair of its request.
+        self._tickers, self._table_prices = _LastChanges(), _LastChanges()
+
+    def keep(self, pairs: Collection[str]) -> None:
+        """Forget all other pairs."""
+        self._tickers.keep(pairs)
+        self._table_prices.keep(pairs)
+
+    def recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
+        """Return a result that was received earlier, or the reason why it is not valid now.
+
+        A quote with a wide spread is checked too, because it counts towards a band.
+        """
+        if quote := get_live_quote(result):
+            try:
+                self.check(pair, quote, cached_ms, now)
+            except SourceError as error:
+                return error.with_traceback(None)
+        return result
+
+    def check(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> None:
+        """Raise `SourceError` if a quote is out of range, stale or dated in the future."""
+        check_range(quote.price)
+        if cached_ms > self.max_age_ms:
+            detail = f"the response is {cached_ms // 1_000} s old by its Date or Age header"
+            raise SourceError("stale", detail, quote=quote)
+        age_ms = cached_ms if quote.time_ms is None else now.wall_ms - quote.time_ms
+        if age_ms > self.max_age_ms:
+            detail = f"the price's timestamp is {age_ms // 1_000} s old"
+            raise SourceError("stale", detail, quote=quote)
+        if age_ms < -self._ahead_max_ms:
+            # The quote is not attached, because its timestamp may be too large to format.
+            detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
+            raise SourceError("ahead", detail)
+        if quote.book is not None:
+            ticker = quote.price, quote.volume, quote.book
+            age_ms = self._tickers.measure_age_ms(pair, ticker, now.mono_ms)
+            if age_ms > self._frozen_ms:
+                detail = (
+                    f"the price, book and volume have not changed for {age_ms // 60_000} minutes"
+                )
+                raise SourceError("stale", detail, quote=quote)
+
+    def find_frozen(
+        self,
+        table: str,
+        prices: int,
+        results: Mapping[str, QuoteResult],
+        limit_s: int,
+        mono_ms: int,
+    ) -> dict[str, QuoteResult]:
+        """Return an error for each quote if a table's hash, `prices`, is the same for too long."""
+        age_ms = self._table_prices.measure_age_ms(table, prices, mono_ms)
+        if age_ms <= limit_s * 1_000:
+            return {}
+        detail = f"no price in the response has changed for {format_duration(age_ms // 1_000)}"
+        return {
+            pair: SourceError("stale", detail, quote=quote)
+            for pair, result in results.items()
+            if (quote := get_live_quote(result))
+        }
+
+
+class _LastChanges:
+    """Remembers when a value that belongs to a pair last changed."""
+
+    def __init__(self) -> None:
+        self._since: dict[str, tuple[object, int]] = {}
+
+    def measure_age_ms(self, pair: str, value: object, mono_ms: int) -> int:
+        """Record a pair's current value, and return for how long it has been the same."""
+        known = self._since.get(pair)
+        if known is None or known[0] != value:
+            known = self._since[pair] = value, mono_ms
+        return mono_ms - known[1]
+
+    def keep(self, pairs: Collection[str]) -> None:
+        """Forget all other pairs."""
+        self._since = {pair: self._since[pair] for pair in pairs if pair in self._since}
+
+
+def is_thin(quote: Quote, bounds: PriceBounds) -> bool:
+    """Return whether a quote has a volume, and it is below the pair's minimum."""
+    return bool(bounds.min_volume and quote.volume and quote.volume < bounds.min_volume)
+
+
+def find_thin(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
+    """Return an error for each quote whose volume is below the pair's minimum."""
+    least = bounds.min_volume
+    return {
+        name: SourceError(
+            "illiquid", f"the daily volume {one.volume:f} is below minVolume {least:f}", quote=one
+        )
+        for name, one in quotes.items()
+        if least and is_thin(one, bounds)
+    }

@@ -409,7 +409,9 @@ class Engine:
 
     async def _fetch(self, effect: ev.Fetch) -> None:
         deadline_s, last_s = effect.deadline_ms / 1000, effect.last_ms / 1000
-        prices = await self._source.observe(effect.pairs, deadline_s, last_s)
+        prices = await self._source.observe(
+            effect.pairs, deadline_s, last_s, effect.max_deviation_bp
+        )
         self.offer(ev.Observed(effect.epoch, effect.round, prices))
 
     async def _request(self, effect: ev.SendRequest) -> None:

@@ -191,7 +191,7 @@ class FormulaSource:
         self._index = index
 
     async def observe(
-        self, pairs: Sequence[str], deadline_s: float, last_s: float
+        self, pairs: Sequence[str], deadline_s: float, last_s: float, max_deviation_bp: int
     ) -> tuple[SourcePrice, ...]:
         unix_s = self._clock.now().wall_ms // 1000
         price = 3_000 * 10**18 + unix_s % 9_973 * 10**14 + self._index

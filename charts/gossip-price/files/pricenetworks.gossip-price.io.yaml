@@ -140,7 +140,8 @@ spec:
                       - type: integer
                       - type: string
                       description: Distance from the sources' median beyond which a quote is an outlier.
-                        Defaults to 5%.
+                        Defaults to 5%, but exactly two quotes of a conversion rate must agree within
+                        1%.
                       pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                       minimum: 1
                       maximum: 10000
@@ -156,7 +157,8 @@ spec:
                       - type: integer
                       - type: string
                       description: Ignores a source whose bid and ask are further apart than this plus
-                        one tick. Defaults to 5%.
+                        one tick. By default, a spread above 5% is reported, but among three or more markets
+                        it counts unless the ask exceeds twice the bid.
                       pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                       minimum: 1
                       maximum: 10000
@@ -167,7 +169,8 @@ spec:
                       - type: integer
                       - type: string
                       description: Smallest distance from a member's price to each edge of the pair's
-                        `band`. Defaults to 0.05%.
+                        `band`. Defaults to 0.05%. While fewer than three of three or more sources are
+                        live, the default is half of `price.maxDeviation`, at most 1%.
                       pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                       minimum: 1
                       maximum: 10000

@@ -40,7 +40,7 @@ from gossip_price.localnet.overrides import Overrides, read_resource
 from gossip_price.markets.coverage import list_requested_pairs, resolve_derived
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import make_bounds_variables
-from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.parsing.problems import ProblemsError
@@ -53,9 +53,6 @@ EXIT_SOURCE_PROBLEM: Final = 1
 EXIT_CONFIGURATION: Final = 2
 
 PAIR_DEFAULT: Final = "ETH-USD"
-#: A price that deviates from the median by more basis points than this is flagged. The value
-#: matches a network's default `maxDeviation` of 1%.
-DEVIATION_MAX_BP: Final = 100
 #: Time added to the request timeout to allow for work outside the request.
 TIMEOUT_MARGIN_S: Final = 1
 _DIGITS: Final = Context(prec=10)
@@ -110,10 +107,11 @@ def run(options: argparse.Namespace) -> int:
     try:
         given, pairs = read_raw_settings(os.environ, options.config), options.pairs
         known: Sequence[str] = ()
+        deviation_bp = 0
         if options.file is not None:
             spec = Overrides(file=options.file).apply_to(read_resource(options.file)).spec
             given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
-            known = spec.pairs
+            known, deviation_bp = spec.pairs, spec.price.max_deviation
         settings = load_source_settings(given)
         configured = settings
         if options.cross_check:
@@ -123,9 +121,14 @@ def run(options: argparse.Namespace) -> int:
             settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
         network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not (pairs or known))
         known = known or (network.epochs[-1].pairs if network else (PAIR_DEFAULT,))
+        deviation_bp = deviation_bp or (
+            network.epochs[-1].max_deviation if network else MAX_DEVIATION_BP
+        )
         pairs = _complete_bands(pairs or known, known)
         default_bounds = find_price_bounds(network) if options.file is None else {}
-        prices, responses, described = asyncio.run(_query_sources(settings, pairs, default_bounds))
+        prices, responses, described = asyncio.run(
+            _query_sources(settings, pairs, default_bounds, deviation_bp)
+        )
     except (ProblemsError, DocumentError, OSError) as error:
         print(f"gossip-price sources: {error}", file=sys.stderr)
         return EXIT_CONFIGURATION
@@ -168,12 +171,16 @@ def _complete_bands(pairs: Sequence[str], known: Sequence[str]) -> tuple[str, ..
 
 
 async def _query_sources(
-    settings: SourceSettings, pairs: Sequence[str], default_bounds: Mapping[str, PriceBounds]
+    settings: SourceSettings,
+    pairs: Sequence[str],
+    default_bounds: Mapping[str, PriceBounds],
+    max_deviation_bp: int = MAX_DEVIATION_BP,
 ) -> tuple[tuple[SourcePrice, ...], tuple[SourceAnswer, ...], Any]:
     """Return each pair's price, each source's response, and the responses in the API's format."""
     source = make_price_source(settings, pairs, default_bounds)
     try:
-        prices = await source.probe(pairs, settings.source_timeout_s + TIMEOUT_MARGIN_S)
+        deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S
+        prices = await source.probe(pairs, deadline_s, max_deviation_bp)
         return prices, source.describe(), dict(describe_sources(source))
     finally:
         await source.aclose()
@@ -205,7 +212,7 @@ def _cross_check(
 def _has_problem(response: SourceAnswer) -> bool:
     """Return whether a source failed or deviates. Not listing a pair is not a failure."""
     is_wrong = response.reason not in ("", "unlisted")
-    return is_wrong or abs(response.deviation_bp or 0) > DEVIATION_MAX_BP
+    return is_wrong or abs(response.deviation_bp or 0) > MAX_DEVIATION_BP
 
 
 def _format(
@@ -250,7 +257,7 @@ def _format_comparison(one: Comparison) -> str:
 
 def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
     # Flag with text instead of colour, which pipes drop and some users cannot distinguish.
-    mark = "DEVIATES" if abs(response.deviation_bp or 0) > DEVIATION_MAX_BP else ""
+    mark = "DEVIATES" if abs(response.deviation_bp or 0) > MAX_DEVIATION_BP else ""
     problem = f"{response.reason}: {response.detail}" if response.reason else ""
     return (
         response.source,

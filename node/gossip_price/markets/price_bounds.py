@@ -48,7 +48,7 @@ class BoundsSpec(Part):
     outlier_limit: Deviation | None = Field(
         default=None,
         description="Distance from the sources' median beyond which a quote is an outlier."
-        " Defaults to 5%.",
+        " Defaults to 5%, but exactly two quotes of a conversion rate must agree within 1%.",
     )
     drop_outliers: StrictBool | None = Field(
         default=None,
@@ -59,12 +59,14 @@ class BoundsSpec(Part):
     max_spread: Deviation | None = Field(
         default=None,
         description="Ignores a source whose bid and ask are further apart than this plus one tick."
-        " Defaults to 5%.",
+        " By default, a spread above 5% is reported, but among three or more markets it counts"
+        " unless the ask exceeds twice the bid.",
     )
     band_floor: Deviation | None = Field(
         default=None,
         description="Smallest distance from a member's price to each edge of the pair's `band`."
-        " Defaults to 0.05%.",
+        " Defaults to 0.05%. While fewer than three of three or more sources are live, the default"
+        " is half of `price.maxDeviation`, at most 1%.",
     )
 
     @property

@@ -6,12 +6,16 @@ from decimal import Decimal
 from enum import Enum
 from typing import Final, NamedTuple
 
+#: The smallest number of sources in which the others outvote a wrong quote.
+OUTVOTING: Final = 3
 #: A fixed limit is used instead of standard deviations, because one bad quote among three inflates
 #: the standard deviation enough to pass.
 OUTLIER_LIMIT_BP: Final = 500
 SPREAD_MAX_BP: Final = 500
 #: The narrowest band then spans the typical distance between two exchanges in a calm market.
 BAND_FLOOR_BP: Final = 5
+#: The default of `price.maxDeviation`.
+MAX_DEVIATION_BP: Final = 100
 
 
 class Weights(Enum):

@@ -1,9 +1,12 @@
 """Aggregate several sources' quotes for a pair into one price or a failure reason.
 
-Three or more live sources give their median even if some are outliers, because exchanges diverge in
-a crash and an honest majority still encloses the median. Fewer cannot outvote a wrong quote, so
-they must agree. Outliers are always measured against the unweighted median, because otherwise a
-venue with most of the volume could make all others outliers.
+Only a dead market or a missing rate makes a quote unusable. Every other rule merely *doubts* a
+quote, for its spread or its price. Among three or more usable quotes a doubted one is reported but
+counts, because in a crash it may be the right one, and removing it would leave the median to a
+minority. Fewer cannot outvote a wrong quote, so the doubted ones are removed.
+
+Outliers are always measured against the unweighted median, because otherwise a venue with most of
+the volume could make all others outliers.
 """
 
 from __future__ import annotations
@@ -14,9 +17,10 @@ from operator import attrgetter
 from typing import Final
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply
-from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, OUTVOTING, UNBOUNDED, PriceBounds
 from gossip_price.pricing.dead_markets import find_thin
 from gossip_price.pricing.quotes import (
     Quote,
@@ -28,8 +32,9 @@ from gossip_price.pricing.quotes import (
 )
 from gossip_price.proofs.types import SourcePrice
 
-#: The smallest number of sources in which the others outvote a wrong quote.
-OUTVOTING: Final = 3
+#: How far the lower of exactly two quotes of a conversion rate may be from the higher. If one is
+#: wrong, half of this distance enters every converted price.
+RATE_DISTANCE_MAX: Final = Decimal("0.01")
 #: If the two middle quotes differ by more than this factor, the sources form two camps, such as two
 #: assets under one symbol, and the mean is the price of neither.
 MIDDLE_RATIO_MAX: Final = 2
@@ -40,12 +45,14 @@ class Aggregate(Struct, frozen=True, gc=False):
 
     `price` is unrounded, or None if there is no price. `seen` is the same outcome in the form that
     the state machine takes. `results` has each source's converted quote or what is wrong with it.
-    A quote can be reported there and still count, if `seen.sources` names its source.
+    A quote can be reported there and still count, if `seen.sources` names its source. `live` is the
+    number of quotes behind a price, including any outliers that were dropped.
     """
 
     price: Decimal | None
     seen: SourcePrice
     results: QuoteResults
+    live: int = 0
 
 
 def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteResult:
@@ -67,7 +74,7 @@ def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteR
         check_range(price)
     except SourceError as error:
         return error.with_traceback(None)
-    return Quote(price, result.time_ms, result.volume, result.book, result.last, result.is_inverted)
+    return replace(result, price=price)
 
 
 def aggregate(
@@ -75,30 +82,29 @@ def aggregate(
     results: QuoteResults,
     min_sources: int,
     *,
+    is_rate: bool = False,
     is_weighted: bool = False,
     bounds: PriceBounds = UNBOUNDED,
 ) -> Aggregate:
     """Return the median of the live quotes, or a failure if there are fewer than `min_sources`."""
     live = {name: one for name, one in results.items() if isinstance(one, Quote)}
-    if bounds is not UNBOUNDED:
-        thin = find_thin(live, bounds)
-        live = _omit(live, thin)
-        outside = _find_outside(live, bounds)
-        results = {**results, **thin, **outside}
-        # Among more sources, this would leave a halted market as the price when the others fall
-        # through a bound.
+    if thin := find_thin(live, bounds):
+        live, results = _omit(live, thin), {**results, **thin}
+    if is_rate and not bounds.outlier_limit and (apart := _find_rates_apart(live)):
+        spread_bp = _measure_spread_bp(sorted(one.price for one in live.values()))
+        return _explain(pair, (), min_sources, {**results, **apart}, spread_bp)
+    if doubted := _find_doubted(live, bounds):
+        results = {**results, **doubted}
         if len(live) < OUTVOTING:
-            live = _omit(live, outside)
+            live = _omit(live, doubted)
     if not live:
         return _explain(pair, live, min_sources, results)
     prices = sorted([one.price for one in live.values()])
-    median = compute_median(prices)
-    spread_bp = round(ARITHMETIC.divide((prices[-1] - prices[0]) * 10_000, median))
+    median, spread_bp = compute_median(prices), _measure_spread_bp(prices)
     near = live
     if outliers := _find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP):
         near = _omit(live, outliers)
-        errors = {name: one for name, one in results.items() if isinstance(one, SourceError)}
-        results = {**results, **outliers, **errors}
+        results = {**results, **outliers, **doubted}
     counted = near if bounds.drop_outliers or len(live) < OUTVOTING else live
     if violation := bounds.find_violation(median):
         return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
@@ -115,7 +121,7 @@ def aggregate(
     if violation := bounds.find_violation(median):
         return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
     seen = SourcePrice(pair, to_units(median), spread_bp, tuple(sorted(counted)))
-    return Aggregate(median, seen, results)
+    return Aggregate(median, seen, results, len(live))
 
 
 def price_directly(name: str, quotes: Mapping[str, Quote]) -> dict[str, SourcePrice]:
@@ -183,12 +189,30 @@ def _omit(quotes: Mapping[str, Quote], names: Collection[str]) -> dict[str, Quot
     return {name: one for name, one in quotes.items() if name not in names}
 
 
-def _find_outside(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
-    return {
-        name: SourceError("out_of_range", violation, quote=one)
-        for name, one in quotes.items()
-        if (violation := bounds.find_violation(one.price))
-    }
+def _measure_spread_bp(ordered: Sequence[Decimal]) -> int:
+    return round(ARITHMETIC.divide((ordered[-1] - ordered[0]) * 10_000, compute_median(ordered)))
+
+
+def _find_rates_apart(quotes: Mapping[str, Quote]) -> dict[str, SourceError]:
+    """Return an error for each of exactly two quotes of a conversion rate if they disagree."""
+    if len(quotes) != 2:
+        return {}
+    low, high = sorted(one.price for one in quotes.values())
+    if high - low <= high * RATE_DISTANCE_MAX:
+        return {}
+    detail = f"the only two quotes, {low:f} and {high:f}, are over {RATE_DISTANCE_MAX:.0%} apart"
+    return {name: SourceError("outlier", detail, quote=one) for name, one in quotes.items()}
+
+
+def _find_doubted(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
+    """Return an error for each quote that has a wide book or is outside the price bounds."""
+    doubted = {}
+    for name, one in quotes.items():
+        if one.wide:
+            doubted[name] = SourceError("illiquid", one.wide, quote=one)
+        elif bounds is not UNBOUNDED and (violation := bounds.find_violation(one.price)):
+            doubted[name] = SourceError("out_of_range", violation, quote=one)
+    return doubted
 
 
 def _find_outliers(

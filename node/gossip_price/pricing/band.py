@@ -1,64 +1,113 @@
-"""Compute a pair's band: the quartiles of its sources' bids, last trades and asks."""
+"""Compute a pair's band: the quartiles of its sources' bids, last trades and asks.
+
+The range of each factor is carried through the steps of the price: from the conversion rates to the
+requested pairs, and from those to the derived pairs.
+"""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from decimal import Decimal
+from typing import Final, NamedTuple
 
 from gossip_price.markets.conversions import ARITHMETIC, multiply
-from gossip_price.markets.price_policy import BAND_FLOOR_BP, UNBOUNDED, PriceBounds
-from gossip_price.pricing.aggregation import Aggregate
+from gossip_price.markets.price_policy import BAND_FLOOR_BP, OUTVOTING, UNBOUNDED
+from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.dead_markets import is_thin
-from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote, get_live_quote
 from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
 
+#: The highest default floor of a band that has lost sources.
+DEGRADED_FLOOR_MAX_BP: Final = 100
 
-def observe_edges(
-    plan: Plan, outcomes: Mapping[str, Aggregate], bounds: Mapping[str, PriceBounds]
-) -> dict[str, SourcePrice]:
-    """Return the observation of each edge in `plan`. It fails if and as its pair does."""
-    ranges = {
-        pair: _find_quartiles(outcomes[pair], bounds.get(pair, UNBOUNDED))
-        for pair in plan.band_parts
-        if outcomes[pair].seen.price
-    }
-    for pair, factors in plan.factors.items():
-        if all(part in ranges for part, _ in factors):
-            lows = {part: ranges[part][is_inverted] for part, is_inverted in factors}
-            highs = {part: ranges[part][not is_inverted] for part, is_inverted in factors}
-            ranges[pair] = multiply(factors, lows), multiply(factors, highs)
+
+class _Range(NamedTuple):
+    """The uncertainty of a price.
+
+    `is_degraded` means that three or more sources list the pair or one of its factors, but fewer
+    are live. The range then understates how far the markets disagree.
+    """
+
+    low: Decimal
+    high: Decimal
+    price: Decimal
+    is_degraded: bool
+
+
+#: The rate of a quote that needs no conversion.
+_EXACT: Final = _Range(Decimal(1), Decimal(1), Decimal(1), is_degraded=False)
+
+
+def observe_edges(prices: Combination, max_deviation_bp: int) -> dict[str, SourcePrice]:
+    """Return the observation of each edge in the plan. It fails if and as its pair does."""
+    plan = prices.plan
+    rates = _find_ranges(prices, plan.rate_parts, {}, is_rate=True)
+    ranges = _find_ranges(prices, plan.band_parts, rates, is_rate=False)
+    # Members that have lost sources must still agree with those that have not. The floor therefore
+    # takes only half of the deviation, and applies once however many factors are degraded.
+    degraded_bp = max(BAND_FLOOR_BP, min(max_deviation_bp // 2, DEGRADED_FLOOR_MAX_BP))
     edges = {}
     for pair, names in plan.bands.items():
-        seen, prices = outcomes[pair].seen, (0, 0)
+        seen, units = prices.aggregated[pair].seen, (0, 0)
         if seen.price:
-            low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in ranges[pair])
-            floor_bp = bounds.get(pair, UNBOUNDED).band_floor or BAND_FLOOR_BP
+            low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in ranges[pair][:2])
+            default_bp = degraded_bp if ranges[pair].is_degraded else BAND_FLOOR_BP
+            floor_bp = prices.bounds.get(pair, UNBOUNDED).band_floor or default_bp
             margin = -(-seen.price * floor_bp // 10_000)
-            prices = (
+            units = (
                 max(min(math.floor(low), seen.price - margin), 1),
                 min(max(math.ceil(high), seen.price + margin), PRICE_MAX),
             )
-        for name, price in zip(names, prices, strict=True):
+        for name, price in zip(names, units, strict=True):
             edges[name] = SourcePrice(name, price, 0, seen.sources, seen.reason, seen.detail)
     return edges
 
 
-def _find_quartiles(outcome: Aggregate, bounds: PriceBounds) -> tuple[Decimal, Decimal]:
-    """Return the quartiles of a pair that has a price, widened to include that price.
+def _find_ranges(
+    prices: Combination, pairs: Iterable[str], rates: Mapping[str, _Range], *, is_rate: bool
+) -> dict[str, _Range]:
+    """Return the ranges of the requested `pairs` with a price, and of those derived from them."""
+    outcomes, ranges = prices.rates if is_rate else prices.aggregated, {}
+    for pair in pairs:
+        outcome, bounds = outcomes[pair], prices.bounds.get(pair, UNBOUNDED)
+        if outcome.price is None:
+            continue
+        quotes = []
+        for name, result in outcome.results.items():
+            # Omitting outliers and wide spreads would hide the uncertainty of a crash.
+            if (quote := get_live_quote(result)) and not is_thin(quote, bounds):
+                rate = prices.plan.by_source[name].rates.get(pair)
+                quotes.append((quote, rates[rate] if rate else _EXACT))
+        has_lost = outcome.live < OUTVOTING <= len(prices.list_sources(pair, is_rate=is_rate))
+        is_degraded = has_lost or any(rate.is_degraded for _, rate in quotes)
+        ranges[pair] = _Range(*_find_quartiles(outcome.price, quotes), outcome.price, is_degraded)
+    for pair, factors in prices.plan.factors.items():
+        if all(part in ranges for part, _ in factors) and (price := outcomes[pair].price):
+            lows = {part: ranges[part][:2][is_inverted] for part, is_inverted in factors}
+            highs = {part: ranges[part][:2][not is_inverted] for part, is_inverted in factors}
+            is_degraded = any(ranges[part].is_degraded for part, _ in factors)
+            ranges[pair] = _Range(
+                multiply(factors, lows), multiply(factors, highs), price, is_degraded
+            )
+    return ranges
+
+
+def _find_quartiles(price: Decimal, quotes: list[tuple[Quote, _Range]]) -> tuple[Decimal, Decimal]:
+    """Return the lower quartile at the lowest rates, and the upper one at the highest rates.
 
     A quarter of the values, rounded down, is dropped from each end. Interpolation would let a
-    dropped value move the result.
+    dropped value move the result. Weights can put the price outside the quartiles, so they are
+    widened to include it, with the uncertainty of the most certain rate.
     """
-    # Outliers and wide spreads are common in a crash, and omitting them would hide the uncertainty.
-    quotes = filter(None, map(get_live_quote, outcome.results.values()))
-    values = sorted(
-        value for one in quotes if not is_thin(one, bounds) for value in _list_values(one)
+    values = [(value, rate) for quote, rate in quotes for value in _list_values(quote)]
+    lows = sorted(_rescale(value, rate.low, rate.price) for value, rate in values)
+    highs = sorted(_rescale(value, rate.high, rate.price) for value, rate in values)
+    dropped, rates = len(values) // 4, {rate for _, rate in quotes}
+    return (
+        min(lows[dropped], max(_rescale(price, rate.low, rate.price) for rate in rates)),
+        max(highs[-1 - dropped], min(_rescale(price, rate.high, rate.price) for rate in rates)),
     )
-    dropped = len(values) // 4
-    ends = sorted(filter(None, (values[dropped], outcome.price, values[-1 - dropped])))
-    return ends[0], ends[-1]
 
 
 def _list_values(quote: Quote) -> list[Decimal]:
@@ -71,4 +120,9 @@ def _list_values(quote: Quote) -> list[Decimal]:
     ratios = (
         (origin, one) if quote.is_inverted else (one, origin) for one in (bid, quote.last, ask)
     )
-    return [ARITHMETIC.divide(ARITHMETIC.multiply(quote.price, a), b) for a, b in ratios]
+    return [_rescale(quote.price, *ratio) for ratio in ratios]
+
+
+def _rescale(value: Decimal, new: Decimal, old: Decimal) -> Decimal:
+    """Return `value` with its factor `old` replaced by `new`."""
+    return value if new == old else ARITHMETIC.divide(ARITHMETIC.multiply(value, new), old)

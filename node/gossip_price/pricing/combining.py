@@ -7,7 +7,7 @@ from functools import cached_property
 from itertools import filterfalse
 from typing import Final
 
-from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import OUTVOTING, UNBOUNDED, PriceBounds
 from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted
@@ -15,7 +15,7 @@ from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2
 
-#: While two or more quotes are this close, a missing one cannot move the median enough to put this
+#: While most quotes are this close, a missing one cannot move the median enough to put this
 #: member at odds with those that have it.
 AGREEMENT_BP: Final = 25
 
@@ -41,10 +41,10 @@ class Combination:
         has_served: Callable[[str, str], bool],
     ) -> None:
         self._has_served = has_served
-        self._plan = plan
+        self.plan = plan
         self._by_source = by_source
         self._min_sources = min_sources
-        self._bounds = bounds
+        self.bounds = bounds
         self._is_weighted = is_weighted
         self._rates: dict[int, dict[str, Aggregate]] = {}
 
@@ -54,15 +54,22 @@ class Combination:
         given = next(iter(self._by_source.values()))
         return {
             pair: quote
-            for pair in self._plan.direct
-            if isinstance(quote := given.get(pair), Quote) and pair not in self._bounds
+            for pair in self.plan.direct
+            if isinstance(quote := given.get(pair), Quote)
+            and not quote.wide
+            and pair not in self.bounds
         }
 
     @cached_property
     def aggregated(self) -> dict[str, Aggregate]:
         """The outcome of each requested and derived pair, except for those in `direct`."""
-        pairs = filterfalse(self.direct.__contains__, self._plan.all_pairs)
+        pairs = filterfalse(self.direct.__contains__, self.plan.all_pairs)
         return self._add_derived({pair: self._list_uses(pair)[0] for pair in pairs})
+
+    @property
+    def rates(self) -> dict[str, Aggregate]:
+        """The outcome of each conversion rate, for a pair that needs the fewest sources."""
+        return self._get_rates(1)
 
     def has_price(self, pair: str) -> bool:
         """Return whether one of the observed pairs has a price."""
@@ -70,37 +77,40 @@ class Combination:
 
     def is_blocking(self, pair: str) -> bool:
         """Return whether a price is missing for lack of this requested pair's quotes."""
-        if pair in self._plan.required and self._aggregate(pair).price is None:
+        if pair in self.plan.required and self._aggregate(pair).price is None:
             return True
-        is_rate_missing = pair in self._plan.rate_parts and self._list_uses(pair)[-1].price is None
-        return is_rate_missing and not all(map(self.has_price, self._plan.pairs))
+        is_rate_missing = pair in self.plan.rate_parts and self._list_uses(pair)[-1].price is None
+        return is_rate_missing and not all(map(self.has_price, self.plan.pairs))
 
     def is_agreed(self, pair: str) -> bool:
         """Return whether another quote could hardly move a requested pair's price or band."""
         # The quartiles of three sources are set by the lowest and the highest.
-        needed = 3 if pair in self._plan.band_parts else 2
+        least = OUTVOTING if pair in self.plan.band_factors else 2
+        # A minority may agree only because its markets are halted.
+        listing = self.list_sources(pair, is_rate=pair not in self.plan.required)
+        needed = max(least, len(listing) // 2 + 1)
         uses = [one.seen for one in self._list_uses(pair)]
         return all(len(one.sources) >= needed and one.spread_bp <= AGREEMENT_BP for one in uses)
 
-    def list_rate_sources(self, pair: str) -> list[str]:
-        """Return the sources that offer a rate without conversion, once did, or have not responded.
+    def list_sources(self, pair: str, *, is_rate: bool = False) -> list[str]:
+        """Return the sources that list a pair, once did, or have not responded.
 
         An exchange may delist a stablecoin in a depeg, which must not leave the rate to one other.
+        A rate is taken only from the sources that offer it without conversion.
         """
         return [
             name
-            for name, planned in self._plan.by_source.items()
-            if pair in planned.requested
-            and pair not in planned.rates
+            for name in self.plan.asked.get(pair, ())
+            if not (is_rate and pair in self.plan.by_source[name].rates)
             and (not is_unlisted(self._by_source[name].get(pair)) or self._has_served(name, pair))
         ]
 
     def _list_uses(self, pair: str) -> list[Aggregate]:
         """Return a requested pair's outcome as a price, as a conversion rate, or as both."""
-        is_rate = pair in self._plan.rate_parts
-        uses = [self._aggregate(pair)] if pair in self._plan.required or not is_rate else []
+        is_rate = pair in self.plan.rate_parts
+        uses = [self._aggregate(pair)] if pair in self.plan.required or not is_rate else []
         if is_rate:
-            needed = max(map(self._count_rate_sources, self._plan.required))
+            needed = max(map(self._count_rate_sources, self.plan.required))
             uses.append(self._get_rates(needed)[pair])
         return uses
 
@@ -108,22 +118,22 @@ class Combination:
         results = {}
         for name, given in self._by_source.items():
             if (result := given.get(pair)) is not None:
-                if rate := self._plan.by_source[name].rates.get(pair):
+                if rate := self.plan.by_source[name].rates.get(pair):
                     rates = self._get_rates(self._count_rate_sources(pair))
                     result = convert(result, rate, rates.get(rate))
                 results[name] = result
-        bounds = self._bounds.get(pair, UNBOUNDED)
+        bounds = self.bounds.get(pair, UNBOUNDED)
         needed = self._get_min_sources(pair)
         # A contract's rate may have no other source. For a pair that is only a component of others,
         # it is therefore enough that all its on-chain sources have a quote.
-        if (on_chain := self._plan.on_chain.get(pair)) and not bounds.min_sources:
+        if (on_chain := self.plan.on_chain.get(pair)) and not bounds.min_sources:
             checked = aggregate(pair, results, 1, bounds=bounds).results
             if all(isinstance(checked.get(name), Quote) for name in on_chain):
                 needed = min(needed, len(on_chain))
         return aggregate(pair, results, needed, is_weighted=self._is_weighted, bounds=bounds)
 
     def _get_min_sources(self, pair: str) -> int:
-        return self._bounds.get(pair, UNBOUNDED).min_sources or self._min_sources
+        return self.bounds.get(pair, UNBOUNDED).min_sources or self._min_sources
 
     def _count_rate_sources(self, pair: str) -> int:
         """Return how many sources must agree on a rate that converts the quotes of `pair`."""
@@ -132,7 +142,7 @@ class Combination:
     def _get_rates(self, needed: int) -> dict[str, Aggregate]:
         """Return the conversion rates on which `needed` sources, or the only one, must agree."""
         if needed not in self._rates:
-            parts = {pair: self._aggregate_rate(pair, needed) for pair in self._plan.rate_parts}
+            parts = {pair: self._aggregate_rate(pair, needed) for pair in self.plan.rate_parts}
             self._rates[needed] = self._add_derived(parts)
         return self._rates[needed]
 
@@ -140,15 +150,17 @@ class Combination:
         given = {
             name: results[pair]
             for name, results in self._by_source.items()
-            if pair in results and pair not in self._plan.by_source[name].rates
+            if pair in results and pair not in self.plan.by_source[name].rates
         }
-        bounds = self._bounds.get(pair, UNBOUNDED)._replace(drop_outliers=True)
-        is_sole = len(self.list_rate_sources(pair)) <= 1
+        bounds = self.bounds.get(pair, UNBOUNDED)
+        is_sole = len(self.list_sources(pair, is_rate=True)) <= 1
         needed = max(1 if is_sole else needed, bounds.min_sources or 1)
-        return aggregate(pair, given, needed, is_weighted=self._is_weighted, bounds=bounds)
+        return aggregate(
+            pair, given, needed, is_rate=True, is_weighted=self._is_weighted, bounds=bounds
+        )
 
     def _add_derived(self, outcomes: dict[str, Aggregate]) -> dict[str, Aggregate]:
-        for pair, factors in self._plan.factors.items():
+        for pair, factors in self.plan.factors.items():
             if all(factor.pair in outcomes for factor in factors):
-                outcomes[pair] = derive(pair, factors, outcomes, self._bounds.get(pair, UNBOUNDED))
+                outcomes[pair] = derive(pair, factors, outcomes, self.bounds.get(pair, UNBOUNDED))
         return outcomes

@@ -6,6 +6,8 @@ from collections.abc import Collection, Mapping
 from decimal import Decimal
 from typing import Final
 
+from msgspec.structs import replace
+
 from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds
 from gossip_price.markets.sources import Source
@@ -16,6 +18,8 @@ from gossip_price.proofs.types import Now
 #: In a live market, a trade or an order changes the price, the book or the rolling 24-hour volume
 #: well within this time.
 FROZEN_MS: Final = 3_600_000
+#: A book whose ask exceeds its bid by more than this factor does not determine a price.
+_BOOK_RATIO_MAX: Final = 2
 #: Exchanges use a larger tick only for prices at which it is a negligible part of the spread.
 _TICK_MAX: Final = Decimal("0.01")
 #: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
@@ -27,29 +31,30 @@ def clamp_to_book(last: Decimal, book: tuple[Decimal, Decimal] | None) -> Decima
     return min(max(last, book[0]), book[1]) if book is not None and all(book) else last
 
 
-def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> None:
-    """Raise `SourceError` if a quote's volume, 24-hour change or book shows a dead market."""
+def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> Quote:
+    """Return the quote, marked if its book is wide. Raises `SourceError` for a dead market."""
     if quote.volume == 0:
         detail = "the 24-hour volume is zero, so the price is at least a day old"
         raise SourceError("stale", detail, quote=quote)
     if is_unchanged and abs(quote.price - 1) > _PEG_TOLERANCE:
         raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
-    if quote.book is not None:
-        _check_book(quote, *quote.book, bounds.max_spread or SPREAD_MAX_BP)
-
-
-def _check_book(quote: Quote, low: Decimal, high: Decimal, limit_bp: int) -> None:
-    """Raise `SourceError` if the quote's book does not determine a price."""
-    if not low:
+    if quote.book is None:
+        return quote
+    bid, ask = quote.book
+    if not bid:
         raise SourceError("illiquid", "the order book has an empty side", quote=quote)
-    middle = (high + low) / 2
-    excess = high - low - middle * limit_bp / 10_000
-    if excess > 0 and excess > _find_tick(low, high):
-        detail = (
-            f"bid and ask ({low:f}, {high:f}) are {(high - low) / middle:.1%} apart; the limit is"
-            f" {limit_bp / 100:g}% plus one tick"
-        )
+    middle, limit_bp = (ask + bid) / 2, bounds.max_spread or SPREAD_MAX_BP
+    excess = ask - bid - middle * limit_bp / 10_000
+    if excess <= 0 or excess <= _find_tick(bid, ask):
+        return quote
+    detail = (
+        f"bid and ask ({bid:f}, {ask:f}) are {(ask - bid) / middle:.1%} apart; the limit is"
+        f" {limit_bp / 100:g}% plus one tick"
+    )
+    if bounds.max_spread or ask > bid * _BOOK_RATIO_MAX:
         raise SourceError("illiquid", detail, quote=quote)
+    # In a panic, the markets that still trade have wide books and the halted ones have tight books.
+    return replace(quote, wide=detail)
 
 
 def _find_tick(low: Decimal, high: Decimal) -> Decimal:

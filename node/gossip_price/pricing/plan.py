@@ -36,11 +36,18 @@ class Plan:
         self.required = dict.fromkeys(list_requested_pairs(pairs, (), derived))
         #: The required pairs whose quotes form a band.
         self.band_parts = frozenset(list_requested_pairs(self.bands, (), derived))
+        #: Those pairs and their conversion rates.
+        self.band_factors = frozenset(list_requested_pairs(self.bands, sources, derived))
         #: The required pairs and their conversion rates.
         self.all_pairs = list_requested_pairs(pairs, sources, derived)
         #: The factors of each derived pair, in dependency order.
         self.factors = {pair: find_factors(pair, derived[pair]) for pair in order_derived(derived)}
         self.by_source = {source.name: self._plan_source(source, derived) for source in sources}
+        #: The names of the sources that are asked for each of `all_pairs`.
+        self.asked: dict[str, list[str]] = {pair: [] for pair in self.all_pairs}
+        for name, planned in self.by_source.items():
+            for pair in planned.requested:
+                self.asked[pair].append(name)
         rates = {rate for one in self.by_source.values() for rate in one.rates.values()}
         #: The pairs from which the conversion rates are computed.
         self.rate_parts = list_requested_pairs(rates, (), derived)

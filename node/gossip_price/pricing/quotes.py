@@ -52,7 +52,8 @@ class Quote(Struct, frozen=True, gc=False):
     `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
     currency. `book` is the best bid and ask and `last` the last trade, as the source wrote them:
     unscaled, unconverted, and for the opposite pair if `is_inverted`. Each is None if the source
-    does not report it, and `last` also without a book.
+    does not report it, and `last` also without a book. `wide` describes a spread above the default
+    limit, and is otherwise empty.
     """
 
     price: Decimal
@@ -61,6 +62,7 @@ class Quote(Struct, frozen=True, gc=False):
     book: tuple[Decimal, Decimal] | None = None
     last: Decimal | None = None
     is_inverted: bool = False
+    wide: str = ""
 
 
 QuoteResult = Quote | SourceError

@@ -14,10 +14,10 @@ class NoSources:
     """The `PriceSource` of a node that never observes, so it needs no settings or connections."""
 
     async def observe(
-        self, pairs: Sequence[str], deadline_s: float, last_s: float
+        self, pairs: Sequence[str], deadline_s: float, last_s: float, max_deviation_bp: int
     ) -> tuple[SourcePrice, ...]:
         """Return a failure for each pair, without waiting."""
-        del deadline_s, last_s
+        del deadline_s, last_s, max_deviation_bp
         return tuple(SourcePrice(pair, 0, reason="no_source") for pair in pairs)
 
 

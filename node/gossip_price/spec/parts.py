@@ -26,7 +26,7 @@ from pydantic_core import core_schema
 
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import BoundsSpec
-from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds, Weights
+from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
 from gossip_price.markets.source_mapping import DerivedPairs, SecretKey, SourceValue
 from gossip_price.network.bands import add_edges
 from gossip_price.network.document import (
@@ -193,7 +193,7 @@ class PricePart(Part):
         " ones.",
     )
     max_deviation: Deviation = Field(
-        default=100,
+        default=MAX_DEVIATION_BP,
         description="Maximum deviation from the members' median, as a percentage (`1%`) or in"
         " basis points (`100`). A pair gets a price only if `minimumSigners` observations are"
         " within it.",

@@ -75,8 +75,11 @@ class Failures:
     def count_expected(self, outcome: Aggregate) -> int:
         """Count the sources that have or had a market for a pair, unless they fail for all."""
         return sum(
-            (name in outcome.seen.sources or not self._states[name].failing_since_ms)
-            and (not _lacks_market(result) or self.has_served(name, outcome.seen.pair))
+            name in outcome.seen.sources
+            or (
+                not self._states[name].failing_since_ms
+                and (not _lacks_market(result) or self.has_served(name, outcome.seen.pair))
+            )
             for name, result in outcome.results.items()
         )
 

@@ -31,7 +31,7 @@ from gossip_price.markets.coverage import (
     list_requested_pairs,
     resolve_derived,
 )
-from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import omit_edges
 from gossip_price.ports import Clock
@@ -240,7 +240,11 @@ class HttpPriceSource:
         return self._failures.count_expected(self._newest[pair])
 
     async def observe(
-        self, pairs: Sequence[str], deadline_s: float, last_s: float | None = None
+        self,
+        pairs: Sequence[str],
+        deadline_s: float,
+        last_s: float | None = None,
+        max_deviation_bp: int = MAX_DEVIATION_BP,
     ) -> tuple[SourcePrice, ...]:
         """Return each pair's median price across the sources, or price 0 with a failure reason.
 
@@ -248,16 +252,28 @@ class HttpPriceSource:
         far. If no pair has a price by then, it goes on until one does, or until `last_s` (default:
         twice `deadline_s`). Requests for a pair without a price are retried for as long.
 
-        The edges of the bands among `pairs` are computed from their pair's quotes.
+        The edges of the bands among `pairs` are computed from their pair's quotes. The epoch's
+        `max_deviation_bp` sets the floor of a band that has lost sources.
         """
-        return await self._observe(pairs, deadline_s, last_s or 2 * deadline_s, is_probe=False)
+        last_s = last_s or 2 * deadline_s
+        return await self._observe(pairs, deadline_s, last_s, max_deviation_bp, is_probe=False)
 
-    async def probe(self, pairs: Sequence[str], deadline_s: float) -> tuple[SourcePrice, ...]:
+    async def probe(
+        self, pairs: Sequence[str], deadline_s: float, max_deviation_bp: int = MAX_DEVIATION_BP
+    ) -> tuple[SourcePrice, ...]:
         """Like `observe`, but give up after the quick attempts, as no round is at stake."""
-        return await self._observe(pairs, deadline_s, 2 * deadline_s, is_probe=True)
+        return await self._observe(
+            pairs, deadline_s, 2 * deadline_s, max_deviation_bp, is_probe=True
+        )
 
     async def _observe(
-        self, pairs: Sequence[str], deadline_s: float, last_s: float, *, is_probe: bool
+        self,
+        pairs: Sequence[str],
+        deadline_s: float,
+        last_s: float,
+        max_deviation_bp: int,
+        *,
+        is_probe: bool,
     ) -> tuple[SourcePrice, ...]:
         if tuple(pairs) != self._plan.with_edges:
             self._plan = Plan(pairs, self._sources, self._parts)
@@ -308,12 +324,11 @@ class HttpPriceSource:
         for name, results in by_source.items():
             missing = filterfalse(results.__contains__, plan.by_source[name].requested)
             results.update(dict.fromkeys(missing, too_late))
-        self._record(plan, combine())
+        outcome = combine()
+        self._record(plan, outcome)
         if not plan.bands:
             return self.seen
-        seen = {one.pair: one for one in self.seen} | observe_edges(
-            plan, self._newest, self._bounds
-        )
+        seen = {one.pair: one for one in self.seen} | observe_edges(outcome, max_deviation_bp)
         return tuple(map(seen.__getitem__, pairs))
 
     def _record(self, plan: Plan, outcome: Combination) -> None:
@@ -325,7 +340,7 @@ class HttpPriceSource:
         seen = price_directly(self._sources[0].name, self._direct)
         seen.update({pair: one.seen for pair, one in newest.items()})
         self.seen = tuple(map(seen.__getitem__, plan.pairs))
-        listing = {pair: outcome.list_rate_sources(pair) for pair in plan.rate_parts}
+        listing = {pair: outcome.list_sources(pair, is_rate=True) for pair in plan.rate_parts}
         sole = [
             explain_sole_rate(names[0], pair) for pair, names in listing.items() if len(names) == 1
         ]

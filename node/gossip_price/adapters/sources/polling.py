@@ -72,7 +72,7 @@ class Poller:
                 self._quotes[pair] = result, mono_ms
             elif is_unlisted(result) or get_quote(result):
                 self._quotes.pop(pair, None)  # the market itself is gone or dead
-            if isinstance(result, Quote) or is_unlisted(result):
+            if (isinstance(result, Quote) and not result.wide) or is_unlisted(result):
                 failed.discard(pair)
         if failed != self._failed:
             self._failed, self._failed_ms = failed, mono_ms

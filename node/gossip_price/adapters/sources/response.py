@@ -109,8 +109,7 @@ class ParsedResponse:
         else:
             quote = Quote(price, time_ms, volume, book, last, reading.is_inverted)
         is_unchanged = reading.change_path and _is_zero(self.find_text(reading.change_path))
-        check_market(quote, bounds, is_unchanged=bool(is_unchanged))
-        return quote
+        return check_market(quote, bounds, is_unchanged=bool(is_unchanged))
 
     def read_table(self, table: Table) -> dict[str, Quote]:
         """Return the table's plainly written prices that `read_quote` and `check_range` accept.

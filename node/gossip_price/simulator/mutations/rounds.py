@@ -8,6 +8,8 @@ from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
+import msgspec
+
 from gossip_price.core import consensus, observations, validation
 from gossip_price.core import events as ev
 from gossip_price.core.consensus import Consensus
@@ -26,7 +28,7 @@ def fetch_twice() -> AbstractContextManager[None]:
         original(self, event, now)
         if not all(one.price for one in event.prices):
             pairs = tuple(one.pair for one in event.prices)
-            self._effects.append(ev.Fetch(event.epoch, event.round, pairs, 500, 500))
+            self._effects.append(ev.Fetch(event.epoch, event.round, pairs, 500, 500, 100))
 
     return changed(Consensus, "take_source_prices", take_source_prices)
 
@@ -34,8 +36,9 @@ def fetch_twice() -> AbstractContextManager[None]:
 def _give_up_after(delays: int) -> AbstractContextManager[None]:
     """Make a member without a price wait for this many fallback delays."""
 
-    def fetch(epoch: bytes, round_: int, pairs: Any, deadline_ms: int, last_ms: int) -> ev.Fetch:
-        return ev.Fetch(epoch, round_, pairs, deadline_ms, 2 * delays * deadline_ms)
+    def fetch(*fields: Any) -> ev.Fetch:
+        effect = ev.Fetch(*fields)
+        return msgspec.structs.replace(effect, last_ms=2 * delays * effect.deadline_ms)
 
     return changed(consensus, "ev", SimpleNamespace(**vars(ev) | {"Fetch": fetch}))
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import logging
 import random
+from dataclasses import replace
 from decimal import Decimal
 
 import pytest
 
+from gossip_price.core.observations import compute_price
 from gossip_price.markets.price_bounds import (
     find_bounds_problems,
     format_bounds,
@@ -19,8 +21,8 @@ from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_mapping import DERIVED_MAX
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import name_edges
-from gossip_price.pricing.aggregation import aggregate
 from gossip_price.pricing.band import observe_edges
+from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote
 from gossip_price.proofs.types import PRICE_MAX
@@ -85,13 +87,19 @@ async def observe_band(*sources, pair=PAIR, limits=None, **options) -> str:
         ([80, 100, 120], {"minPrice": 99, "maxPrice": 101}, "80 100 120"),
         ([80, 100], {"minPrice": 99}, "80 100 100.05"),
         ([100, 100, "50 60 70"], None, "70 100 100.05"),
-        # Dead markets do not, whatever their spread.
-        ([100, 100, "59 60 61 9"], {"minVolume": 10}, "99.95 100 100.05"),
-        ([100, 100, "50 60 70 9"], {"minVolume": 10}, "99.95 100 100.05"),
-        ([100, 100, "0 60 70"], None, "99.95 100 100.05"),
-        ([100, 100, "50 60 70 0"], None, "99.95 100 100.05"),
-        ([100, 100, "59 60 61 9 61"], None, "99.95 100 100.05"),
-        ([100, 100, "50 60 70 9 61"], None, "99.95 100 100.05"),
+        # Dead markets do not, whatever their spread. Only two are then live, which raises the floor.
+        ([100, 100, "59 60 61 9"], {"minVolume": 10}, "99.5 100 100.5"),
+        ([100, 100, "50 60 70 9"], {"minVolume": 10}, "99.5 100 100.5"),
+        ([100, 100, "0 60 70"], None, "99.5 100 100.5"),
+        ([100, 100, "50 60 70 0"], None, "99.5 100 100.5"),
+        ([100, 100, "59 60 61 9 61"], None, "99.5 100 100.5"),
+        ([100, 100, "50 60 70 9 61"], None, "99.5 100 100.5"),
+        # Among three or more markets, a wide book counts towards the price too.
+        ([100, 100, 60, "58 60 62", "58 60 62"], None, "59.97 60 100"),
+        ([100, 60, "40 60 80"], None, "59.97 60 100"),
+        ([100, 60, "40 60 81"], None, "0 0 0"),
+        ([100, 60, "58 60 62"], {"maxSpread": "5%"}, "0 0 0"),
+        ([100, "97 101 105"], None, "99.95 100 101"),
         # No price, no band.
         ([80, 120], None, "0 0 0"),
         (["50 60 70"], None, "0 0 0"),
@@ -115,7 +123,7 @@ async def test_wide_book_stops_counting_once_it_is_frozen(server):
     observer = make_observer(*sources, clock=clock)
     assert (await observer.observe(BANDED, 20))[1].price == 70 * ONE
     clock.mono_ms += 3_600_001
-    assert (await observer.observe(BANDED, 20))[1].price == 9995 * ONE // 100
+    assert (await observer.observe(BANDED, 20))[1].price == 995 * ONE // 10
     await observer.aclose()
 
 
@@ -212,11 +220,71 @@ async def test_third_source_is_retried_although_two_agree(server):
     assert await observe_band(*sources) == "80 100 100.05"
 
 
+@pytest.mark.parametrize("is_weighted", [False, True])
+async def test_converted_band_equals_that_of_a_derived_pair(server, is_weighted):
+    dollars = [serve(server, f"usd{one}", {"USDT-USD": one / 100}) for one in (91, 95, 99)]
+    tickers = [*4 * ["100 100 100 1"], "104 104 104 50"]
+    plain = [serve(server, f"t{at}", {"ETH-USDT": one}) for at, one in enumerate(tickers)]
+    tethers = [replace(one, quotes=(("USD", "USDT"),)) for one in plain]
+    options = {"is_weighted": is_weighted, "min_sources": 3}
+    expected = "91 98.8 102.96" if is_weighted else "91 95 99"
+    assert await observe_band(*dollars, *tethers, **options) == expected
+    derived = {PAIR: ["ETH-USDT", "USDT-USD"]}
+    assert await observe_band(*dollars, *plain, derived=derived, **options) == expected
+
+
+@pytest.mark.parametrize(("deviation_bp", "floor_bp"), [(4, 5), (20, 10), (100, 50), (500, 100)])
+@pytest.mark.parametrize("lost", ["ETH-USDT", "USDT-USD", "ETH-USDT USDT-USD"])
+@pytest.mark.parametrize("is_derived", [False, True])
+async def test_members_that_lost_sources_widen_the_band_and_still_agree(
+    server, deviation_bp, floor_bp, lost, is_derived
+):
+    async def observe(dead, **limits):
+        sources = [
+            serve(
+                server,
+                f"{market[0].lower()}{place}",
+                {market: f"1 1 1 {0 if place and market in dead else 9}"},
+                quotes=(("USD", "USDT"),) * (market == "ETH-USDT" and not is_derived),
+            )
+            for market in ("ETH-USDT", "USDT-USD")
+            for place in range(3)
+        ]
+        derived = {PAIR: ["ETH-USDT", "USDT-USD"]} if is_derived else {}
+        observer = make_observer(*sources, derived=derived, bounds=parse_bounds({PAIR: limits}))
+        seen = await observer.observe(BANDED, 20, 40, deviation_bp)
+        await observer.aclose()
+        return [one.price for one in seen]
+
+    def expect(bp):
+        return [ONE, ONE - bp * 10**14, ONE + bp * 10**14]
+
+    assert await observe("") == expect(5)
+    assert await observe(lost) == expect(floor_bp)
+    assert await observe(lost, bandFloor=7) == expect(7)
+    for whole, degraded in zip(expect(5), expect(floor_bp), strict=True):
+        assert compute_price([whole, degraded, degraded], 3, deviation_bp)
+        assert compute_price([whole, whole, degraded], 3, deviation_bp)
+
+
+async def test_source_raises_the_floor_only_if_it_lists_the_pair_or_once_did(server):
+    both, other = {PAIR: 1, "BTC-USD": 1}, {"BTC-USD": 1}
+    observer = make_observer(*(serve(server, name, both) for name in "abc"))
+    for markets, floor_bp in ((other, 5), (both, 5), (other, 50)):
+        serve(server, "c", markets)
+        seen = await observer.observe((*BANDED, "BTC-USD"), 20)
+        assert seen[1].price == ONE - floor_bp * 10**14
+    await observer.aclose()
+
+
 def find_edges(quotes: list[Quote], bounds: PriceBounds, *, is_weighted: bool = False) -> tuple:
-    results = {str(place): one for place, one in enumerate(quotes)}
-    outcome = aggregate(PAIR, results, 1, bounds=bounds, is_weighted=is_weighted)
-    low, high = observe_edges(Plan(BANDED, (), {}), {PAIR: outcome}, {PAIR: bounds}).values()
-    return low.price, outcome.seen.price, high.price
+    results = {str(place): {PAIR: one} for place, one in enumerate(quotes)}
+    plan = Plan(BANDED, [Source(name, f"http://localhost/{name}", ("p",)) for name in results], {})
+    prices = Combination(
+        plan, results, 1, {PAIR: bounds}, is_weighted=is_weighted, has_served=lambda *_: False
+    )
+    low, high = observe_edges(prices, 100).values()
+    return low.price, prices.aggregated[PAIR].seen.price, high.price
 
 
 @pytest.mark.parametrize(

@@ -95,7 +95,11 @@ async def test_quotes_without_a_conversion_rate_are_rejected(
         # None is a source that is down, and "" one that does not list the rate.
         ([0.85, None, None], 2, {}, None),
         ([0.85, 1, None], 2, {}, None),
-        ([0.85, 1, 1.15], 2, {}, None),
+        ([0.85, 1, 1.15], 2, {}, 3_000),
+        ([0.85, 1, 1.15], 2, {"USDT-USD": {"dropOutliers": True}}, None),
+        ([0.91, 1], 2, {}, None),
+        ([0.91, 1], 1, {"USDT-USD": {"minPrice": "0.95"}}, None),
+        ([0.9899, 1, None], 1, {}, None),
         ([0.85, 1, 1], 2, {}, 3_000),
         ([1, 1, None], 2, {}, 3_000),
         ([1, "", ""], 2, {}, 3_000),
@@ -344,3 +348,21 @@ async def test_derived_pair_fails_if_a_component_has_no_price(server: CannedServ
 def test_invalid_derivations_are_rejected(derived: dict[str, list[str]], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         order_derived(derived)
+
+
+@pytest.mark.parametrize(
+    ("rate", "limits", "expected"),
+    [
+        (0.99, {}, 995),
+        (1.01, {}, 1_005),
+        (0.989, {}, 0),
+        (0.91, {"outlierLimit": "5%"}, 955),
+        (0.99, {"outlierLimit": "0.1%"}, 0),
+    ],
+)
+async def test_two_rate_quotes_must_agree(server, rate, limits, expected) -> None:
+    sources = [quote(server, name, {"USDT-USD": one}) for name, one in (("a", rate), ("b", 1))]
+    sources.append(quote(server, "c", {"ETH-USDT": 1_000}, quotes={"USD": "USDT"}))
+    bounds = parse_bounds({"USDT-USD": limits})
+    prices, _, _ = await observe_all(*sources, pairs=["ETH-USD"], bounds=bounds)
+    assert prices["ETH-USD"].price == expected * ONE

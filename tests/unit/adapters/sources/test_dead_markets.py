@@ -72,7 +72,7 @@ def test_every_book_bounds_the_last_trade(body: str, reading, unit: str) -> None
 
     assert [read(last, 100, 102) for last in (50, 101, 500)] == [100, 101, 102]
     assert read(101, 102, 100) == 101, "a slightly crossed book"
-    assert read(101, 100, 106) == "illiquid"
+    assert [read(101, 100, ask) for ask in (200, 201)] == [101, "illiquid"]
     for empty in (0, "0.00000000", "", None):
         assert [read(101, empty, 102), read(101, 100, empty), read(101, empty, empty)] == [
             "illiquid"

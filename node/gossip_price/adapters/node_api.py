@@ -147,7 +147,7 @@ class NodeApi:
             async with aclosing(await self._send(request)) as response:
                 status = response.status_code
                 if status != 200 and not (status == 304 and "if-none-match" in headers):
-                    delay_s = parse_retry_after_s(response.headers.get("retry-after", ""))
+                    delay_s = parse_retry_after_s(status, response.headers.get("retry-after", ""))
                     raise NodeError(f"status {status}{await _explain(response)}", status, delay_s)
                 yield response
         except TimeoutError:

@@ -308,6 +308,7 @@ _EXCHANGES: Final = (
         url="https://api.exchange.coinbase.com/products/{pair}/ticker",
         **_locate((), "price", bid="bid", ask="ask", time="time", volume="volume"),
         time_unit="rfc3339",
+        is_dated_by_book=True,
         listing=Listing(unknown="NotFound|delisted products"),
         limit=RateLimit(10, 1),
         stream=Stream(

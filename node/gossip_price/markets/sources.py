@@ -244,6 +244,8 @@ class Source:
     stale_after_s: int | None = None
     scale: Decimal | None = None
     inverted: bool = False
+    #: The timestamp is that of the last trade, so a later change of the book replaces it.
+    is_dated_by_book: bool = False
 
     def __post_init__(self) -> None:
         problems = find_problems(self)

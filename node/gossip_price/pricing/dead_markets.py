@@ -84,11 +84,27 @@ class Freshness:
         self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
         #: When each pair's ticker changed, and each table, under the first pair of its request.
         self._tickers, self._table_prices = _LastChanges(), _LastChanges()
+        self._is_dated_by_book = source.is_dated_by_book
+        #: Each pair's last book, and when it replaced another (monotonic) unless it is the first.
+        self._books: dict[str, tuple[object, int | None]] = {}
 
     def keep(self, pairs: Collection[str]) -> None:
         """Forget all other pairs."""
         self._tickers.keep(pairs)
         self._table_prices.keep(pairs)
+        self._books = {pair: self._books[pair] for pair in pairs if pair in self._books}
+
+    def date(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> Quote:
+        """Return a new quote, dated by the last change of its book where the source allows that."""
+        if not self._is_dated_by_book or quote.book is None or quote.time_ms is None:
+            return quote
+        book, changed_ms = self._books.setdefault(pair, (quote.book, None))
+        if book != quote.book:
+            changed_ms = now.mono_ms - cached_ms
+            self._books[pair] = quote.book, changed_ms
+        if changed_ms is None:
+            return quote
+        return replace(quote, time_ms=max(quote.time_ms, now.wall_ms - (now.mono_ms - changed_ms)))
 
     def recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
         """Return a result that was received earlier, or the reason why it is not valid now.

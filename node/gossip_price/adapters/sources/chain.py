@@ -19,6 +19,7 @@ import httpx
 from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
 from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
+from gossip_price.adapters.sources.late_requests import LateRequests
 from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.throttle import Throttle
@@ -64,6 +65,7 @@ class ChainClient:
         self.streamed: set[str] = set()
         self._chain = chain
         self._client = client
+        self._late = LateRequests()
         self._max_age_s = source.get_max_age_ms(max_age_s) // 1_000
         self._timeout_s = timeout_s
         self._clock = clock
@@ -71,6 +73,11 @@ class ChainClient:
         self._slots = asyncio.Semaphore(REQUESTS_MAX)
         #: For each checked pool, the base token's decimals minus the quote token's.
         self._shifts: dict[UniswapV3, int] = {}
+
+    async def aclose(self) -> None:
+        """Cancel late requests and close the HTTP client."""
+        await self._late.aclose()
+        await self._client.aclose()
 
     async def query(
         self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
@@ -226,33 +233,34 @@ class ChainClient:
 
     async def _request(self, method: str, *parameters: object) -> ParsedResponse:
         """Send one JSON-RPC request. Raises `SourceError` without any credential in its text."""
+        async with self._slots:
+            return await self._late.run(self._send(method, parameters))
+
+    async def _send(self, method: str, parameters: Sequence[object]) -> ParsedResponse:
         headers, query = read_credentials(self.source.headers), read_credentials(self.source.query)
         payload = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
-        async with self._slots:
-            if self._throttle.get_pause_s():
-                raise SourceError(
-                    self._throttle.pause_error.reason, self._throttle.pause_error.detail
-                )
-            outcome = "timeout"
-            try:
-                body, _ = await fetch(
-                    self._client,
-                    self.source.url,
-                    self._timeout_s,
-                    headers=headers,
-                    query=query,
-                    payload=payload,
-                )
-                response = _parse(body)
-                outcome = GOOD
-            except SourceError as error:
-                outcome = error.reason
-                keys = [*headers.values(), *query.values()]
-                detail = hide_keys(error.detail, [self.source.url], keys)
-                hidden = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
-                raise self._throttle.record_failure(hidden) from None
-            finally:
-                self.requests[outcome] += 1
+        if self._throttle.get_pause_s():
+            raise SourceError(self._throttle.pause_error.reason, self._throttle.pause_error.detail)
+        outcome = "timeout"
+        try:
+            body, _ = await fetch(
+                self._client,
+                self.source.url,
+                self._timeout_s,
+                headers=headers,
+                query=query,
+                payload=payload,
+            )
+            response = _parse(body)
+            outcome = GOOD
+        except SourceError as error:
+            outcome = error.reason
+            keys = [*headers.values(), *query.values()]
+            detail = hide_keys(error.detail, [self.source.url], keys)
+            hidden = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
+            raise self._throttle.record_failure(hidden) from None
+        finally:
+            self.requests[outcome] += 1
         if method == "eth_call":  # providers often throttle only the expensive calls
             self._throttle.record_success()
         return response

@@ -18,6 +18,7 @@ import httpx
 
 from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
+from gossip_price.adapters.sources.late_requests import LateRequests
 from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
 from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
@@ -73,6 +74,7 @@ class SourceClient:
         #: The pairs whose most recent quote came from the stream.
         self.streamed: set[str] = set()
         self._client = client
+        self._late = LateRequests()
         self._stream = stream
         self._bounds = bounds
         self._freshness = Freshness(source, max_age_s)
@@ -92,6 +94,11 @@ class SourceClient:
         self._tables: dict[str, tuple[Request, Table | None]] = {}
         #: The pairs of the last query.
         self._pairs: tuple[str, ...] = ()
+
+    async def aclose(self) -> None:
+        """Cancel late requests and close the HTTP client."""
+        await self._late.aclose()
+        await self._client.aclose()
 
     async def query(
         self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
@@ -164,30 +171,33 @@ class SourceClient:
             self._stream.want(StreamRequest(tuple(pairs), context.headers, context.query))
         now = self._clock.now()
         valid = {
-            pair: quotes[pair]
+            pair: self._freshness.date(pair, quotes[pair], 0, now)
             for pair in quotes.keys() & pairs
             if isinstance(self._freshness.recheck(pair, quotes[pair], 0, now), Quote)
         }
+        self._update_unlisted(context, valid)
         self._record(context, valid)
         context.streamed.update(valid)
 
     def _record(self, context: _QueryContext, updates: Mapping[str, QuoteResult]) -> None:
-        """Record results and update the cache of unlisted pairs.
+        """Add results to the observation.
 
         Streamed quotes are never overwritten. A pair that is cached as unlisted keeps that reason
         even if the request fails in another way.
         """
-        until_ms = self._clock.now().mono_ms + UNLISTED_MS
         for pair, result in updates.items():
-            if pair in context.streamed:
-                continue
+            if pair not in context.streamed:
+                context.results[pair] = (
+                    self._unlisted[pair][0] if pair in self._unlisted else result
+                )
+
+    def _update_unlisted(self, context: _QueryContext, results: Mapping[str, QuoteResult]) -> None:
+        until_ms = self._clock.now().mono_ms + UNLISTED_MS
+        for pair, result in results.items():
             if isinstance(result, Quote):
                 self._unlisted.pop(pair, None)
-            elif result.reason == "unlisted":
+            elif result.reason == "unlisted" and pair not in context.streamed:
                 self._unlisted[pair] = result, until_ms
-            elif pair in self._unlisted:
-                continue
-            context.results[pair] = result
 
     async def _send_all(self, requests: Sequence[Request], context: _QueryContext) -> None:
         await asyncio.gather(*(self._send(request, context) for request in requests))
@@ -212,7 +222,7 @@ class SourceClient:
                         self._record(context, dict.fromkeys(pairs, refusal))
                     return
                 sent_ms = self._clock.now().mono_ms
-                results, outcome = await self._send_once(request, context)
+                results, outcome = await self._late.run(self._send_once(request, context))
             self._record(context, results)
             if outcome == "busy":
                 self._busy_ms[request.url] = sent_ms
@@ -256,7 +266,10 @@ class SourceClient:
     async def _send_once(
         self, request: Request, context: _QueryContext
     ) -> tuple[dict[str, QuoteResult], str]:
-        """Send a request once and return each pair's result and the request's outcome."""
+        """Send a request once and return each pair's result and the request's outcome.
+
+        This may outlast the observation, so it must not change `context`.
+        """
         start_ms = self._clock.now().mono_ms
         outcome = "timeout"
         try:
@@ -278,6 +291,7 @@ class SourceClient:
             failure = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
             shown = self._throttle.record_failure(failure)
             refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
+            self._update_unlisted(context, refused)
             return refused, "busy" if outcome == "invalid_json" else outcome
         finally:
             self.requests[outcome] += 1
@@ -296,9 +310,15 @@ class SourceClient:
             # An overloaded server may return an error body with status 200.
             return by_pair, outcome if self._is_unknown_market(excerpt) else "busy"
         by_pair |= self._find_frozen(parsed, request, by_pair)
+        self._update_unlisted(context, by_pair)
         if self.source.limit is not None:
+            # A late response is as old as its request, and may have been overtaken.
             origin_ms = start_ms - age_s * 1_000
-            self._recent |= {pair: (result, origin_ms) for pair, result in by_pair.items()}
+            self._recent |= {
+                pair: (result, origin_ms)
+                for pair, result in by_pair.items()
+                if pair not in self._recent or self._recent[pair][1] <= origin_ms
+            }
         return by_pair, outcome
 
     def _classify(self, error: SourceError, request: Request) -> str:
@@ -333,7 +353,8 @@ class SourceClient:
                 continue
             bounds = self._bounds.get(pair, UNBOUNDED)
             try:
-                results[pair] = quote = parsed.read_quote(reading, time_unit, bounds)
+                quote = parsed.read_quote(reading, time_unit, bounds)
+                results[pair] = quote = self._freshness.date(pair, quote, cached_ms, now)
                 self._freshness.check(pair, quote, cached_ms, now)
             except SourceError as error:
                 results[pair] = self._freshness.recheck(

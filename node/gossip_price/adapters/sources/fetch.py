@@ -170,7 +170,7 @@ def explain_status(status: int, body: bytes, retry_after: str) -> SourceError:
     # Group statuses by class to keep metric cardinality low. The detail has the exact code.
     reason = "http_429" if status in (418, 429) else f"http_{status // 100}xx"
     detail = f"status {status}" + (f": {show(body)}" if body else "")
-    retry_after_s = parse_retry_after_s(retry_after)
+    retry_after_s = parse_retry_after_s(status, retry_after)
     return SourceError(reason, detail, retry_after_s=retry_after_s, status=status)
 
 

@@ -15,8 +15,6 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-import httpx
-
 from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import SourceClient
 from gossip_price.adapters.sources.failures import Failures
@@ -148,7 +146,6 @@ class HttpPriceSource:
         self._jitter = jitter
         self._sleep = sleep
         tls = make_tls(ca_file)
-        self._http: httpx.AsyncClient = make_client(proxy, tls)
         self._streams = {
             source.name: StreamClient(
                 source,
@@ -167,11 +164,13 @@ class HttpPriceSource:
         self._queries: dict[str, Query] = {}
         for source in sources:
             client: SourceClient | ChainClient
+            # With a pool of its own, a source that hangs cannot displace the others' connections.
+            http = make_client(proxy, tls)
             if source.chain is not None:
                 client = ChainClient(
                     source,
                     source.chain,
-                    self._http,
+                    http,
                     max_age_s=max_age_s,
                     timeout_s=timeout_s,
                     clock=clock,
@@ -179,7 +178,7 @@ class HttpPriceSource:
             else:
                 client = SourceClient(
                     source,
-                    self._http,
+                    http,
                     self._streams.get(source.name),
                     bounds=bounds,
                     max_age_s=max_age_s,
@@ -220,7 +219,8 @@ class HttpPriceSource:
         """Close all streams and HTTP connections."""
         for stream in self._streams.values():
             await stream.aclose()
-        await self._http.aclose()
+        for client in self._clients.values():
+            await client.aclose()
 
     def get_min_sources(self, pair: str | None) -> int:
         """Return the number of live sources that a pair needs, or the default for None."""

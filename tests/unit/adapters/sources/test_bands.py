@@ -87,7 +87,7 @@ async def observe_band(*sources, pair=PAIR, limits=None, **options) -> str:
         ([80, 100, 120], {"minPrice": 99, "maxPrice": 101}, "80 100 120"),
         ([80, 100], {"minPrice": 99}, "80 100 100.05"),
         ([100, 100, "50 60 70"], None, "70 100 100.05"),
-        # Dead markets do not, whatever their spread. Only two are then live, which raises the floor.
+        # Dead markets do not, whatever their spread. Their loss raises the floor.
         ([100, 100, "59 60 61 9"], {"minVolume": 10}, "99.5 100 100.5"),
         ([100, 100, "50 60 70 9"], {"minVolume": 10}, "99.5 100 100.5"),
         ([100, 100, "0 60 70"], None, "99.5 100 100.5"),

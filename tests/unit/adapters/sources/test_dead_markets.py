@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
 
@@ -216,3 +217,41 @@ async def test_single_ticker_with_a_changing_book_is_no_frozen_table(exchanges: 
     for _ in range(4):
         assert (await node.observe(["USDC-USD"], 20))[0].price == ONE
         exchanges.advance(600)
+
+
+CUSTOM_TICKER = {"name": "own", "url": "https://own.example/{pair}", "timeUnit": "rfc3339"} | {
+    "path": ["price"],
+    **{f"{key}Path": [key] for key in ("bid", "ask", "time")},
+}
+
+
+@pytest.mark.parametrize(
+    ("source", "moving"), [("coinbase-exchange", ""), (CUSTOM_TICKER, "stale")]
+)
+async def test_changing_book_keeps_only_the_preset_live_without_trades(exchanges, source, moving):
+    node = exchanges.start_node(source)
+    traded = datetime.fromtimestamp(NOW_S - 90, UTC).isoformat()
+    ticker = {"price": "100", "ask": "100.1", "volume": "9", "time": traded}
+    exchanges.reply = lambda _url: ticker
+    for after_s, bid, reason in (
+        (0, "99.9", "stale"),
+        (5, "99.90", "stale"),
+        (5, "99.8", moving),
+        (60, "99.8", moving),
+        (1, "99.8", "stale"),
+        (600, "99.9", moving),
+        (600, "99.9", "stale"),
+    ):
+        exchanges.advance(after_s)
+        ticker["bid"] = bid
+        assert (await node.observe(["ETH-USD"], 20))[0].reason == reason
+
+
+async def test_polled_wide_book_is_requested_again(exchanges):
+    node = exchanges.start_node({"name": "kraken", "pollInterval": "1m"})
+    row = {"b": ["100"], "c": ["100"]}
+    exchanges.reply = lambda _url: {"result": {"IDEXUSD": row}}
+    for ask, reason in (("110", "illiquid"), ("101", "")):
+        row["a"] = [ask]
+        assert (await node.observe(["IDEX-USD"], 20))[0].reason == reason
+        exchanges.advance(5)

@@ -6,8 +6,9 @@ import asyncio
 
 import pytest
 
+from support.sources.canned_server import CannedServer, make_response
 from support.sources.exchanges import Exchanges
-from support.sources.price_observer import ONE
+from support.sources.price_observer import ONE, at, observe, priced
 
 DEADLINES = 5, 18
 KRAKEN = {"result": {"ETHUSD": {"c": ["3000"]}}}
@@ -142,3 +143,22 @@ async def test_first_source_to_recover_does_not_set_the_price(exchanges, first_s
     sources += [make_source("polled") | {"exclude": ["ETH"], "pollInterval": 60}] * has_polled
     node = exchanges.start_node(*sources, sleep=sleep)
     assert (await node.observe(["ETH-USD", "EUR-USD"], 0.5, 600))[0].price == 3 * ONE
+
+
+async def test_minority_that_agrees_does_not_stop_the_retries_of_the_others(exchanges) -> None:
+    def reply(url) -> object:
+        if url.host.startswith("halted"):
+            return {"p": 100}
+        return {"p": 60} if exchanges.urls.count(url) > 1 else (502, "")
+
+    exchanges.reply = reply
+    node = exchanges.start_node(*map(make_source, ("halted1", "halted2", "a", "b", "c")))
+    assert (await node.observe(["ETH-USD"], *DEADLINES))[0].price == 60 * ONE
+
+
+@pytest.mark.parametrize("status", [429, 500, 502, 503, 504, 520])
+async def test_retry_after_of_a_gateway_error_is_ignored(status: int) -> None:
+    failure = make_response("", status=f"{status} No", extra="retry-after: 60\r\n")
+    async with CannedServer.start() as server:
+        seen, _, _ = await observe(at(server, "a", failure, priced("3")))
+    assert seen.price == (0 if status in (429, 503) else 3 * ONE)

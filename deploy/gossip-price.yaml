@@ -144,6 +144,17 @@ spec:
                       pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
                       minimum: 0
                       maxLength: 40
+                    sources:
+                      type: array
+                      description: Names of the sources in `price.sources` that are asked for this pair.
+                        Defaults to all. The list must have at least `minSources` names.
+                      minItems: 1
+                      maxItems: 32
+                      items:
+                        type: string
+                        minLength: 1
+                        maxLength: 1024
+                        description: An entry of `sources`.
                     minSources:
                       type: integer
                       description: Number of live sources that this pair needs. Defaults to `price.minSources`.
@@ -257,6 +268,8 @@ spec:
                     - maxPrice
                     - decimals
                     maxProperties: 4
+                  - required:
+                    - sources
                   - required:
                     - minSources
                   - required:

@@ -5,13 +5,20 @@ kind: PriceNetwork
 metadata:
   name: prices
 spec:
-  pairs: [ETH-USD, WSTETH-USD]
+  pairs:
+    - {name: ETH-USD, sources: [kraken, coingecko, ethereum]}
+    - {name: STETH-USD, sources: [coingecko, coinmarketcap, okx]}
+    - {name: WSTETH-STETH, sources: [ethereum], minSources: 1} # only the contract has this rate
+    - WSTETH-USD
   price:
+    minSources: 2
     derived:
       WSTETH-USD: [WSTETH-STETH, STETH-USD]
     sources:
       - name: kraken
+      - name: okx
       - name: coingecko
+      - name: coinmarketcap
       - name: ethereum
         url: https://rpc.example.com
         quotes: {USD: USDC} # ETH-USD is ETH-USDC times the other sources' USDC-USD

@@ -23,6 +23,7 @@ from gossip_price.adapters.sources.cross_check import (
     TOLERANCE,
     Comparison,
     add_references,
+    admit_references,
     compare,
     compare_derived,
 )
@@ -116,7 +117,10 @@ def run(options: argparse.Namespace) -> int:
         configured = settings
         if options.cross_check:
             sources = add_references(settings.sources)
-            settings = settings.model_copy(update={"sources": sources, "min_sources": 1})
+            bounds = settings.price_bounds and admit_references(settings.price_bounds)
+            settings = settings.model_copy(
+                update={"sources": sources, "min_sources": 1, "price_bounds": bounds}
+            )
         elif "sources" not in settings.model_fields_set:
             settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
         network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not (pairs or known))
@@ -200,11 +204,19 @@ def _cross_check(
     for pair in list_requested_pairs(pairs, (), derived):
         on_chain = any(one.chain and not one.find_exclusion(pair) for one in configured.sources)
         needed = 1 if on_chain and pair not in pairs else configured.min_sources
-        own = (configured.price_bounds or {}).get(pair, UNBOUNDED).min_sources
-        comparisons.append(compare(pair, responses, names, own or needed))
+        own = (configured.price_bounds or {}).get(pair, UNBOUNDED)
+        comparisons.append(
+            compare(pair, responses, own.sources or names, own.min_sources or needed)
+        )
     direct: Sequence[SourceAnswer] = ()
     if computed := [pair for pair in pairs if pair in derived]:
-        references = extended.model_copy(update={"sources": add_references(()), "derived": {}})
+        # A pair's own sources may be custom ones, which this query lacks.
+        bounds = {
+            pair: one._replace(sources=None) for pair, one in (extended.price_bounds or {}).items()
+        }
+        references = extended.model_copy(
+            update={"sources": add_references(()), "derived": {}, "price_bounds": bounds}
+        )
         _, direct, _ = asyncio.run(_query_sources(references, computed, {}))
     return compare_derived(prices, direct, comparisons, derived)
 

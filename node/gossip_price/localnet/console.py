@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections import OrderedDict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, tzinfo
 from typing import Any, Final, Protocol
@@ -88,12 +88,15 @@ class LiveLog:
         labels: Mapping[str, str],
         clock: Callable[[], float],
         zone: tzinfo | None = None,
+        *,
+        source_warnings: Iterable[str] = (),
     ) -> None:
         self._console = console
         self._members = members
         self._labels = labels
         self._clock = clock
         self._zone = zone
+        self._source_warnings = set(source_warnings)
         self._reports: OrderedDict[str, _Report] = OrderedDict()
         self._last_printed: OrderedDict[tuple[object, ...], float] = OrderedDict()
         self._without_store: set[str] = set()
@@ -122,6 +125,8 @@ class LiveLog:
             "round_lost": self._print_lost_round,
             "unpriced": self._print_unpriced_pair,
             "disagreement": self._print_disagreement,
+            "sources_fragile": self._print_source_warning,
+            "sources_not_independent": self._print_source_warning,
             "equivocation": self._print_equivocation,
         }
         if event in _STEPS:
@@ -235,6 +240,12 @@ class LiveLog:
         member = self._name(fields.get("member", ""))
         if self._is_new("equivocation", member):
             self._print(Text(f"{member} signed two reports in the same round", style=_BAD))
+
+    def _print_source_warning(self, fields: Mapping[str, Any]) -> None:
+        """Print a warning that every node logs, unless it was printed before or at start-up."""
+        if (detail := str(fields.get("detail", ""))) not in self._source_warnings:
+            self._source_warnings.add(detail)
+            self._print(Text(f"warning: {clean(detail)}", style=_WARN))
 
     def _print_known_event(self, name: str, event: str, fields: Mapping[str, Any]) -> None:
         style, message = _EVENT_MESSAGES[event]

@@ -6,7 +6,7 @@ import contextlib
 import os
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from rich.console import Console
@@ -32,11 +32,16 @@ class Display:
         self._labels: dict[str, str] = {}
         self._log = self._make_log((), self._labels)
 
-    def set_network(self, directory: DataDirectory, network: LocalNetwork) -> None:
-        """Label nodes with their names and member numbers in `network` from now on."""
+    def set_network(
+        self, directory: DataDirectory, network: LocalNetwork, warned: Iterable[str] = ()
+    ) -> None:
+        """Label nodes with their names and member numbers in `network` from now on.
+
+        `warned` has the warnings about sources that were printed at start-up.
+        """
         self._directory = directory
         self._labels = banner.make_labels(network)
-        self._log = self._make_log(network.nodes, self._labels)
+        self._log = self._make_log(network.nodes, self._labels, warned)
 
     def show_start(self, start: banner.Start, now_s: int) -> None:
         """Print the startup banner, or the `started` event in JSON mode."""
@@ -86,11 +91,13 @@ class Display:
             if network is not None:
                 self._labels.update(banner.make_labels(network))
 
-    def _make_log(self, nodes: Sequence[Identity], labels: Mapping[str, str]) -> Log:
+    def _make_log(
+        self, nodes: Sequence[Identity], labels: Mapping[str, str], warned: Iterable[str] = ()
+    ) -> Log:
         if self._json:
             return JsonLog(lambda text: print(text, end="", flush=True), time.time)
         members = {node.member.address: node.name for node in nodes}
-        return LiveLog(Console(highlight=False), members, labels, time.time)
+        return LiveLog(Console(highlight=False), members, labels, time.time, source_warnings=warned)
 
     @contextlib.contextmanager
     def _handling_closed_output(self) -> Iterator[None]:

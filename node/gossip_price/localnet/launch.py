@@ -18,6 +18,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
@@ -58,7 +59,7 @@ from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.parsing.database_url import DatabaseUrlError
 from gossip_price.spec.history import make_history_variables
-from gossip_price.spec.parse import make_price_variables, make_resource
+from gossip_price.spec.parse import make_price_variables, make_resource, review_sources
 from gossip_price.spec.parts import PriceNetwork, PricePart
 from gossip_price.spec.serving import make_api_variables
 
@@ -179,7 +180,7 @@ class Launch:
             migration = await migrate(database)
             has_older_rows = await _has_older_rows(database)
 
-        self._display.set_network(directory, network)
+        self._display.set_network(directory, network, chain(*review_sources(wanted.spec)))
         stack.push_async_callback(self._supervisor.stop)
         configuration_error = asyncio.create_task(
             self._supervisor.wait_for_configuration_error(), name="refused"

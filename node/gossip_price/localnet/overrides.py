@@ -13,6 +13,7 @@ import shlex
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final, Self
 
@@ -29,11 +30,12 @@ from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
     check_bands,
-    find_provider_warnings,
     find_unpriced,
     load_yaml,
+    make_source_problems,
     merge_overrides,
     parse_network,
+    review_sources,
 )
 from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price.spec.pushers import warn_of_local_pushers
@@ -237,7 +239,7 @@ class Overrides:
 
     def _warn(self, spec: NetworkSpec) -> None:
         local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
-        sources = (*find_unpriced(spec), *find_provider_warnings(spec))
+        sources = (*find_unpriced(spec), *make_source_problems(chain(*review_sources(spec))))
         for warning in (*find_deprecations(spec), *sources, *local):
             print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 

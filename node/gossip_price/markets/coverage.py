@@ -2,20 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from itertools import combinations
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
-from urllib.parse import urlsplit
 
 from gossip_price.markets.conversions import Derived, find_factors, order_derived
-from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
 
 #: A warning quotes the reasons of at most this many sources.
 _REASONS_MAX: Final = 3
-_EXCHANGE_BY_HOST: Final = {
-    urlsplit(source.url).hostname: name.partition("-")[0] for name, source in PRESETS.items()
-}
+
+
+def assign_pairs(
+    sources: Iterable[Source], bounds: Mapping[str, PriceBounds]
+) -> tuple[Source, ...]:
+    """Return the sources, each excluding the pairs that name only other sources."""
+    named = {pair: limits.sources for pair, limits in bounds.items() if limits.sources}
+    return tuple(
+        replace(source, unassigned=others)
+        if (others := frozenset(pair for pair in named if source.name not in named[pair]))
+        else source
+        for source in sources
+    )
 
 
 def resolve_derived(derived: Derived, sources: Iterable[Source]) -> Derived:
@@ -76,7 +85,8 @@ def list_requested_pairs(
     return tuple(requested)
 
 
-def _provides_rate(source: Source, pair: str) -> bool:
+def provides_rate(source: Source, pair: str) -> bool:
+    """Return whether a source is asked for a conversion rate, and needs no other to convert it."""
     return source.names_base and source.find_rate(pair) == "" and not source.find_exclusion(pair)
 
 
@@ -105,7 +115,7 @@ def find_coverage_problem(
                 rate
                 and not source.find_exclusion(pair)
                 and not all(
-                    any(_provides_rate(other, part) for other in sources)
+                    any(provides_rate(other, part) for other in sources)
                     for part in list_requested_pairs([rate], (), derived)
                 )
             ):
@@ -118,49 +128,6 @@ def find_coverage_problem(
     return None
 
 
-def list_provider_warnings(
-    pairs: Iterable[str], sources: Sequence[Source], derived: Derived
-) -> list[str]:
-    """Return a warning for each way in which one provider counts as several sources.
-
-    `derived` is the result of `resolve_derived`.
-    """
-    warnings = [
-        f"{one.name} and {other.name} have the same provider but count as two sources; remove one,"
-        " or raise minSources by one"
-        for one, other in combinations(sources, 2)
-        if _get_provider(one) == _get_provider(other)
-    ]
-    rates = dict.fromkeys(
-        rate
-        for pair in list_requested_pairs(pairs, (), derived)
-        for source in sources
-        if (rate := source.find_rate(pair)) and not source.find_exclusion(pair)
-    )
-    for part in list_requested_pairs(rates, (), derived):
-        names = [source.name for source in sources if _provides_rate(source, part)]
-        if len(names) == 1:
-            warnings.append(explain_sole_rate(names[0], part))
-    return warnings
-
-
-def explain_sole_rate(name: str, rate: str) -> str:
-    """Return the warning for a conversion rate that only the source `name` lists."""
-    return (
-        f"only {name} lists the conversion rate {rate}, so it controls every converted price; add"
-        " another source that lists it"
-    )
-
-
-def _get_provider(source: Source) -> object:
-    """Return a value that is equal for two sources if they are known to share their prices."""
-    if source.chain is not None:
-        return source.chain.id, source.chain.markets
-    exchange = _EXCHANGE_BY_HOST.get(urlsplit(source.url).hostname)
-    # One endpoint may be split between two sources by `exclude`, for assets in different units.
-    return exchange or (source.url, source.path, source.aliases, source.quotes, source.scale)
-
-
 def list_excluded(pairs: Iterable[str], sources: Sequence[Source], derived: Derived) -> list[str]:
     """Return a warning for each needed pair that no source will be asked for.
 
@@ -171,5 +138,11 @@ def list_excluded(pairs: Iterable[str], sources: Sequence[Source], derived: Deri
         " the source's aliases or add another source"
         for pair in list_requested_pairs(pairs, (), resolve_derived(derived, sources))
         if all(source.find_exclusion(pair) for source in sources)
-        and (reasons := [f"{one.name}: {one.find_exclusion(pair)}" for one in sources])
+        and (
+            reasons := [
+                f"{one.name}: {one.find_exclusion(pair)}"
+                for one in sources
+                if pair not in one.unassigned
+            ]
+        )
     ]

@@ -7,23 +7,34 @@ no new epoch.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal, InvalidOperation
-from typing import Final, Self
+from typing import Annotated, Final, Self
 
 from pydantic import Field, StrictBool, TypeAdapter, ValidationError, model_validator
 from pydantic.alias_generators import to_camel
 
 from gossip_price.markets.conversions import Derived
 from gossip_price.markets.price_policy import PriceBounds
-from gossip_price.parsing.fields import Deviation, Number, Pair, Part, SourceCount
-from gossip_price.parsing.problems import collect_problems, make_hidden_error
+from gossip_price.markets.sources import Source
+from gossip_price.parsing.fields import (
+    SOURCES_MAX,
+    Deviation,
+    Listed,
+    Number,
+    Pair,
+    Part,
+    SourceCount,
+    Text,
+)
+from gossip_price.parsing.problems import collect_problems, make_hidden_error, show
 
 BOUNDED_PAIRS_MAX: Final = 512
 #: Keeps GP_PRICE_BOUNDS below the 128 KiB that Linux allows for one environment variable.
 BOUNDS_BYTES_MAX: Final = 120 * 1024
 _DESCRIBED_MAX: Final = 3
+_SourceNames = Annotated[tuple[Text, ...], Listed, Field(min_length=1, max_length=SOURCES_MAX)]
 
 
 class BoundsSpec(Part):
@@ -36,6 +47,11 @@ class BoundsSpec(Part):
     )
     max_price: Number | None = Field(
         default=None, description="Highest price that a node observes, in the format of `minPrice`."
+    )
+    sources: _SourceNames | None = Field(
+        default=None,
+        description="Names of the sources in `price.sources` that are asked for this pair. Defaults"
+        " to all. The list must have at least `minSources` names.",
     )
     min_sources: SourceCount | None = Field(
         default=None,
@@ -103,19 +119,33 @@ def parse_bounds(value: object) -> dict[str, PriceBounds]:
 
 
 def find_bounds_problems(
-    bounds: Mapping[str, PriceBounds], source_count: int, derived: Derived
+    bounds: Mapping[str, PriceBounds], sources: Sequence[Source], min_sources: int, derived: Derived
 ) -> Iterator[str]:
     """Yield an error for each limit that the sources can never meet, or that has no effect."""
+    known = [source.name for source in sources]
     for pair, limits in bounds.items():
+        own, needed = limits.sources or (), limits.min_sources or min_sources
         if pair in derived and (names := list_quote_limits(limits._replace(band_floor=None))):
             yield (
                 f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"
                 f" components ({', '.join(derived[pair])}) instead"
             )
-        elif (limits.min_sources or 0) > source_count:
+        elif unknown := [name for name in own if name not in known]:
+            yield (
+                f"{pair} names the source {show(unknown[0])}, which is not configured; add that"
+                f" source, or choose from {', '.join(known)}"
+            )
+        elif len(set(own)) < len(own):
+            yield f"{pair} names a source more than once; list each of its sources once"
+        elif 0 < len(own) < needed:
+            yield (
+                f"{pair} needs {needed} sources (minSources) but names only {len(own)}; name more,"
+                f" or set minSources: {len(own)} on the pair"
+            )
+        elif (limits.min_sources or 0) > len(known):
             yield (
                 f"{pair} has minSources {limits.min_sources}; expected at most the number of"
-                f" sources ({source_count})"
+                f" sources ({len(known)})"
             )
 
 
@@ -151,7 +181,7 @@ def describe_bounds(bounds: Mapping[str, PriceBounds]) -> str:
 
 def _describe_limit(limit: tuple[str, object]) -> str:
     name, value = limit
-    return f"{name} {str(value).lower()}"
+    return f"{name} {' '.join(value) if isinstance(value, tuple) else str(value).lower()}"
 
 
 def _format_limits(bounds: PriceBounds) -> dict[str, object]:

@@ -36,6 +36,7 @@ class PriceBounds(NamedTuple):
     drop_outliers: bool | None = None
     max_spread: int | None = None
     band_floor: int | None = None
+    sources: tuple[str, ...] | None = None
 
     @property
     def price_only(self) -> PriceBounds:

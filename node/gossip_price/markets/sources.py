@@ -246,6 +246,8 @@ class Source:
     inverted: bool = False
     #: The timestamp is that of the last trade, so a later change of the book replaces it.
     is_dated_by_book: bool = False
+    #: The pairs whose own list of sources lacks this one. `assign_pairs` sets it.
+    unassigned: frozenset[str] = frozenset()
 
     def __post_init__(self) -> None:
         problems = find_problems(self)
@@ -297,6 +299,8 @@ class Source:
 
     def find_exclusion(self, pair: str) -> str | None:
         """Return why `pair` must not be requested from this source, or None if it may be."""
+        if pair in self.unassigned:
+            return "not among the pair's sources"
         base, quote = self._convert_quote(pair)
         if quote == base:
             return f"the source quotes prices in {base} itself"
@@ -328,7 +332,7 @@ class Source:
 
     def is_ambiguous(self, pairs: Sequence[str]) -> bool:
         """Return whether the source would return the same price for different `pairs`."""
-        quotes = dict(self.quotes)
+        quotes, pairs = dict(self.quotes), [pair for pair in pairs if pair not in self.unassigned]
         bases = {pair.partition("-")[0] for pair in pairs}
         priced = {pair.partition("-")[2] for pair in pairs}
         theirs = {quotes.get(quote, quote) for quote in priced}

@@ -102,8 +102,20 @@ class Combination:
             name
             for name in self.plan.asked.get(pair, ())
             if not (is_rate and pair in self.plan.by_source[name].rates)
-            and (not is_unlisted(self._by_source[name].get(pair)) or self._has_served(name, pair))
+            and self._is_listed(name, pair)
         ]
+
+    def find_unlisted(self) -> set[tuple[str, str]]:
+        """Return each (source name, pair) that was asked for, and that `list_sources` omits."""
+        return {
+            (name, pair)
+            for pair in self.aggregated.keys() & self.plan.asked.keys()
+            for name in self.plan.asked[pair]
+            if not self._is_listed(name, pair)
+        }
+
+    def _is_listed(self, name: str, pair: str) -> bool:
+        return not is_unlisted(self._by_source[name].get(pair)) or self._has_served(name, pair)
 
     def _list_uses(self, pair: str) -> list[Aggregate]:
         """Return a requested pair's outcome as a price, as a conversion rate, or as both."""

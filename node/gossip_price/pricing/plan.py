@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from gossip_price.markets.conversions import Derived, find_factors, order_derived
-from gossip_price.markets.coverage import list_provider_warnings, list_requested_pairs
+from gossip_price.markets.coverage import list_requested_pairs
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import find_bands, omit_edges
 from gossip_price.pricing.quotes import SourceError
@@ -58,8 +58,6 @@ class Plan:
             others = {*only.rates, *(part for parts in derived.values() for part in parts)}
             others.update(self.bands)
             self.direct = tuple(pair for pair in only.requested if pair not in others)
-        #: A warning for each way in which one provider counts as several sources.
-        self.provider_warnings = list_provider_warnings(pairs, sources, derived)
         #: The on-chain sources of each required pair that is only a component of derived pairs.
         self.on_chain = {
             pair: names
@@ -68,7 +66,7 @@ class Plan:
         }
 
     def _plan_source(self, source: Source, derived: Derived) -> SourcePlan:
-        required = tuple(self.required)
+        required = tuple(pair for pair in self.required if pair not in source.unassigned)
         unavailable = _find_unavailable(source, required, derived)
         # Do not request conversion rates from a source with a fixed base currency: it would return
         # its one price as the rate.

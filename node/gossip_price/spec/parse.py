@@ -16,9 +16,9 @@ from typing import Any, Final, TypeVar
 from pydantic import ValidationError
 
 from gossip_price.markets.coverage import (
+    assign_pairs,
     find_coverage_problem,
     list_excluded,
-    list_provider_warnings,
     resolve_derived,
 )
 from gossip_price.markets.price_bounds import (
@@ -30,6 +30,7 @@ from gossip_price.markets.price_bounds import (
 )
 from gossip_price.markets.price_policy import Weights
 from gossip_price.markets.source_mapping import format_sources, list_new_fields
+from gossip_price.markets.source_warnings import SourceWarnings, find_source_warnings
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     ZERO_HASH,
@@ -86,14 +87,24 @@ class SpecError(ProblemsError):
 def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     """Return a warning for each pair of a valid spec that all its sources exclude."""
     pairs = spec.listed_pairs if spec.document_ref is None else ()
-    messages = list_excluded(pairs, spec.price.sources, spec.price.derived)
-    return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
+    sources = assign_pairs(spec.price.sources, spec.price_bounds)
+    return make_source_problems(list_excluded(pairs, sources, spec.price.derived))
 
 
-def find_provider_warnings(spec: NetworkSpec) -> list[Problem]:
-    """Return a warning for each way in which one provider of a valid spec counts as several."""
-    pairs, sources = spec.listed_pairs if spec.document_ref is None else (), spec.price.sources
-    messages = list_provider_warnings(pairs, sources, resolve_derived(spec.price.derived, sources))
+def review_sources(spec: NetworkSpec) -> SourceWarnings:
+    """Return the warnings about a valid spec's sources, without asking which pairs they list."""
+    price, bounds = spec.price, spec.price_bounds
+    return find_source_warnings(
+        spec.pairs if spec.document_ref is None else (),
+        assign_pairs(price.sources, bounds),
+        resolve_derived(price.derived, price.sources),
+        min_sources=price.min_sources,
+        bounds=bounds,
+    )
+
+
+def make_source_problems(messages: Iterable[str]) -> list[Problem]:
+    """Return messages about the sources with the path of their field."""
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
 
 
@@ -115,7 +126,7 @@ def _check_bounds(spec: NetworkSpec) -> list[Problem]:
     if len(bounds) > BOUNDED_PAIRS_MAX or len(format_bounds(bounds)) > BOUNDS_BYTES_MAX:
         allowed = f"limits on at most {BOUNDED_PAIRS_MAX} pairs, in {BOUNDS_BYTES_MAX // 1024} KiB"
         return [Problem("spec.pairs", f"{len(bounds)} pairs with bounds", allowed)]
-    messages = find_bounds_problems(bounds, len(price.sources), price.derived)
+    messages = find_bounds_problems(bounds, price.sources, price.min_sources, price.derived)
     return [Problem("spec.pairs", None, one, is_sentence=True) for one in messages]
 
 
@@ -137,13 +148,14 @@ def check_bands(spec: NetworkSpec) -> list[Problem]:
     return [Problem(path, None, one, is_sentence=True) for path in found for one in found[path]]
 
 
-def _check_sources(pairs: Sequence[str], price: PricePart) -> list[Problem]:
+def _check_sources(pairs: Sequence[str], spec: NetworkSpec) -> list[Problem]:
+    price = spec.price
     try:
         derived = resolve_derived(price.derived, price.sources)
     except ValueError as error:
         return [Problem("spec.price.derived", None, str(error), is_sentence=True)]
-    problem = find_coverage_problem(pairs, price.sources, derived)
-    return [Problem("spec.price.sources", None, problem, is_sentence=True)] if problem else []
+    problem = find_coverage_problem(pairs, assign_pairs(price.sources, spec.price_bounds), derived)
+    return make_source_problems([problem] if problem else [])
 
 
 def parse_network(raw: object) -> PriceNetwork:
@@ -158,7 +170,7 @@ def parse_network(raw: object) -> PriceNetwork:
         spec = network.spec
         # With documentRef the pairs are not known here, so the nodes check them.
         pairs = spec.listed_pairs if spec.document_ref is None else ()
-        problems += _check_sources(pairs, spec.price)
+        problems += _check_sources(pairs, spec)
         problems += find_pusher_problems(spec.pushers)
         if spec.backup is not None and spec.postgres.managed is None:
             problems.append(Problem("spec.backup", None, NEEDS_MANAGED, is_sentence=True))

@@ -250,6 +250,8 @@ class Workload:
     lost_machine: str | None = None
     #: The node signs format 1 reports, so it shares no quorum with nodes of later releases.
     is_format1: bool = False
+    #: The pairs that have their own list of sources in the node's settings.
+    restricted_pairs: frozenset[str] = frozenset()
 
     @property
     def is_ready(self) -> bool:

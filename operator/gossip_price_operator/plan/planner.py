@@ -523,6 +523,8 @@ def _plan_update(
     """Plan which of the ready but outdated nodes in `up` to update now."""
     if not up:
         return Plan(file)
+    if held := _find_retiring_wait(desired, observed, file, up, now):
+        return Plan(file, waits=(held,))
     unready = _list_unready(desired, observed, desired.numbers)
     if format1 := tuple(number for number in up if observed.nodes[number].is_format1):
         # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
@@ -552,6 +554,26 @@ def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
         f" the nodes' settings; remedy: keep {current[0]} in spec.pairs until they are added"
     )
     return Wait("PairsReplaced", message, is_stalled=True)
+
+
+def _find_retiring_wait(
+    desired: Desired, observed: Observed, file: NetworkFile, numbers: Sequence[int], now: int
+) -> Wait | None:
+    """Return a wait while the nodes still sign a removed pair that had its own list of sources.
+
+    An updated node would ask every source for it, and its last price could be that of a namesake.
+    """
+    restricted = {pair for number in numbers for pair in observed.nodes[number].restricted_pairs}
+    if not restricted or desired.spec.document_ref is not None:
+        return None
+    signed = {pair for one in EpochChain(file.epochs).list_ahead(now) for pair in one.pairs}
+    if not (retiring := sorted((restricted & signed) - {*desired.spec.pairs})):
+        return None
+    message = (
+        f"{format_nodes(numbers)}: will be updated once an epoch without {format_pairs(retiring)}"
+        " has started; to update them sooner, put those pairs back in spec.pairs"
+    )
+    return Wait("RolloutWaiting", message)
 
 
 def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> set[int]:

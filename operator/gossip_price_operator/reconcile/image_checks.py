@@ -28,7 +28,11 @@ from gossip_price_operator.cluster.workloads import (
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import REPLICAS_FIELD, JobState, Manifest, Wait
 from gossip_price_operator.reconcile.context import Context
-from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
+from gossip_price_operator.resources.image_check import (
+    PAIR_SOURCES_VERSION,
+    SETTINGS_VERSION,
+    make_image_check,
+)
 
 _FIELDS_NAMED_MAX: Final = 3
 
@@ -42,6 +46,7 @@ class _Check:
     image: str
     image_field: str
     settings: Sequence[str]
+    version: str = SETTINGS_VERSION
 
 
 def is_image_check(live: Manifest) -> bool:
@@ -64,7 +69,7 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
     """
     waits = {}
     for check in _list_checks(ctx):
-        key = get_key(make_image_check(ctx.inputs, check.part, check.image))
+        key = get_key(make_image_check(ctx.inputs, check.part, check.image, check.version))
         job = ctx.gathered.get(*key)
         if read_job(job) is JobState.DONE:
             continue
@@ -74,7 +79,7 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
         if job is not None and _is_too_old(job):
             message = (
                 f"image {check.image} does not support {settings}; remedy: set {check.image_field}"
-                f" to an image of version {SETTINGS_VERSION} or later, or remove the settings"
+                f" to an image of version {check.version} or later, or remove the settings"
             )
             waits[check.key] = Wait("SettingsUnsupported", message, is_stalled=True)
             continue
@@ -90,7 +95,9 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
 
 async def ensure_image_checks(ctx: Context) -> None:
     """Create the missing Jobs, and delete those that are obsolete or failed without a result."""
-    made = (make_image_check(ctx.inputs, one.part, one.image) for one in _list_checks(ctx))
+    made = (
+        make_image_check(ctx.inputs, one.part, one.image, one.version) for one in _list_checks(ctx)
+    )
     wanted = {get_key(manifest): manifest for manifest in made}
     for job in filter(is_image_check, ctx.gathered.find(k.JOB)):
         if get_key(job) not in wanted and is_owned(job, ctx.inputs.uid):
@@ -106,7 +113,12 @@ async def ensure_image_checks(ctx: Context) -> None:
 def _list_checks(ctx: Context) -> Iterator[_Check]:
     inputs = ctx.inputs
     if settings := list_new_settings(inputs.spec) + ["bands"] * ctx.has_bands:
-        yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings)
+        version = SETTINGS_VERSION
+        if newer := [path for path in settings if path.endswith("].sources")]:
+            settings, version = newer, PAIR_SOURCES_VERSION
+        yield _Check(
+            None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings, version
+        )
     if (replicas := inputs.spec.read_replicas) is not None:
         image = replicas.image or inputs.node_image
         yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", [REPLICAS_FIELD])

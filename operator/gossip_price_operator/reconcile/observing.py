@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
 from gossip_price.legacy.documents import list_format1
+from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator.cluster import kube as k
@@ -78,6 +80,16 @@ def _is_format1(deployment: Manifest, file: NetworkFile | None) -> bool:
     return bool(list_format1(file)) and names.ADDRESS not in annotations
 
 
+def _read_restricted_pairs(deployment: Manifest) -> frozenset[str]:
+    for container in deployment["spec"]["template"]["spec"]["containers"]:
+        for variable in container.get("env") or ():
+            if variable["name"] == "GP_PRICE_BOUNDS" and "sources" in variable.get("value", ""):
+                with suppress(ValueError):  # another client has changed it
+                    bounds = parse_bounds(variable["value"])
+                    return frozenset(pair for pair in bounds if bounds[pair].sources)
+    return frozenset()
+
+
 def find_outdated_image(
     network: PriceNetwork, gathered: Gathered, file: NetworkFile | None
 ) -> Blocker | None:
@@ -107,7 +119,9 @@ def observe(ctx: Context) -> Observed:
     return Observed(
         nodes={
             number: replace(
-                read_workload(live, pods.get(number, ())), is_format1=_is_format1(live, ctx.file)
+                read_workload(live, pods.get(number, ())),
+                is_format1=_is_format1(live, ctx.file),
+                restricted_pairs=_read_restricted_pairs(live),
             )
             for number, live in list_nodes(gathered)
         },

@@ -1,4 +1,4 @@
-"""The Job that tests whether an image supports the settings that version 0.1.0 rejects.
+"""The Job that tests whether an image supports the settings that earlier versions reject.
 
 Neither a tag nor a running pod can tell: tags are arbitrary, and the image may not run anywhere
 yet. The Job has no credentials and no TTL, so its status keeps the result. Its name is a hash of
@@ -23,11 +23,15 @@ from gossip_price_operator.resources.pods import (
 
 #: The first version with `list_new_settings` and a pusher's fee limit for large moves.
 SETTINGS_VERSION: Final = "0.2.0"
+#: The first version with `pairs[].sources`.
+PAIR_SOURCES_VERSION: Final = "0.3.0"
 #: The exit code of an older image, including one that lacks `--min-version`.
 _USAGE_ERROR: Final = 2
 
 
-def make_image_check(inputs: Inputs, part: PodPart, image: str) -> Manifest:
+def make_image_check(
+    inputs: Inputs, part: PodPart, image: str, version: str = SETTINGS_VERSION
+) -> Manifest:
     """Return the Job for the `image` of the pods in `part`. It is created, and never applied."""
     migration = inputs.spec.migration  # has what the cluster requires of a Job's pod
     template = make_pod_template(
@@ -38,7 +42,7 @@ def make_image_check(inputs: Inputs, part: PodPart, image: str) -> Manifest:
             "name": "check",
             "image": image,
             "imagePullPolicy": inputs.defaults.image_pull_policy,
-            "args": [f"--min-version={SETTINGS_VERSION}"],
+            "args": [f"--min-version={version}"],
             "resources": migration.resources or RESOURCES,
             "terminationMessagePolicy": "FallbackToLogsOnError",
             "securityContext": make_container_security(),

@@ -14,9 +14,10 @@ from typing import Any, Final
 from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
-    find_provider_warnings,
     find_unpriced,
+    make_source_problems,
     parse_network,
+    review_sources,
 )
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Manifest
@@ -188,9 +189,13 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
     for warning in find_deprecations(spec):
         since = f"{warning.path} {resource['metadata']['generation']}"
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
+    dependent, fragile = map(make_source_problems, review_sources(spec))
+    for warning in fragile:
+        since = f"{warning} {resource['metadata']['generation']}"
+        yield _EventData("SourcesFragile", str(warning), since, at, is_warning=True)
     for reason, warnings in (
         ("PairExcluded", find_unpriced(spec)),
-        ("SourcesNotIndependent", find_provider_warnings(spec)),
+        ("SourcesNotIndependent", dependent),
     ):
         if warnings:
             more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""

@@ -107,3 +107,11 @@ def test_listed_price_of_a_derived_pair_confirms_its_component(
     monkeypatch.setenv("GP_DERIVED", '{"USD-ABC": "ABC-USD"}')
     assert run(["sources", "--cross-check", "--pair", "USD-ABC"]) == code
     assert capsys.readouterr().out.splitlines()[-1].startswith(verdict)
+
+
+def test_presets_outside_a_pairs_own_sources_are_references(prices, capsys, monkeypatch) -> None:
+    prices |= {"coinbase": 0.175, "kraken": 100, "bitfinex": 100}
+    monkeypatch.setenv("GP_SOURCES", "coinbase,kraken")
+    monkeypatch.setenv("GP_PRICE_BOUNDS", '{"ABC-USD": {"sources": ["kraken"]}}')
+    assert run(["sources", "--cross-check", "--pair", "ABC-USD"]) == 0
+    assert "2 sources agree; do not add coinbase" in capsys.readouterr().out

@@ -168,10 +168,20 @@ def test_band_is_shown_with_its_pair(servers, tmp_path, capsys, monkeypatch, nam
     file = tmp_path / "network.yaml"
     file.write_text(json.dumps(make_resource({"pairs": pairs, "price": price})))
     assert run(["sources", "-f", str(file), *named]) == 0
-    first, _, *rows = capsys.readouterr().out.splitlines()
+    first, _, *rows, warning = capsys.readouterr().out.splitlines()
+    assert warning.startswith("warning: ETH-USD: minSources is 1 of 3 sources")
     assert first == "ETH-USD  3000.5  from 3 sources  band 2997.4995 to 3015.5, confidence 0.50%"
     assert [row.split()[1] for row in rows] == 3 * ["ETH-USD"]
     assert run(["sources", "-f", str(file), "--json", *named]) == 0
     shown = json.loads(capsys.readouterr().out)
     assert shown["bands"] == {"ETH-USD": {"low": "2997.4995", "high": "3015.5", "confidence": "15"}}
     assert shown["counted"] == {"ETH-USD": 3}
+
+
+def test_band_that_lost_sources_follows_the_manifests_max_deviation(servers, tmp_path, capsys):
+    servers.name(a=PRICED, b=BLOCKED, c=BLOCKED)
+    price = {"sources": json.loads(os.environ["GP_SOURCES"]), "maxDeviation": "1.5%"}
+    spec = {"pairs": [{"name": "ETH-USD", "band": True}], "price": price}
+    (file := tmp_path / "network.yaml").write_text(json.dumps(make_resource(spec)))
+    assert run(["sources", "-f", str(file)]) == 1
+    assert "confidence 0.75%" in capsys.readouterr().out

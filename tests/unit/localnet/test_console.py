@@ -282,3 +282,12 @@ def test_json_passes_lines_through_with_their_node() -> None:
 def test_suppresses_warning_already_shown_in_banner(terminal: Terminal) -> None:
     terminal.read("node-1", "simulated_prices", level="warning", detail="no market prices")
     assert terminal.lines == []
+
+
+def test_warning_about_sources_is_printed_once_for_all_nodes(terminal: Terminal) -> None:
+    console = Console(file=terminal.file)
+    terminal.log = LiveLog(console, NAMES, {}, lambda: ROUND, UTC, source_warnings=["at start-up"])
+    for name in NAMES.values():
+        for detail in ("at start-up", "new"):
+            terminal.read(name, "sources_fragile", level="warning", detail=detail)
+    assert terminal.messages == ["warning: new"]

@@ -66,4 +66,4 @@ async def test_the_sources_route_keeps_the_released_fields_and_says_that_it_has_
 
 
 async def test_no_sources_gives_no_price() -> None:
-    assert [one.price for one in await NoSources().observe([PAIR], 1, 2)] == [0]
+    assert [one.price for one in await NoSources().observe([PAIR], 1, 2, 100)] == [0]

@@ -5,7 +5,7 @@ Consensus cannot do this, because every member reads the same wrong price.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from statistics import median
 from typing import Final, NamedTuple
 
@@ -13,6 +13,7 @@ from gossip_price.adapters.sources.observer import SourceAnswer
 from gossip_price.markets.conversions import Derived
 from gossip_price.markets.coverage import list_requested_pairs
 from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.proofs.types import SourcePrice
 
@@ -40,6 +41,14 @@ def add_references(configured: Sequence[Source]) -> tuple[Source, ...]:
     """Return the configured sources followed by every other preset."""
     names = {source.name for source in configured}
     return (*configured, *(one for one in PRESETS.values() if one.name not in names))
+
+
+def admit_references(bounds: Mapping[str, PriceBounds]) -> dict[str, PriceBounds]:
+    """Return the limits with every preset added to each pair's own list of sources."""
+    return {
+        pair: one._replace(sources=one.sources and tuple({*one.sources, *PRESETS}))
+        for pair, one in bounds.items()
+    }
 
 
 def compare(

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import random
+from collections import deque
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from decimal import Decimal
 from itertools import filterfalse
@@ -24,12 +25,13 @@ from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.sources.stream import StreamClient
 from gossip_price.markets.conversions import ARITHMETIC, Derived
 from gossip_price.markets.coverage import (
-    explain_sole_rate,
+    assign_pairs,
     find_coverage_problem,
     list_requested_pairs,
     resolve_derived,
 )
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import omit_edges
 from gossip_price.ports import Clock
@@ -45,6 +47,8 @@ from gossip_price.proofs.types import SourcePrice
 QUICK_ATTEMPTS: Final = 3
 #: How often a node that is waiting for a price checks for one.
 _RECHECK_S: Final = 0.25
+#: How many warnings about the settings are remembered as logged.
+_LOGGED_MAX: Final = 256
 
 log = logging.getLogger(__name__)
 log.addHandler(logging.NullHandler())  # commands without logging print `warnings` themselves
@@ -126,6 +130,7 @@ class HttpPriceSource:
             raise ValueError(
                 f"timeout_s and max_age_s must be positive, got {timeout_s} and {max_age_s}"
             )
+        sources = assign_pairs(sources, bounds)
         pairs, derived = omit_edges(pairs), resolve_derived(derived, sources)
         # Fail only if no pair can be priced. Otherwise one unsupported pair from a new epoch would
         # stop the node from restarting.
@@ -137,8 +142,10 @@ class HttpPriceSource:
         self.observed_ms: int | None = None
         #: The most recent observation's price or failure reason for each pair, without edges.
         self.seen: tuple[SourcePrice, ...] = ()
-        #: The ways in which one provider counted as several sources in that observation.
+        #: The weaknesses of the settings, given the pairs that the sources listed in it.
         self.warnings: tuple[str, ...] = ()
+        self._checked: tuple[Plan, set[tuple[str, str]]] | None = None
+        self._logged: deque[str] = deque(maxlen=_LOGGED_MAX)
         self._parts = derived
         self._bounds = bounds
         self._is_weighted = is_weighted
@@ -340,13 +347,26 @@ class HttpPriceSource:
         seen = price_directly(self._sources[0].name, self._direct)
         seen.update({pair: one.seen for pair, one in newest.items()})
         self.seen = tuple(map(seen.__getitem__, plan.pairs))
-        listing = {pair: outcome.list_sources(pair, is_rate=True) for pair in plan.rate_parts}
-        sole = [
-            explain_sole_rate(names[0], pair) for pair, names in listing.items() if len(names) == 1
-        ]
-        known, self.warnings = self.warnings, tuple(dict.fromkeys([*plan.provider_warnings, *sole]))
-        for warning in filterfalse(known.__contains__, self.warnings):
-            log.warning("sources_not_independent", extra={"detail": warning})
+        self._warn(plan, outcome.find_unlisted())
+
+    def _warn(self, plan: Plan, unlisted: set[tuple[str, str]]) -> None:
+        """Update `warnings` if the pairs or their listings have changed, and log each one once."""
+        if self._checked == (plan, unlisted):
+            return
+        self._checked = plan, unlisted
+        dependent, fragile = find_source_warnings(
+            plan.with_edges,
+            self._sources,
+            self._parts,
+            min_sources=self._min_sources,
+            bounds=self._bounds,
+            unlisted=unlisted,
+        )
+        self.warnings = (*dependent, *fragile)
+        for warning in filterfalse(self._logged.__contains__, self.warnings):
+            event = "sources_not_independent" if warning in dependent else "sources_fragile"
+            log.warning(event, extra={"detail": warning})
+            self._logged.append(warning)
 
     def describe(self, pair: str | None = None) -> tuple[SourceAnswer, ...]:
         """Return each source's result for each pair in the most recent observation.

@@ -379,8 +379,8 @@ class SourceAnswers(ResponseBody):
     warnings: Annotated[
         list[str] | None,
         Meta(
-            description="The ways in which one provider counts as several sources. Version 0.1.0"
-            " omits it."
+            description="Weaknesses of the node's source settings, each with its remedy. Version"
+            " 0.1.0 omits it."
         ),
     ] = None
     available: SourcesAvailable = None

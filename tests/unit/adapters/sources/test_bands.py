@@ -331,6 +331,6 @@ def test_floor_is_a_new_setting_that_derived_pairs_take():
     assert format_bounds(bounds) == '{"USD-ETH": {"bandFloor": "0.25%"}}'
     assert list_quote_limits(bounds["USD-ETH"]) == ["bandFloor"]
     assert bounds["USD-ETH"].price_only == PriceBounds(band_floor=25)
-    assert not list(find_bounds_problems(bounds, 1, {"USD-ETH": [PAIR]}))
+    assert not list(find_bounds_problems(bounds, (), 1, {"USD-ETH": [PAIR]}))
     with pytest.raises(ValueError, match=r"bandFloor.*0\.01% to 100%"):
         parse_bounds({PAIR: {"bandFloor": 0}})

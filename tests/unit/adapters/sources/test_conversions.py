@@ -14,7 +14,7 @@ from gossip_price.markets.coverage import find_coverage_problem
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.markets.sources import Source
-from gossip_price.spec.parse import find_provider_warnings, make_resource, parse_network
+from gossip_price.spec.parse import make_resource, parse_network, review_sources
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.price_observer import NOW_S, ONE, at, make_observer, observe_all
 
@@ -138,9 +138,9 @@ async def test_one_source_cannot_set_a_conversion_rate(
     assert seen.price == (converted or 0) * ONE
     assert converted or "no_rate: the conversion rate USDT-USD is unavailable: " in seen.detail
     warning = f"only usd0 lists the conversion rate {market}, so it controls every converted price"
-    assert [one.partition(";")[0] for one in observer.warnings] == [warning] * (
-        rates[1:] == ["", ""]
-    )
+    assert [one.partition(";")[0] for one in observer.warnings if one.startswith("only")] == [
+        warning
+    ] * (rates[1:] == ["", ""])
 
 
 async def test_source_that_delists_the_rate_does_not_leave_it_to_the_other(server) -> None:
@@ -197,7 +197,7 @@ OWN = {"name": "a", "url": "https://own.example/{pair}", "path": ["p"]}
 )
 def test_spec_warns_if_one_provider_counts_as_several(sources: list, warning: str | None) -> None:
     spec = parse_network(make_resource({"price": {"sources": sources}})).spec
-    assert [warning in str(one) for one in find_provider_warnings(spec)] == [True] * bool(warning)
+    assert [warning in one for one in review_sources(spec).dependent] == [True] * bool(warning)
 
 
 async def test_one_rate_quote_is_enough_to_skip_retrying_a_slow_source(

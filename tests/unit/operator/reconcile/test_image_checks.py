@@ -1,4 +1,4 @@
-"""Settings that version 0.1.0 rejects reach only images that are known to support them."""
+"""Settings that earlier versions reject reach only images that are known to support them."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ SOURCE = {"name": "own", "url": "https://prices.example/{pair}", "path": ["price
 PLAIN = {"price": {"sources": [SOURCE]}}
 SCALED = {"price": {"sources": [SOURCE | {"scale": "0.001"}]}}
 BOTH = {"pairs": ["BTC-USD", "ETH-USD"]}
+RESTRICTED = {"pairs": ["ETH-USD", {"name": "TOK-USD", "sources": ["own"]}]}
 LARGE = {"largeMoveMaxFee": "500gwei", "largeMove": "3%"}
 PUSHER = "eth-pusher-base"
 
@@ -137,6 +138,34 @@ async def test_check_without_a_result_is_repeated_and_stops_no_running_node() ->
     cluster.down.clear()
     await cluster.reconcile(2)
     assert list_scaled(cluster) == [True] * 4
+
+
+async def test_sources_of_a_pair_are_withheld_from_version_0_2_0() -> None:
+    cluster = make_cluster(OLD, SCALED)
+    cluster.old_version = "0.2.0"
+    await cluster.start()
+    await change(cluster, **RESTRICTED)
+    assert list_restarts(cluster) == []
+    message = cluster.conditions["Stalled"]["message"]
+    assert "does not support spec.pairs[1].sources; remedy" in message
+    assert "version 0.3.0 or later" in message
+    await change(cluster, 8, nodes={"image": NEW})
+    assert len(list_restarts(cluster)) == 4
+
+
+async def test_nodes_keep_the_sources_of_a_removed_pair_until_its_last_round() -> None:
+    cluster = await start(NEW, PLAIN | RESTRICTED)
+    await change(cluster, pairs=["ETH-USD"])
+    assert list_restarts(cluster) == []
+    cluster.now_s += 1_200
+    await cluster.reconcile(8)
+    assert len(list_restarts(cluster)) == 4
+
+
+async def test_list_of_sources_is_removed_at_once_from_a_pair_that_stays() -> None:
+    cluster = await start(NEW, PLAIN | RESTRICTED)
+    await change(cluster, 8, pairs=["ETH-USD", "TOK-USD"])
+    assert len(list_restarts(cluster)) == 4
 
 
 def plan_pairs(

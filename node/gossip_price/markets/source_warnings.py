@@ -1,0 +1,118 @@
+"""Find valid source settings under which a minority can set a price, or one source stop it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import combinations
+from typing import Final, NamedTuple
+from urllib.parse import urlsplit
+
+from gossip_price.markets.conversions import Derived
+from gossip_price.markets.coverage import list_requested_pairs, provides_rate
+from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.price_policy import OUTVOTING, UNBOUNDED, PriceBounds
+from gossip_price.markets.sources import Source
+from gossip_price.network.bands import find_bands, omit_edges
+from gossip_price.network.pairs import format_pairs
+
+_EXCHANGE_BY_HOST: Final = {
+    urlsplit(source.url).hostname: name.partition("-")[0] for name, source in PRESETS.items()
+}
+_TWO_FOR_RATE: Final = (
+    "only two sources list this conversion rate, so a fault at either can stop every converted"
+    " price; add a third source that lists it"
+)
+_TWO_FOR_PAIR: Final = (
+    "only two sources, so there is no price while they disagree, as in a crash; add a third source"
+)
+_FEW_FOR_BAND: Final = (
+    "a band from fewer than three sources understates the uncertainty; add sources, or set"
+    " bandFloor"
+)
+
+
+class SourceWarnings(NamedTuple):
+    """Messages with their remedies. In the `dependent` ones, one provider counts as several."""
+
+    dependent: list[str]
+    fragile: list[str]
+
+
+def find_source_warnings(
+    pairs: Sequence[str],
+    sources: Sequence[Source],
+    derived: Derived,
+    *,
+    min_sources: int,
+    bounds: Mapping[str, PriceBounds],
+    unlisted: Collection[tuple[str, str]] = (),
+) -> SourceWarnings:
+    """Return the warnings for `pairs`, which include edges. Pairs with the same fault share one.
+
+    `sources` and `derived` are the results of `assign_pairs` and `resolve_derived`. A source is
+    assumed to list every pair that it is asked for, unless (its name, the pair) is in `unlisted`.
+    """
+    if len(sources) == 1 and sources[0].simulated:
+        return SourceWarnings([], [])
+
+    def list_sources(pair: str) -> list[Source]:
+        asked = (one for one in sources if not one.find_exclusion(pair))
+        return [one for one in asked if (one.name, pair) not in unlisted]
+
+    dependent = list(_find_shared_providers(sources))
+    faults: dict[str, list[str]] = {}
+    listing = {
+        pair: list_sources(pair) for pair in list_requested_pairs(omit_edges(pairs), (), derived)
+    }
+    rates = {rate for pair in listing for one in listing[pair] if (rate := one.find_rate(pair))}
+    for rate in list_requested_pairs(sorted(rates), (), derived):
+        names = [one.name for one in list_sources(rate) if provides_rate(one, rate)]
+        if len(names) == 1:
+            dependent.append(
+                f"only {names[0]} lists the conversion rate {rate}, so it controls every converted"
+                " price; add another source that lists it"
+            )
+        elif len(names) == 2:
+            faults.setdefault(_TWO_FOR_RATE, []).append(rate)
+    for pair, listed in sorted(listing.items()):
+        needed = bounds.get(pair, UNBOUNDED).min_sources or min_sources
+        if fault := _find_pair_fault(pair, listed, needed):
+            faults.setdefault(fault, []).append(pair)
+    for pair in find_bands(pairs):
+        fewest = min(len(listing[part]) for part in list_requested_pairs([pair], (), derived))
+        if 0 < fewest < OUTVOTING and not bounds.get(pair, UNBOUNDED).band_floor:
+            faults.setdefault(_FEW_FOR_BAND, []).append(pair)
+    return SourceWarnings(dependent, [f"{format_pairs(faults[one])}: {one}" for one in faults])
+
+
+def _find_pair_fault(pair: str, sources: Sequence[Source], needed: int) -> str | None:
+    count, majority = len(sources), len(sources) // 2 + 1
+    if count == 2:
+        return _TWO_FOR_PAIR
+    if needed >= majority:
+        return None
+    risk = "a minority can set the price while the others fail"
+    if needed <= sum(not one.find_rate(pair) for one in sources) < majority:
+        risk = "the minority that needs no conversion rate sets the price if that rate fails"
+    return (
+        f"minSources is {needed} of {count} sources, so {risk}; set minSources to {majority}, or"
+        " name the pair's own sources if fewer list it"
+    )
+
+
+def _find_shared_providers(sources: Sequence[Source]) -> Iterator[str]:
+    for one, other in combinations(sources, 2):
+        if _get_provider(one) == _get_provider(other):
+            yield (
+                f"{one.name} and {other.name} have the same provider but count as two sources;"
+                " remove one, or raise minSources by one"
+            )
+
+
+def _get_provider(source: Source) -> object:
+    """Return a value that is equal for two sources if they are known to share their prices."""
+    if source.chain is not None:
+        return source.chain.id, source.chain.markets
+    exchange = _EXCHANGE_BY_HOST.get(urlsplit(source.url).hostname)
+    # One endpoint may be split between two sources by `exclude`, for assets in different units.
+    return exchange or (source.url, source.path, source.aliases, source.quotes, source.scale)

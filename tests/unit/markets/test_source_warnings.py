@@ -1,0 +1,82 @@
+"""Warnings about fragile source settings, from a manifest and from a running node."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from gossip_price.spec.parse import load_yaml, make_resource, parse_network, review_sources
+from gossip_price_operator.status.events import make_events
+from support.sources.exchanges import Exchanges
+
+EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
+USD, USDT = ["kraken", "bitstamp", "gemini"], ["binance", "okx", "kucoin"]
+MINORITY = "ETH-USD: minSources is {} of {} sources, so a minority can set the price"
+BAND = "ETH-USD: a band from fewer than three sources"
+
+
+@pytest.mark.parametrize(
+    ("sources", "min_sources", "limits", "expected"),
+    [
+        (USD[:1], 1, {}, []),
+        (USD, 2, {}, []),
+        (USD + USDT, 4, {"band": True}, []),
+        (USD[:2], 2, {}, ["ETH-USD: only two sources"]),
+        (USD, 2, {"sources": USD[:2]}, ["ETH-USD: only two sources"]),
+        (USD[:2] + USDT, 3, {}, ["USDT-USD: only two sources list this conversion rate"]),
+        (USD[:2] + USDT, 1, {"sources": USD[:1]}, []),
+        (USD, 1, {}, [MINORITY.format(1, 3)]),
+        (USD, 1, {"minSources": 2}, []),
+        (USD + USDT[:1], 3, {"minSources": 2}, [MINORITY.format(2, 4)]),
+        (
+            USD + USDT,
+            3,
+            {},
+            ["conversion rate sets the price if that rate fails; set minSources to 4"],
+        ),
+        (USD[:1], 1, {"band": True}, [BAND]),
+        (USD[:1], 1, {"band": True, "bandFloor": "1%"}, []),
+        (USD[:2], 1, {"band": True}, ["ETH-USD: only two sources", BAND]),
+    ],
+)
+def test_operator_has_one_event_for_each_weakness(sources, min_sources, limits, expected):
+    price = {"sources": sources, "minSources": min_sources}
+    resource = make_resource({"pairs": [{"name": "ETH-USD", **limits}], "price": price})
+    resource["metadata"] |= {"namespace": "n", "uid": "u", "resourceVersion": "1", "generation": 1}
+    status = {"observedGeneration": 1}
+    events = make_events(resource, {}, status)
+    assert len({event["metadata"]["name"] for event in events}) == len(expected)
+    for event, text in zip(events, expected, strict=True):
+        assert (event["type"], event["reason"]) == ("Warning", "SourcesFragile")
+        assert text in event["message"]
+    assert make_events(resource, status, status) == []
+
+
+def test_derived_band_is_as_fragile_as_its_weakest_component():
+    pairs = [
+        {"name": "ETH-BTC", "band": True},
+        {"name": "BTC-USD", "sources": USD[:1], "minSources": 1},
+    ]
+    price = {"sources": USD, "minSources": 2, "derived": {"ETH-BTC": ["ETH-USD", "BTC-USD"]}}
+    spec = parse_network(make_resource({"pairs": pairs, "price": price})).spec
+    (warning,) = review_sources(spec).fragile
+    assert warning.startswith("ETH-BTC: a band from fewer")
+
+
+@pytest.mark.parametrize("path", EXAMPLES, ids=lambda path: path.name)
+def test_examples_give_no_warning(path):
+    assert review_sources(parse_network(load_yaml(path.read_text())).spec) == ([], [])
+
+
+async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monkeypatch, caplog):
+    exchanges, pairs = Exchanges(monkeypatch), ["ETH-USD", "BB-USD", "AA-USD"]
+    sources = [{"name": name, "url": f"https://{name}/", "path": ["{pair}"]} for name in "abc"]
+    node, bodies = exchanges.start_node(*sources, min_sources=2), {}
+    exchanges.reply = lambda url: bodies.get(url.host, dict.fromkeys(pairs, 1))
+    for bodies["c"] in ({"ETH-USD": 1}, (404, ""), {"ETH-USD": 1}):
+        await node.observe(pairs, 20)
+        exchanges.advance(3_601)
+    (logged,) = (one.detail for one in caplog.records if one.message == "sources_fragile")
+    assert logged.startswith("AA-USD, BB-USD: only two sources")
+    assert node.warnings == (logged,)

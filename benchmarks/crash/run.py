@@ -8,203 +8,46 @@ answers with its last trades at the moment when a request reaches it.
 from __future__ import annotations
 
 import argparse
-import asyncio
 import csv
-import gzip
-import json
 import math
-import random
-import selectors
 import statistics
-from bisect import bisect
-from contextlib import ExitStack
 from itertools import groupby
 from pathlib import Path
-from typing import Any, Final, NamedTuple
-from unittest.mock import AsyncMock, patch
+from typing import Final
 
-import httpx
+from panic import report_panic
+from replay import QUORUM, Exchanges, Observed, Scenario, replay
+from trades import HOUR_S, STEP_S, Trades, generate_trades, list_last, list_medians, read_trades
 
-from gossip_price.adapters.sources import HttpPriceSource, observer
-from gossip_price.adapters.sources.retries import Retries
 from gossip_price.core.observations import compute_price
-from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import compute_confidence, name_edges
-from gossip_price.proofs.types import Now
 
-MEMBERS: Final = 4
-QUORUM: Final = 3
-HOUR_S: Final = 3_600
-STEP_S: Final = 10
 #: A file's calm hour starts this long after its first trade, when its markets have a last price.
 WARM_UP_S: Final = 60
-#: The observation deadlines for intervals of 50 s or more (OBS-1).
-DEADLINES_S: Final = (5, 18)
-LATENCY_S: Final = (0.05, 0.6)
 DEVIATIONS_BP: Final = (100, 200, 300, 500)
 LOST_MAX: Final = 0.01
+CONTAINED_MIN: Final = 0.99
 #: Euler's adapter for Pyth reverts if the confidence exceeds this share of the price.
 CONFIDENCE_MAX: Final = 0.05
-
-Trades = dict[str, dict[str, tuple[list[float], list[float]]]]
-"""The times in seconds and the prices of the trades, by exchange and coin."""
-Observed = dict[str, list[list[int]]]
-"""The members' prices in each round, by pair."""
-
-
-class Scenario(NamedTuple):
-    """The members' settings, and the fraction of their requests that fail."""
-
-    name: str
-    failing: float = 0
-    retries: bool = True
-    drop_outliers: bool = False
-    has_bands: bool = False
-
 
 SCENARIOS: Final = (
     Scenario("no failures"),
     Scenario("10% fail", failing=0.1),
     Scenario("10% fail, no retries", failing=0.1, retries=False),
     Scenario("no failures, dropOutliers", drop_outliers=True),
+    Scenario("two members lack an exchange", lacking=(None, None, 2, 2)),
 )
 
 
-def read_trades(path: Path) -> Trades:
-    """Read a CSV file, optionally gzipped, with the columns venue, coin, ms and price."""
-    trades: Trades = {}
-    with (gzip.open if path.suffix == ".gz" else open)(path, "rt", encoding="utf-8-sig") as file:
-        rows = [
-            (int(row["ms"]) / 1_000, row["venue"], row["coin"].upper(), float(row["price"]))
-            for row in csv.DictReader(file, restval="")
-        ]
-    for time_s, venue, coin, price in sorted(rows, key=lambda row: row[0]):
-        times, prices = trades.setdefault(venue, {}).setdefault(coin, ([], []))
-        times.append(time_s)
-        prices.append(price)
-    if len(trades) < 3 or max(rows)[0] - min(rows)[0] < HOUR_S:
-        raise ValueError("it needs at least three exchanges and an hour of trades")
-    return trades
-
-
-def generate_trades(exchanges: int, *, is_calm: bool = False) -> Trades:
-    """Return a calm hour, or one in which ten coins fall by 40 to 70% and exchanges drift apart."""
-    trades: Trades = {}
-    for coin in range(10):
-        rng = random.Random(coin)
-        depth, walk, market = rng.uniform(0.5, 1.2), 0.0, []
-        for second in range(HOUR_S + 1):
-            # A fall that takes ten minutes, and a slower, partial recovery.
-            stress = math.exp(-(((second - 900) / (300 if second < 900 else 1_800)) ** 2))
-            stress *= not is_calm
-            walk += rng.gauss(0, 0.0002 + 0.002 * stress)
-            market.append((stress, walk - depth * stress))
-        for exchange in range(exchanges):
-            rng = random.Random(f"{coin} {exchange}")
-            times, prices = trades.setdefault(f"x{exchange}", {}).setdefault(f"C{coin}", ([], []))
-            offset, activity = 0.0, rng.uniform(0.2, 1)
-            for second, (stress, level) in enumerate(market):
-                offset = 0.997 * offset + rng.gauss(0, 0.0001 + 0.012 * stress)
-                if not second or rng.random() < activity:
-                    times.append(second + rng.random() * bool(second))
-                    prices.append(float(f"{math.exp(level + offset):.6g}"))
-    return trades
-
-
-def list_last(trades: Trades, venue: str, time_s: float) -> dict[str, float]:
-    """Return an exchange's last price of each coin that it has traded by then."""
-    found = (
-        (coin, prices, bisect(times, time_s)) for coin, (times, prices) in trades[venue].items()
-    )
-    return {coin: prices[count - 1] for coin, prices, count in found if count}
-
-
-def list_medians(trades: Trades, start_s: int) -> dict[str, list[float]]:
-    """Return the exchanges' median at the start of each round, for the coins in the first."""
-    rounds = [
-        [list_last(trades, venue, time_s) for venue in trades]
-        for time_s in range(start_s, start_s + HOUR_S, STEP_S)
-    ]
-    return {
-        coin: [statistics.median(one[coin] for one in last if coin in one) for last in rounds]
-        for coin in sorted(set().union(*rounds[0]))
-    }
-
-
-class _SkippingSelector(selectors.DefaultSelector):
-    """Advances a simulated clock instead of waiting."""
-
-    now_s = 0.0
-
-    def select(self, timeout: float | None = None) -> Any:
-        self.now_s += timeout or 0
-        return []
-
-
-class SimulatedLoop(asyncio.SelectorEventLoop):
-    """An event loop that never waits, and the members' clock."""
-
-    def __init__(self) -> None:
-        self._skipping = _SkippingSelector()
-        super().__init__(self._skipping)
-
-    def time(self) -> float:
-        """Return the simulated time in seconds."""
-        return self._skipping.now_s
-
-    def now(self) -> Now:
-        """Return the simulated time as a node's clock does."""
-        return Now(ms := int(self.time() * 1_000), ms)
-
-
-async def replay(
-    loop: SimulatedLoop, trades: Trades, coins: list[str], start_s: int, scenario: Scenario
-) -> Observed:
-    """Return what the members observe in the hour from `start_s`."""
-    rng, venues, shift_s = random.Random(0), list(trades), 0.0
-
-    async def respond(request: httpx.Request) -> httpx.Response:
-        await asyncio.sleep(rng.uniform(*LATENCY_S))
-        last = list_last(trades, venues[int(request.url.path[1:])], loop.time() + shift_s)
-        status = 503 if rng.random() < scenario.failing else 200
-        return httpx.Response(status, stream=httpx.ByteStream(json.dumps(last).encode()))
-
-    pairs = [f"{coin}-USD" for coin in coins]
-    if scenario.has_bands:
-        pairs += [edge for pair in pairs for edge in name_edges(pair)]
-    sources = [Source(f"s{at}", f"http://localhost/{at}", ("{base}",)) for at in range(len(venues))]
-    client = httpx.AsyncClient(transport=httpx.MockTransport(respond))
-    observed: Observed = {pair: [] for pair in pairs}
-    with ExitStack() as patches:
-        patches.enter_context(patch.object(observer, "make_client", return_value=client))
-        if not scenario.retries:
-            patches.enter_context(patch.object(Retries, "wait", AsyncMock(return_value=False)))
-        members = [
-            HttpPriceSource(
-                sources,
-                min_sources=len(sources) // 2 + 1,
-                bounds=dict.fromkeys(pairs, PriceBounds(drop_outliers=scenario.drop_outliers)),
-                max_age_s=60,
-                timeout_s=5,
-                clock=loop,
-                jitter=rng.random,
-            )
-            for _ in range(MEMBERS)
-        ]
-        for time_s in range(start_s, start_s + HOUR_S, STEP_S):
-            shift_s = time_s - loop.time()
-            seen = await asyncio.gather(*(one.observe(pairs, *DEADLINES_S) for one in members))
-            for pair, *prices in zip(pairs, *seen, strict=True):
-                observed[pair].append([one.price for one in prices if one.price])
-    return observed
-
-
 def run_replay(trades: Trades, coins: list[str], start_s: int, scenario: Scenario) -> Observed:
-    """Run `replay` on a simulated clock."""
-    with asyncio.Runner(loop_factory=SimulatedLoop) as runner:
-        loop: Any = runner.get_loop()
-        return runner.run(replay(loop, trades, coins, start_s, scenario))
+    """Replay last trades without books, with a majority as `minSources`."""
+    venues = list(trades)
+    sources = [Source(f"s{at}", f"http://localhost/{at}", ("{base}",)) for at in range(len(venues))]
+    exchanges = Exchanges(
+        sources, lambda at, time_s: list_last(trades, venues[at], time_s), coins, start_s
+    )
+    return replay(exchanges, scenario, min_sources=len(sources) // 2 + 1)
 
 
 def measure_excess(medians: list[float], interval_s: int) -> float:
@@ -279,7 +122,7 @@ def report_bands(title: str, trades: Trades, start_s: int, scenario: Scenario) -
 
 
 def main() -> int:
-    """Run the benchmark. Returns 1 if it loses too many prices without any failed request."""
+    """Run the benchmark. Returns 1 if it misses a target."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("file", nargs="?", type=Path, help=read_trades.__doc__)
     parser.add_argument(
@@ -324,10 +167,17 @@ def main() -> int:
     for title, trades, start_s, scenarios in banded:
         for scenario in scenarios:
             report_bands(title, trades, start_s, scenario)
-    print(
-        f"\n{'met' if lost <= LOST_MAX else 'MISSED'}: at most {LOST_MAX:.0%} lost in the first row"
-    )
-    return lost > LOST_MAX
+    panic = report_panic()
+    targets = {
+        f"at most {LOST_MAX:.0%} lost in the first row": lost <= LOST_MAX,
+        f"production.yaml loses at most {LOST_MAX:.0%}": panic.lost <= LOST_MAX,
+        "none of its prices is outside the trading exchanges' range": panic.outside == 0,
+        f"{CONTAINED_MIN:.0%} of its bands contain their median": panic.contained >= CONTAINED_MIN,
+    }
+    print()
+    for target, is_met in targets.items():
+        print(f"{'met' if is_met else 'MISSED'}: {target}")
+    return not all(targets.values())
 
 
 if __name__ == "__main__":

@@ -1,0 +1,82 @@
+"""The trades of a crash, read from a file or generated."""
+
+from __future__ import annotations
+
+import csv
+import gzip
+import math
+import random
+import statistics
+from bisect import bisect
+from pathlib import Path
+from typing import Final
+
+HOUR_S: Final = 3_600
+STEP_S: Final = 10
+
+Trades = dict[str, dict[str, tuple[list[float], list[float]]]]
+"""The times in seconds and the prices of the trades, by exchange and coin."""
+
+
+def read_trades(path: Path) -> Trades:
+    """Read a CSV file, optionally gzipped, with the columns venue, coin, ms and price."""
+    trades: Trades = {}
+    with (gzip.open if path.suffix == ".gz" else open)(path, "rt", encoding="utf-8-sig") as file:
+        rows = [
+            (int(row["ms"]) / 1_000, row["venue"], row["coin"].upper(), float(row["price"]))
+            for row in csv.DictReader(file, restval="")
+        ]
+    for time_s, venue, coin, price in sorted(rows, key=lambda row: row[0]):
+        times, prices = trades.setdefault(venue, {}).setdefault(coin, ([], []))
+        times.append(time_s)
+        prices.append(price)
+    if len(trades) < 3 or max(rows)[0] - min(rows)[0] < HOUR_S:
+        raise ValueError("it needs at least three exchanges and an hour of trades")
+    return trades
+
+
+def compute_stress(time_s: float) -> float:
+    """Return the depth of the crash, 0 to 1: a fall of ten minutes and a slow, partial recovery."""
+    return math.exp(-(((time_s - 900) / (300 if time_s < 900 else 1_800)) ** 2))
+
+
+def generate_trades(exchanges: int, *, is_calm: bool = False) -> Trades:
+    """Return a calm hour, or one in which ten coins fall by 40 to 70% and exchanges drift apart."""
+    trades: Trades = {}
+    for coin in range(10):
+        rng = random.Random(coin)
+        depth, walk, market = rng.uniform(0.5, 1.2), 0.0, []
+        for second in range(HOUR_S + 1):
+            stress = 0 if is_calm else compute_stress(second)
+            walk += rng.gauss(0, 0.0002 + 0.002 * stress)
+            market.append((stress, walk - depth * stress))
+        for exchange in range(exchanges):
+            rng = random.Random(f"{coin} {exchange}")
+            times, prices = trades.setdefault(f"x{exchange}", {}).setdefault(f"C{coin}", ([], []))
+            offset, activity = 0.0, rng.uniform(0.2, 1)
+            for second, (stress, level) in enumerate(market):
+                offset = 0.997 * offset + rng.gauss(0, 0.0001 + 0.012 * stress)
+                if not second or rng.random() < activity:
+                    times.append(second + rng.random() * bool(second))
+                    prices.append(float(f"{math.exp(level + offset):.6g}"))
+    return trades
+
+
+def list_last(trades: Trades, venue: str, time_s: float) -> dict[str, float]:
+    """Return an exchange's last price of each coin that it has traded by then."""
+    found = (
+        (coin, prices, bisect(times, time_s)) for coin, (times, prices) in trades[venue].items()
+    )
+    return {coin: prices[count - 1] for coin, prices, count in found if count}
+
+
+def list_medians(trades: Trades, start_s: int) -> dict[str, list[float]]:
+    """Return the exchanges' median at the start of each round, for the coins in the first."""
+    rounds = [
+        [list_last(trades, venue, time_s) for venue in trades]
+        for time_s in range(start_s, start_s + HOUR_S, STEP_S)
+    ]
+    return {
+        coin: [statistics.median(one[coin] for one in last if coin in one) for last in rounds]
+        for coin in sorted(set().union(*rounds[0]))
+    }

@@ -96,6 +96,7 @@ class Hosts:
             "tcp/8000": f"tcp/{port}",
             ":8080": f":{port + 1}",
             ",".join(EXCHANGES): self._sources,
+            "GP_MINSOURCES: 2": "GP_MINSOURCES: 1",
         }
         self._start(one, read_block("On a host", edits=edits))
 

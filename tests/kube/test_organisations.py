@@ -46,7 +46,8 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
         json.loads((acme.directory / f"{name}.json").read_text()) for name in FOUNDERS
     )
     kubelet.list_peers = lambda _: {other["peerId"] for other in others}
-    await asyncio.to_thread(acme.run, read_block("On Kubernetes", 0, {EXCHANGES_IN_SPEC: SOURCE}))
+    edits = {EXCHANGES_IN_SPEC: SOURCE, "minSources: 2": "minSources: 1"}
+    await asyncio.to_thread(acme.run, read_block("On Kubernetes", 0, edits))
     await wait_condition(api, "Reconciling", "True", "AddressMissing", name="acme")
     services = await api.list("services")
     exposed = {

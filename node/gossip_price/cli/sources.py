@@ -38,10 +38,11 @@ from gossip_price.config.settings import (
 )
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.localnet.overrides import Overrides, read_resource
-from gossip_price.markets.coverage import list_requested_pairs, resolve_derived
+from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.parsing.problems import ProblemsError
@@ -110,7 +111,8 @@ def run(options: argparse.Namespace) -> int:
         known: Sequence[str] = ()
         deviation_bp = 0
         if options.file is not None:
-            spec = Overrides(file=options.file).apply_to(read_resource(options.file)).spec
+            resource = read_resource(options.file)
+            spec = Overrides(file=options.file).apply_to(resource, review=False).spec
             given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
             known, deviation_bp = spec.pairs, spec.price.max_deviation
         settings = load_source_settings(given)
@@ -150,14 +152,14 @@ def run(options: argparse.Namespace) -> int:
     listed = set(omit_edges(pairs))
     prices = tuple(one for one in prices if one.pair in listed)
     lines = _format(prices, bands, responses, int(time.time() * 1000))
+    described["warnings"] = _list_warnings(configured, pairs, responses)
+    lines += [f"warning: {one}" for one in described["warnings"]]
     is_ok = not any(map(_has_problem, responses)) and all(one.price for one in prices)
     if options.cross_check:
         comparisons = _cross_check(configured, settings, prices, responses)
         described = {**described, "crossCheck": [one._asdict() for one in comparisons]}
         lines += ["", *map(_format_comparison, comparisons)]
         is_ok = not any(one.problem for one in comparisons)
-    elif "sources" in configured.model_fields_set:
-        lines += [f"warning: {one}" for one in described["warnings"]]
     print(json.dumps(described) if options.json else "\n".join(lines))
     if is_ok:
         return EXIT_OK
@@ -188,6 +190,22 @@ async def _query_sources(
         return prices, source.describe(), dict(describe_sources(source))
     finally:
         await source.aclose()
+
+
+def _list_warnings(
+    configured: SourceSettings, pairs: Sequence[str], responses: Sequence[SourceAnswer]
+) -> list[str]:
+    """Return the warnings about the user's settings, without the presets that the command adds."""
+    bounds = configured.price_bounds or {}
+    dependent, fragile = find_source_warnings(
+        pairs,
+        assign_pairs(configured.sources, bounds),
+        resolve_derived(configured.derived, configured.sources),
+        min_sources=configured.min_sources,
+        bounds=bounds,
+        unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
+    )
+    return dependent + fragile
 
 
 def _cross_check(

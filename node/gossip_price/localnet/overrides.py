@@ -206,11 +206,11 @@ class Overrides:
             self._name(replace(problem, path=f"spec.{problem.path}")) for problem in problems
         )
 
-    def apply_to(self, resource: Mapping[str, Any]) -> PriceNetwork:
+    def apply_to(self, resource: Mapping[str, Any], *, review: bool = True) -> PriceNetwork:
         """Merge these overrides into the decoded manifest `resource` and validate the result.
 
-        Prints deprecation warnings to stderr. Raises SpecError with every problem in the manifest
-        and the options.
+        Prints warnings to stderr, with those of `review_sources` if `review` is true. Raises
+        SpecError with every problem in the manifest and the options.
         """
         given = dict(self.given)
         if "spec.pairs" in given:
@@ -219,7 +219,7 @@ class Overrides:
             network = parse_network(merge_overrides(resource, given))
         except SpecError as error:
             raise SpecError(map(self._name, error.problems)) from None
-        self._warn(network.spec)
+        self._warn(network.spec, review=review)
         return network
 
     def find_differences(self, existing: Document) -> list[str]:
@@ -237,9 +237,10 @@ class Overrides:
         existing = msgspec.structs.replace(existing, pairs=existing.listed_pairs)
         return [text for path, text in _compare(wanted, existing) if path in self.given]
 
-    def _warn(self, spec: NetworkSpec) -> None:
+    def _warn(self, spec: NetworkSpec, *, review: bool = True) -> None:
         local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
-        sources = (*find_unpriced(spec), *make_source_problems(chain(*review_sources(spec))))
+        weaknesses = chain(*review_sources(spec)) if review else ()
+        sources = (*find_unpriced(spec), *make_source_problems(weaknesses))
         for warning in (*find_deprecations(spec), *sources, *local):
             print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 

@@ -27,7 +27,7 @@ class Combination:
     """The prices that follow from `by_source`, which must not change while this object is in use.
 
     `bounds` has the limits of the pairs that have any, and `min_sources` is the default of theirs.
-    `has_served` takes a source's name and a pair, and returns whether it has quoted it before.
+    `has_quoted` takes a source's name and a pair, and returns whether it has quoted it before.
     """
 
     def __init__(
@@ -38,9 +38,9 @@ class Combination:
         bounds: Mapping[str, PriceBounds],
         *,
         is_weighted: bool,
-        has_served: Callable[[str, str], bool],
+        has_quoted: Callable[[str, str], bool],
     ) -> None:
-        self._has_served = has_served
+        self._has_quoted = has_quoted
         self.plan = plan
         self._by_source = by_source
         self._min_sources = min_sources
@@ -115,7 +115,7 @@ class Combination:
         }
 
     def _is_listed(self, name: str, pair: str) -> bool:
-        return not is_unlisted(self._by_source[name].get(pair)) or self._has_served(name, pair)
+        return not is_unlisted(self._by_source[name].get(pair)) or self._has_quoted(name, pair)
 
     def _list_uses(self, pair: str) -> list[Aggregate]:
         """Return a requested pair's outcome as a price, as a conversion rate, or as both."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from decimal import Decimal
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -71,6 +71,14 @@ def _find_tick(low: Decimal, high: Decimal) -> Decimal:
     return min(unpadded, max(find_step(low, high), high / 5), _TICK_MAX)
 
 
+class _Book(NamedTuple):
+    """A pair's last book, when it was last received, and when it replaced another (monotonic)."""
+
+    sides: tuple[Decimal, Decimal]
+    seen_ms: int
+    changed_ms: int | None
+
+
 class Freshness:
     """Finds one source's quotes that are too old, or that it keeps repeating as if they were new.
 
@@ -85,23 +93,27 @@ class Freshness:
         #: When each pair's ticker changed, and each table, under the first pair of its request.
         self._tickers, self._table_prices = _LastChanges(), _LastChanges()
         self._is_dated_by_book = source.is_dated_by_book
-        #: Each pair's last book, and when it replaced another (monotonic) unless it is the first.
-        self._books: dict[str, tuple[object, int | None]] = {}
+        self._books: dict[str, _Book] = {}
+        self._started_ms = 0
 
     def keep(self, pairs: Collection[str]) -> None:
         """Forget all other pairs."""
         self._tickers.keep(pairs)
         self._table_prices.keep(pairs)
-        self._books = {pair: self._books[pair] for pair in pairs if pair in self._books}
+
+    def start_query(self, mono_ms: int) -> None:
+        """Forget the books from before an outage, because a change from them may be as old."""
+        oldest_ms, self._started_ms = self._started_ms - self.max_age_ms, mono_ms
+        self._books = {pair: one for pair, one in self._books.items() if one.seen_ms >= oldest_ms}
 
     def date(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> Quote:
         """Return a new quote, dated by the last change of its book where the source allows that."""
         if not self._is_dated_by_book or quote.book is None or quote.time_ms is None:
             return quote
-        book, changed_ms = self._books.setdefault(pair, (quote.book, None))
-        if book != quote.book:
+        sides, _, changed_ms = self._books.get(pair, (quote.book, 0, None))
+        if sides != quote.book:
             changed_ms = now.mono_ms - cached_ms
-            self._books[pair] = quote.book, changed_ms
+        self._books[pair] = _Book(quote.book, now.mono_ms, changed_ms)
         if changed_ms is None:
             return quote
         return replace(quote, time_ms=max(quote.time_ms, now.wall_ms - (now.mono_ms - changed_ms)))

@@ -64,7 +64,9 @@ def test_json_checks_the_components_of_a_derived_pair(
     monkeypatch.setenv("GP_SOURCES", "kraken")
     monkeypatch.setenv("GP_DERIVED", '{"USD-ABC": "ABC-USD"}')
     assert run(["sources", "--cross-check", "--json", "--pair", "USD-ABC"]) == 1
-    (check,) = json.loads(capsys.readouterr().out)["crossCheck"]
+    shown = json.loads(capsys.readouterr().out)
+    assert shown["warnings"] == []
+    (check,) = shown["crossCheck"]
     assert (check["pair"], check["compared"], check["far"]) == ("ABC-USD", 3, ["kraken"])
 
 

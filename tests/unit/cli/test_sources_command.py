@@ -168,7 +168,9 @@ def test_band_is_shown_with_its_pair(servers, tmp_path, capsys, monkeypatch, nam
     file = tmp_path / "network.yaml"
     file.write_text(json.dumps(make_resource({"pairs": pairs, "price": price})))
     assert run(["sources", "-f", str(file), *named]) == 0
-    first, _, *rows, warning = capsys.readouterr().out.splitlines()
+    output, errors = capsys.readouterr()
+    first, _, *rows, warning = output.splitlines()
+    assert not errors
     assert warning.startswith("warning: ETH-USD: minSources is 1 of 3 sources")
     assert first == "ETH-USD  3000.5  from 3 sources  band 2997.4995 to 3015.5, confidence 0.50%"
     assert [row.split()[1] for row in rows] == 3 * ["ETH-USD"]

@@ -173,7 +173,8 @@ class ChainClient:
 
     async def _read_twap(self, twap: UniswapV3, block: str) -> Decimal:
         if twap not in self._shifts:
-            self._shifts[twap] = await self._check_pool(twap, block)
+            # Its four calls may not fit in a short round.
+            await self._late.run(self._check_pool(twap, block))
         (current,) = await self._call(block, twap.pool, "liquidity()", words=1)
         # The argument is the array [window, 0], and the results are two arrays of two values.
         observed = await self._call(
@@ -196,8 +197,8 @@ class ChainClient:
         price = ARITHMETIC.power(_TICK_BASE, tick if is_base_first else -tick)
         return ARITHMETIC.scaleb(price, self._shifts[twap])
 
-    async def _check_pool(self, twap: UniswapV3, block: str) -> int:
-        """Check the pool's tokens, and return the base's decimals minus the quote's."""
+    async def _check_pool(self, twap: UniswapV3, block: str) -> None:
+        """Check the pool's tokens, and record the base's decimals minus the quote's."""
         tokens = [
             (await self._call(block, twap.pool, function, words=1))[0]
             for function in ("token0()", "token1()")
@@ -211,7 +212,7 @@ class ChainClient:
         ]
         if max(base, quote) > _DECIMALS_MAX:
             raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
-        return base - quote
+        self._shifts[twap] = base - quote
 
     async def _call(
         self, block: str, address: str, function: str, *arguments: int, words: int = 0

@@ -105,6 +105,7 @@ class SourceClient:
     ) -> None:
         """Query the source for `pairs` and add each result to `results` as it arrives."""
         now_ms = self._clock.now().mono_ms
+        self._freshness.start_query(now_ms)
         self._unlisted = {
             pair: (result, until_ms)
             for pair, (result, until_ms) in self._unlisted.items()

@@ -16,7 +16,7 @@ from typing import Final
 from gossip_price.adapters.sources.client import GOOD
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate
-from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError
+from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError, get_quote
 
 #: Log rate limit for a flapping source: the number of failures that may be logged in a burst.
 LOG_BURST: Final = 5
@@ -47,8 +47,15 @@ class _FailureState:
     limited_until_ms: int = 0
     #: Number of observations whose failures the rate limit suppressed.
     suppressed: int = 0
-    #: The observed pairs for which the source has had a live quote.
+    #: The observed pairs for which the source has had a live quote, and any quote at all.
     served: set[str] = field(default_factory=set)
+    quoted: set[str] = field(default_factory=set)
+
+    def remember(self, pair: str, result: QuoteResult) -> None:
+        if not isinstance(result, SourceError) or result.reason in _LIVE:
+            self.served.add(pair)
+        if get_quote(result):
+            self.quoted.add(pair)
 
 
 class Failures:
@@ -68,9 +75,9 @@ class Failures:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return {name: one.failing_since_ms / 1_000 for name, one in self._states.items()}
 
-    def has_served(self, name: str, pair: str) -> bool:
-        """Return whether a source has had a live quote for a pair since this node started."""
-        return pair in self._states[name].served
+    def has_quoted(self, name: str, pair: str) -> bool:
+        """Return whether a source has quoted a pair since this node started, even unusably."""
+        return pair in self._states[name].quoted
 
     def count_expected(self, outcome: Aggregate) -> int:
         """Count the sources that have or had a market for a pair, unless they fail for all."""
@@ -78,7 +85,7 @@ class Failures:
             name in outcome.seen.sources
             or (
                 not self._states[name].failing_since_ms
-                and (not _lacks_market(result) or self.has_served(name, outcome.seen.pair))
+                and (not _lacks_market(result) or outcome.seen.pair in self._states[name].served)
             )
             for name, result in outcome.results.items()
         )
@@ -99,11 +106,11 @@ class Failures:
                     errors[name][pair] = result
                 else:
                     quotes[name] += 1
-                if not isinstance(result, SourceError) or result.reason in _LIVE:
-                    self._states[name].served.add(pair)
+                self._states[name].remember(pair, result)
         for name, state in self._states.items():
             failing = errors[name]
             state.served &= results_by_pair.keys()
+            state.quoted &= results_by_pair.keys()
             if quotes[name]:
                 self.outcomes[name, GOOD] += quotes[name]
             self.outcomes.update([(name, error.reason) for error in failing.values()])

@@ -43,9 +43,10 @@ class LateRequests:
 
     async def aclose(self) -> None:
         """Cancel the requests that are still running."""
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        while self._tasks:  # a cancelled task may leave a request of its own behind
+            for task in self._tasks:
+                task.cancel()
+            await asyncio.wait(self._tasks)
 
     def _discard(self, task: asyncio.Task[Any]) -> None:
         self._tasks.discard(task)

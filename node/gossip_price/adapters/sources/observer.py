@@ -296,7 +296,7 @@ class HttpPriceSource:
                 self._min_sources,
                 self._bounds,
                 is_weighted=self._is_weighted,
-                has_served=self._failures.has_served,
+                has_quoted=self._failures.has_quoted,
             )
 
         def is_outage() -> bool:

@@ -12,6 +12,8 @@ from gossip_price.proofs.types import Now
 
 #: The longest delay before a failed poll is repeated.
 REPEAT_MS_MAX: Final = 3_600_000
+#: A poll that missed its deadline is repeated once this soon, while its connection is still open.
+LATE_REPEAT_MS_MAX: Final = 10_000
 
 Query = Callable[[Sequence[str], dict[str, QuoteResult], Retries], Coroutine[None, None, None]]
 """Queries a source for pairs, and adds each result to the dictionary as it arrives."""
@@ -37,6 +39,7 @@ class Poller:
         #: The pairs that the last poll failed for, since when, and when to repeat it.
         self._failed: set[str] = set()
         self._failed_ms = self._repeat_ms = 0
+        self._is_repeated_soon = False
 
     async def query(
         self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
@@ -76,5 +79,8 @@ class Poller:
                 failed.discard(pair)
         if failed != self._failed:
             self._failed, self._failed_ms = failed, mono_ms
+        is_late = not self._results.keys() >= set(pairs)
+        self._is_repeated_soon = is_late and not self._is_repeated_soon
+        limit_ms = LATE_REPEAT_MS_MAX if self._is_repeated_soon else REPEAT_MS_MAX
         # A brief failure is repeated in the next round, and a lasting one spends little quota.
-        self._repeat_ms = mono_ms + min((mono_ms - self._failed_ms) // 2, REPEAT_MS_MAX)
+        self._repeat_ms = mono_ms + min((mono_ms - self._failed_ms) // 2, limit_ms)

@@ -267,6 +267,18 @@ async def test_members_that_lost_sources_widen_the_band_and_still_agree(
         assert compute_price([whole, whole, degraded], 3, deviation_bp)
 
 
+@pytest.mark.parametrize("ticker", ["0.77 0.8 0.83", "0 0.8 0.8", "0.8 0.8 0.8 9 61"])
+async def test_delisting_after_a_wide_or_dead_market_does_not_leave_the_rate_to_one(server, ticker):
+    others = {f"C{number}-USD": 1 for number in range(20)}
+    sources = [serve(server, name, {"ETH-USDT": 125}, quotes=(("USD", "USDT"),)) for name in "ab"]
+    sources += serve(server, "stuck", {"USDT-USD": 1}), serve(server, "c", {"USDT-USD": ticker})
+    observer = make_observer(*sources, min_sources=2)
+    for _ in range(2):
+        assert (await observer.observe([PAIR], 20))[0].price == 0
+        serve(server, "c", others)
+    await observer.aclose()
+
+
 async def test_source_raises_the_floor_only_if_it_lists_the_pair_or_once_did(server):
     both, other = {PAIR: 1, "BTC-USD": 1}, {"BTC-USD": 1}
     observer = make_observer(*(serve(server, name, both) for name in "abc"))
@@ -281,7 +293,7 @@ def find_edges(quotes: list[Quote], bounds: PriceBounds, *, is_weighted: bool = 
     results = {str(place): {PAIR: one} for place, one in enumerate(quotes)}
     plan = Plan(BANDED, [Source(name, f"http://localhost/{name}", ("p",)) for name in results], {})
     prices = Combination(
-        plan, results, 1, {PAIR: bounds}, is_weighted=is_weighted, has_served=lambda *_: False
+        plan, results, 1, {PAIR: bounds}, is_weighted=is_weighted, has_quoted=lambda *_: False
     )
     low, high = observe_edges(prices, 100).values()
     return low.price, prices.aggregated[PAIR].seen.price, high.price

@@ -232,7 +232,7 @@ async def test_changing_book_keeps_only_the_preset_live_without_trades(exchanges
     node = exchanges.start_node(source)
     traded = datetime.fromtimestamp(NOW_S - 90, UTC).isoformat()
     ticker = {"price": "100", "ask": "100.1", "volume": "9", "time": traded}
-    exchanges.reply = lambda _url: ticker
+    exchanges.reply = lambda _url: ticker if ticker["bid"] else (403, "")
     for after_s, bid, reason in (
         (0, "99.9", "stale"),
         (5, "99.90", "stale"),
@@ -241,6 +241,10 @@ async def test_changing_book_keeps_only_the_preset_live_without_trades(exchanges
         (1, "99.8", "stale"),
         (600, "99.9", moving),
         (600, "99.9", "stale"),
+        (5, None, "http_4xx"),
+        (5, "99.8", moving),
+        (600, None, "http_4xx"),
+        (5, "99.7", "stale"),
     ):
         exchanges.advance(after_s)
         ticker["bid"] = bid

@@ -11,6 +11,7 @@ import pytest
 
 from gossip_price.adapters.sources import observer
 from gossip_price.adapters.sources.late_requests import LATE_MAX
+from gossip_price.crypto import keccak256
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.source_mapping import parse_source
 from gossip_price.markets.sources import RateLimit, Source
@@ -120,3 +121,41 @@ def test_hanging_requests_are_bounded_and_end_at_their_timeout(distant):
     distant.delay_s = lambda _request: 6
     distant.observe(SOURCE, range(12), [f"C{number}-USD" for number in range(40)])
     assert (distant.most_running, distant.finished) == (2 * LATE_MAX, 0)
+
+
+def test_polled_source_returns_although_its_backoff_outlasts_a_connection(distant):
+    times_s = [0]
+
+    def delay_s(_request):
+        times_s.append(asyncio.get_running_loop().time())
+        return 0.2 if times_s[-1] - times_s[-2] < 60 else 1.5
+
+    distant.delay_s = delay_s
+    distant.reply = lambda _request, now_s: {"p": 7 if now_s > 600 else 0, "t": now_s}
+    source = replace(SOURCE, time_path=("t",), poll_interval_s=120, max_age_s=300)
+    assert distant.observe(source, range(0, 900, 5))[-30:] == 30 * [7]
+
+
+def test_check_of_a_pool_may_take_longer_than_a_round(distant):
+    results = {
+        "token0()": [1],
+        "token1()": [2],
+        "decimals()": [18],
+        "liquidity()": [99],
+        "observe(uint32[])": [64, 160, 2, 0, 0, 2, 0, (1_800 << 128) // 99],
+    }
+
+    def reply(request, now_s):
+        for function, words in results.items():
+            if keccak256(function.encode())[:4].hex() in request.content.decode():
+                return {"result": "0x" + "".join(f"{one:064x}" for one in words)}
+        return reply_with_time(request, now_s)
+
+    pool = {name: f"0x{at:040x}" for at, name in enumerate(("base", "quote", "pool"), 1)}
+    market = {"pair": PAIR, "uniswapV3": pool | {"window": "30m", "minLiquidity": "9"}}
+    source = parse_source(
+        {"name": "far", "url": CHAIN.url, "chain": {"id": 1, "markets": [market]}}
+    )
+    distant.reply, distant.delay_s = reply, lambda _request: 0.2
+    assert distant.observe(source, [0]) == ["timeout"]
+    assert distant.observe(source, [0, 5]) == ["timeout", 1]

@@ -88,6 +88,13 @@ def test_round_sends_n_observations_one_proposal_and_the_remaining_votes() -> No
 # --- observe ----------------------------------------------------------------------------------
 
 
+def test_fetch_carries_the_epochs_max_deviation(monkeypatch: pytest.MonkeyPatch) -> None:
+    world, fetches = World(make_network(4, max_deviation=150)), []
+    monkeypatch.setattr(world, "_fetch", lambda _node, effect, _moment: fetches.append(effect))
+    world.run_until(START + 1)
+    assert [one.max_deviation_bp for one in fetches] == 4 * [150]
+
+
 def test_each_member_fetches_all_pairs_once_at_the_round_start(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -54,7 +54,7 @@ def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> Qu
     if bounds.max_spread or ask > bid * _BOOK_RATIO_MAX:
         raise SourceError("illiquid", detail, quote=quote)
     # In a panic, the markets that still trade have wide books and the halted ones have tight books.
-    return replace(quote, wide=detail)
+    return replace(quote, wide=f"{detail}, so it counts only among three or more markets")
 
 
 def _find_tick(low: Decimal, high: Decimal) -> Decimal:

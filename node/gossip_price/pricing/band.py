@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 from gossip_price.markets.conversions import ARITHMETIC, multiply
 from gossip_price.markets.price_policy import BAND_FLOOR_BP, OUTVOTING, UNBOUNDED
 from gossip_price.pricing.combining import Combination
-from gossip_price.pricing.dead_markets import is_thin
+from gossip_price.pricing.dead_markets import clamp_to_book, is_thin
 from gossip_price.pricing.quotes import Quote, get_live_quote
 from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX, SourcePrice
 
@@ -116,7 +116,7 @@ def _list_values(quote: Quote) -> list[Decimal]:
         return [quote.price] * 3
     bid, ask = quote.book
     # The price was scaled and converted from this value, so the others keep their ratio to it.
-    origin = min(max(quote.last, bid), ask)
+    origin = clamp_to_book(quote.last, quote.book)
     ratios = (
         (origin, one) if quote.is_inverted else (one, origin) for one in (bid, quote.last, ask)
     )

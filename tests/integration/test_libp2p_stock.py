@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
+from operator import contains
 from typing import Any
 
 import pytest
@@ -40,6 +41,8 @@ class Stock:
     received: list[tuple[str, bytes]] = field(default_factory=list)
     #: The peer ids that its DHT query returned.
     found: list[str] = field(default_factory=list)
+    #: Its router's mesh peers by topic. It publishes only to these.
+    mesh: dict[str, set[Any]] = field(default_factory=dict)
     run: Callable[..., None] = lambda *_: None
     """Schedules a call on the trio thread."""
 
@@ -62,7 +65,7 @@ async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> A
         host = build(3) if pair is None else build_with(pair)
         stock.peer = str(host.get_id())
         router = GossipSub(["/meshsub/1.1.0"], 3, 2, 4, heartbeat_interval=1)
-        pubsub = Pubsub(host, router)
+        pubsub, stock.mesh = Pubsub(host, router), router.mesh
         async with (
             host.run(listen_addrs=[Multiaddr("/ip4/127.0.0.1/tcp/0")]),
             background_trio_service(pubsub),
@@ -110,17 +113,14 @@ async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> A
 
 async def check_gossip(node: RunningNode, stock: Stock) -> None:
     """Check that small and large messages arrive in both directions with the right author."""
-    attempt = 0
-    async with asyncio.timeout(15):
-        while not (stock.received and node.received):  # until both have subscribed
-            attempt += 1
-            stock.publish(b"from there %d" % attempt)
-            await node.transport.publish(b"from here %d" % attempt)
-            await asyncio.sleep(0.1)
-    stock.publish(LARGE + b"from there")
-    await node.transport.publish(LARGE + b"from here")
-    await until(lambda: (stock.peer, LARGE + b"from there") in node.received)
-    await until(lambda: (peer_id(1), LARGE + b"from here") in stock.received)
+    # A message that the stock host publishes between our subscription and our GRAFT is lost.
+    await until(lambda: bool(stock.mesh[TOPIC]))
+    for padding in (b"", LARGE):
+        there, here = padding + b"from there", padding + b"from here"
+        stock.publish(there)
+        await node.transport.publish(here)
+        await until(partial(contains, node.received, (stock.peer, there)))
+        await until(partial(contains, stock.received, (peer_id(1), here)))
     assert node.count("malformed") == node.count("bans") == 0
 
 

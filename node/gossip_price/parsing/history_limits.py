@@ -1,4 +1,4 @@
-"""Parse the ages at which stored prices are compacted and deleted.
+"""Parse the ages at which stored prices are compacted and deleted, and the size of the evidence.
 
 The settings, the PriceNetwork spec and the command line share these parsers. Unlike other
 durations, an age needs a unit: `365` read as seconds would delete almost everything.
@@ -11,6 +11,7 @@ from typing import Final
 
 from gossip_price.network.document import DAY_S
 from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.quantities import QUANTITY_PATTERN, parse_quantity
 
 COMPACT_AFTER_MIN_S: Final = 3_600
 #: Members restore any missing report of the last seven days from their journals.
@@ -18,6 +19,8 @@ RETENTION_MIN_S: Final = 8 * DAY_S
 AGE_MAX_S: Final = 36_500 * DAY_S
 AGE_PATTERN: Final = r"^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?$"
 _UNITS_S: Final = {"d": DAY_S, "h": 3_600, "m": 60, "s": 1}
+EVIDENCE_MIN_BYTES: Final = 64 * 1024
+EVIDENCE_SIZE_ALLOWED: Final = "a size of at least 64Ki, such as 64Mi, or 0 to keep no evidence"
 
 
 def parse_compact_after(value: object) -> int:
@@ -66,3 +69,11 @@ def check_order(compact_after_s: int | None, retention_s: int | None) -> None:
             f"more than the compaction age ({format_age(compact_after_s)}); check whether the two"
             " values are swapped"
         )
+
+
+def parse_evidence_size(value: object) -> int:
+    """Convert a size such as `64Mi` to bytes. Raises ValueError with the expected format."""
+    text = str(value).strip() if isinstance(value, str | int) else ""
+    if not QUANTITY_PATTERN.fullmatch(text) or 0 < parse_quantity(text) < EVIDENCE_MIN_BYTES:
+        raise ValueError(EVIDENCE_SIZE_ALLOWED)
+    return parse_quantity(text)

@@ -9,6 +9,8 @@ from pathlib import Path
 
 import httpx
 import pytest
+from starlette.responses import Response
+from starlette.routing import Route
 
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api import AppServer, make_app, make_price_routes
@@ -98,3 +100,28 @@ async def test_each_client_has_its_own_rate_limit(node: ApiNode) -> None:
         ]
         assert [one.status_code for one in responses] == [200] * BURST + [429]
         assert (await other.get("/api/v1/epochs")).status_code == 200
+
+
+async def test_evidence_is_refused_in_any_spelling_unless_published() -> None:
+    served = ("/evidence/v1/round?pair=ETH-USD", "/%65vidence/v1/round", "/evidence%2Fv1%2fround")
+    normalised = ("//evidence/v1/round", "/api/../evidence/v1/round", "/a/%2e%2e/evidence/v1/round")
+    unknown = ("/Evidence/v1/round", "/%2565vidence/v1/round", "/evidence/v1/round%3F/../../..")
+
+    async def fetch_statuses(url: str, targets: tuple[str, ...]) -> set[int]:
+        async with connect(url) as client:
+            # The extension keeps httpx from normalising the path.
+            sent = (client.get("/", extensions={"target": one.encode()}) for one in targets)
+            return {(await one).status_code for one in sent}
+
+    port = find_free_ports(3)
+    app = make_app([Route("/evidence/v1/round", lambda _: Response())])
+    server = AppServer(f"127.0.0.1:{port}", app)
+    await server.start()
+    try:
+        with run_nginx(port + 1, port) as url:
+            assert await fetch_statuses(url, served + normalised) == {403}
+            assert await fetch_statuses(url, unknown) == {404}
+        with run_nginx(port + 2, port, without="location /evidence { return 403; }") as url:
+            assert await fetch_statuses(url, served) == {200}
+    finally:
+        await server.aclose()

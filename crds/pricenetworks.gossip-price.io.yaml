@@ -1412,6 +1412,20 @@ spec:
                     x-kubernetes-validations:
                     - rule: isQuantity(self.size) && quantity(self.size).isGreaterThan(quantity('0'))
                       message: size must be a positive Kubernetes quantity, such as 1Gi
+                  evidenceSize:
+                    x-kubernetes-int-or-string: true
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: 'Size limit of each member''s evidence for `gossip-price explain`: at
+                      least `64Ki`, or `0` to turn it off and delete it. Evidence never takes more than
+                      7% of the volume. Defaults to `64Mi`.'
+                    pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
+                    maxLength: 32
+                    x-kubernetes-validations:
+                    - rule: 'type(self) == int ? self == 0 || self >= 65536 : isQuantity(self) && (quantity(self).compareTo(quantity(''0''))
+                        == 0 || !quantity(self).isLessThan(quantity(''65536'')))'
+                      message: must be a size of at least 64Ki, such as 64Mi, or 0 to keep no evidence
                   expose:
                     type: object
                     description: Exposes each node and bootstrap node to other clusters through its own
@@ -4118,6 +4132,10 @@ spec:
                     maxProperties: 64
                     additionalProperties:
                       type: string
+                  publishEvidence:
+                    type: boolean
+                    description: Whether to also publish `/evidence`, which has the sources' quotes. Exchanges
+                      restrict their redistribution. Not valid with `readReplicas`. Off by default.
                   className:
                     type: string
                     description: Name of the IngressClass. Defaults to the cluster's default.
@@ -4150,6 +4168,10 @@ spec:
                     maxProperties: 64
                     additionalProperties:
                       type: string
+                  publishEvidence:
+                    type: boolean
+                    description: Whether to also publish `/evidence`, which has the sources' quotes. Exchanges
+                      restrict their redistribution. Not valid with `readReplicas`. Off by default.
                   parentRefs:
                     type: array
                     description: Gateways to which the route attaches. They terminate TLS.
@@ -4353,6 +4375,10 @@ spec:
             - rule: '!has(self.readReplicas) || !has(self.readReplicas.databaseSecretName) || has(self.postgres.managed)'
               message: readReplicas.databaseSecretName is only for a managed database; add the key reader-url
                 to an external database's Secret, or the reader role to a CloudNativePG Cluster
+            - rule: '!has(self.readReplicas) || !(self.?ingress.?publishEvidence.orValue(false) || self.?httpRoute.?publishEvidence.orValue(false))'
+              message: publishEvidence cannot be combined with readReplicas, which have no evidence and
+                keep public traffic away from the members; remove it, and reach a member with kubectl
+                port-forward
             - rule: '!has(self.documentRef) || !has(dyn(self).pairs)'
               message: pairs cannot be combined with documentRef, whose document defines it
             - rule: '!has(self.documentRef) || !has(dyn(self).price.interval)'

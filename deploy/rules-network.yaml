@@ -329,6 +329,25 @@ groups:
       description: Check the source_failing log events for the source's error. If another source fails,
         these nodes may stop observing prices.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSourceFailing.md
+  - alert: GossipPriceSourceOutlier
+    expr: count by (job, source, pair) (time() - gossip_price_source_outlier_since_timestamp_seconds >=
+      1800) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceSourceOutlier",alertstate="firing"})
+      and on (job, source, pair) gossip_price_source_outlier_since_timestamp_seconds or NaN * max without
+      (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceSourceOutlier",alertstate="firing"})
+      and on (job, source) min by (job, source) (gossip_price_source_failing_since_timestamp_seconds)
+      > 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceSourceOutlier",alertstate="firing"})
+      and on (job, pair) max by (job, pair) (gossip_price_observed_sources) == 0 or NaN * max without
+      (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceSourceOutlier",alertstate="firing"})
+      and on (job) ALERTS{alertname="GossipPriceNodesAbsent"}
+    for: 0m
+    labels:
+      severity: warning
+      network_job: '{{ $labels.job }}'
+    annotations:
+      summary: '{{ $labels.source }} has been an outlier for {{ $labels.pair }} for 30 minutes.'
+      description: Run gossip-price explain to compare the quotes. A second wrong source may move the
+        price.
+      runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSourceOutlier.md
   - alert: GossipPricePairLostSources
     expr: count by (job, pair) (0 < gossip_price_observed_sources < gossip_price_expected_sources) or
       NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPricePairLostSources",alertstate="firing"})

@@ -28,6 +28,7 @@ EXAMPLES |= {
 }
 KEY = {"name": "paid", "key": "token"}
 OWN = {"name": "mine", "url": "https://a.example/", "path": ["p"]}
+EVIDENCE = {"host": "a.example", "publishEvidence": True}
 RESOURCES = "/apis/gossip-price.io/v1alpha1/namespaces/{}/pricenetworks"
 
 
@@ -188,6 +189,10 @@ async def test_examples_are_accepted_and_read_back_unchanged(api: Api, name: str
         ({"history": {"compactAfter": "59m"}}, "must be from 1h to"),
         ({"history": {"compactAfter": "365d", "retention": "30d"}}, "values are swapped"),
         ({"history": {"compactAfter": "192h", "retention": "8d"}}, "values are swapped"),
+        *(({"nodes": {"evidenceSize": size}}, "at least 64Ki") for size in (64, "63Ki", "64MB")),
+        ({"ingress": EVIDENCE, "readReplicas": {"count": 1}}, "publishEvidence cannot"),
+        ({"httpRoute": EVIDENCE | {"parentRefs": [{"name": "a"}]}, "readReplicas": {"count": 1}},
+         "publishEvidence cannot"),
         ({"transport": "py-libp2p"}, 'supported values: "Builtin", "PyLibp2p", "Mixed"'),
         ({"access": {"mode": "Public"}}, "spec.access.mode"),
         ({"access": {"peers": {"listeners": ["Qm"]}}}, "spec.access.peers.listeners[0]"),
@@ -216,6 +221,7 @@ async def test_invalid_spec_is_rejected_with_field_and_reason(
         {"price": {"interval": 15, "maxDeviation": 50}},
         {"postgres": {"external": {"secretName": "s"}}},
         {"postgres": {"external": {"secretName": "s"}}, "history": {"retention": "7d24h"}},
+        *({"nodes": {"evidenceSize": size}, "ingress": EVIDENCE} for size in (0, "0", "64Ki")),
         {"history": {"compactAfter": "60m", "retention": "36500d"}},
         {"history": {"compactAfter": "1h0m0s"}, "documentRef": {"name": "shared"}},
         {"price": {"derived": {"ETH-BTC": ["ETH-USD", "BTC-USD"], "USD-ETH": ["ETH-USD"]}}},

@@ -58,7 +58,7 @@ from gossip_price.localnet.variables import PROXIES, describe_ignored, select_va
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.parsing.database_url import DatabaseUrlError
-from gossip_price.spec.history import make_history_variables
+from gossip_price.spec.history import make_evidence_variables, make_history_variables
 from gossip_price.spec.parse import make_price_variables, make_resource, review_sources
 from gossip_price.spec.parts import PriceNetwork, PricePart
 from gossip_price.spec.serving import make_api_variables
@@ -227,6 +227,7 @@ class Launch:
                 **prices.variables,
                 **make_bounds_variables(bounds, even_if_empty=True),
                 **make_history_variables(wanted.spec.history),
+                **make_evidence_variables(wanted.spec.nodes.evidence_size),
                 **make_api_variables(wanted.spec.api),
             },
             access=wanted.spec.access.mode.value,

@@ -1,4 +1,4 @@
-"""The `history` section of the PriceNetwork spec: compaction and retention of stored prices."""
+"""How much a PriceNetwork keeps: the `history` section and `nodes.evidenceSize`."""
 
 from __future__ import annotations
 
@@ -12,12 +12,22 @@ from gossip_price.parsing.history_limits import (
     check_order,
     format_age,
     parse_compact_after,
+    parse_evidence_size,
     parse_retention,
 )
+from gossip_price.parsing.quantities import QUANTITY_PATTERN
 
 _AGE: Final = WithJsonSchema(
     {"type": "string", "minLength": 2, "maxLength": 32, "pattern": AGE_PATTERN}
 )
+_SIZE: Final = WithJsonSchema(
+    {
+        "anyOf": [{"type": "integer"}, {"type": "string"}],
+        "maxLength": 32,
+        "pattern": f"^{QUANTITY_PATTERN.pattern}$",
+    }
+)
+EvidenceSize = Annotated[int, BeforeValidator(parse_evidence_size), _SIZE]
 
 
 class HistoryPart(Part):
@@ -47,3 +57,8 @@ def make_history_variables(history: HistoryPart | None) -> dict[str, str]:
         return {}
     ages = {"GP_COMPACT_AFTER": history.compact_after, "GP_RETENTION": history.retention}
     return {name: format_age(age) for name, age in ages.items() if age is not None}
+
+
+def make_evidence_variables(size: int | None) -> dict[str, str]:
+    """Return a member's GP_* variable for `nodes.evidenceSize`, if that is set."""
+    return {} if size is None else {"GP_EVIDENCE_MAX_SIZE": str(size)}

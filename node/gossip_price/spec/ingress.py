@@ -6,7 +6,7 @@ import re
 from enum import Enum
 from typing import Annotated, Final
 
-from pydantic import AfterValidator, Field, StrictInt, StrictStr
+from pydantic import AfterValidator, Field, StrictBool, StrictInt, StrictStr
 
 from gossip_price.parsing.fields import Listed, Name, Part
 
@@ -15,6 +15,10 @@ _LABEL: Final = "[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 HOST_PATTERN: Final = f"^({_LABEL}[.])*[a-z]([-a-z0-9]*[a-z0-9])?$"
 HOST_ALLOWED: Final = (
     "a DNS name in lower case, such as prices.example.com, without a scheme, port, path or wildcard"
+)
+EVIDENCE_NEEDS_MEMBERS: Final = (
+    "publishEvidence cannot be combined with readReplicas, which have no evidence and keep public"
+    " traffic away from the members; remove it, and reach a member with kubectl port-forward"
 )
 
 
@@ -36,6 +40,12 @@ class RoutePart(Part):
     annotations: Annotated[dict[StrictStr, StrictStr], Field(max_length=64)] = Field(
         default_factory=dict,
         description="Annotations for the route, for example for certificates or rate limits.",
+    )
+    # A default would be added to every route, and an operator without this field rejects it.
+    publish_evidence: StrictBool | None = Field(
+        default=None,
+        description="Whether to also publish `/evidence`, which has the sources' quotes. Exchanges"
+        " restrict their redistribution. Not valid with `readReplicas`. Off by default.",
     )
 
 

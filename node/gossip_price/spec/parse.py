@@ -52,6 +52,7 @@ from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 from gossip_price.parsing.strict_yaml import load_resource
 from gossip_price.spec.backup import NEEDS_MANAGED
 from gossip_price.spec.band_rules import find_band_problems, find_named_edges
+from gossip_price.spec.ingress import EVIDENCE_NEEDS_MEMBERS
 from gossip_price.spec.keys import KeysPart
 from gossip_price.spec.parts import (
     ConsensusPart,
@@ -118,6 +119,8 @@ def list_new_settings(spec: NetworkSpec) -> list[str]:
     ]
     for index, source in enumerate(spec.price.sources):
         paths += (f"spec.price.sources[{index}].{name}" for name in list_new_fields(source))
+    if spec.nodes.evidence_size is not None:
+        paths.append("spec.nodes.evidenceSize")
     return [*paths, *list_api_settings(spec.api)]
 
 
@@ -177,6 +180,10 @@ def parse_network(raw: object) -> PriceNetwork:
         replicas = spec.read_replicas
         if replicas and replicas.database_secret_name and spec.postgres.managed is None:
             problems.append(Problem("spec", None, SECRET_NEEDS_MANAGED, is_sentence=True))
+        if replicas and any(
+            one and one.publish_evidence for one in (spec.ingress, spec.http_route)
+        ):
+            problems.append(Problem("spec", None, EVIDENCE_NEEDS_MEMBERS, is_sentence=True))
         problems += _check_bounds(spec)
         problems += check_bands(spec)
     given = raw.get("spec") if isinstance(raw, Mapping) else None

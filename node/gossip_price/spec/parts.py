@@ -54,7 +54,7 @@ from gossip_price.parsing.problems import make_hidden_error
 from gossip_price.spec.access import AccessPart
 from gossip_price.spec.backup import BackupPart
 from gossip_price.spec.ca import CaPart
-from gossip_price.spec.history import HistoryPart
+from gossip_price.spec.history import EvidenceSize, HistoryPart
 from gossip_price.spec.ingress import HttpRoutePart, IngressPart
 from gossip_price.spec.keys import KeysPart, NetworkId
 from gossip_price.spec.metadata import InheritedMetadata
@@ -276,6 +276,12 @@ class NodesPart(SpreadPart):
     )
     storage: Storage = Field(
         default=Storage(), description="Persistent volume for each node's journal."
+    )
+    evidence_size: EvidenceSize | None = Field(
+        default=None,
+        description="Size limit of each member's evidence for `gossip-price explain`: at least"
+        " `64Ki`, or `0` to turn it off and delete it. Evidence never takes more than 7% of the"
+        " volume. Defaults to `64Mi`.",
     )
     expose: ExposePart | None = Field(
         default=None,

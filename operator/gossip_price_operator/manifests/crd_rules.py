@@ -9,9 +9,12 @@ from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.parsing.history_limits import (
     AGE_MAX_S,
     COMPACT_AFTER_MIN_S,
+    EVIDENCE_MIN_BYTES,
+    EVIDENCE_SIZE_ALLOWED,
     RETENTION_MIN_S,
     format_age,
 )
+from gossip_price.spec.ingress import EVIDENCE_NEEDS_MEMBERS
 from gossip_price.spec.metadata import KEY_PATTERN, RESERVED_PATTERN
 from gossip_price.spec.postgres_parameters import FIXED
 from gossip_price_operator.manifests.crd_access import ACCESS_RULES, READER_SECRET_RULE
@@ -157,6 +160,11 @@ RULES: Final[Mapping[str, list[Schema]]] = {
         make_unique_rule("pairs"),
         MANAGED_RULE,
         READER_SECRET_RULE,
+        _rule(
+            "!has(self.readReplicas) || !(self.?ingress.?publishEvidence.orValue(false) ||"
+            " self.?httpRoute.?publishEvidence.orValue(false))",
+            EVIDENCE_NEEDS_MEMBERS,
+        ),
         *(
             _rule(
                 f"!has(self.documentRef) || !has(dyn(self).{path})",
@@ -208,6 +216,14 @@ RULES: Final[Mapping[str, list[Schema]]] = {
     },
     **dict.fromkeys(_VOLUMES, _STORAGE_RULES),
     **{f"{volume}.size": [_SIZE_RULE] for volume in _VOLUMES},
+    "nodes.evidenceSize": [
+        _rule(
+            f"type(self) == int ? self == 0 || self >= {EVIDENCE_MIN_BYTES} : isQuantity(self) &&"
+            " (quantity(self).compareTo(quantity('0')) == 0 ||"
+            f" !quantity(self).isLessThan(quantity('{EVIDENCE_MIN_BYTES}')))",
+            f"must be {EVIDENCE_SIZE_ALLOWED}",
+        )
+    ],
     "nodes.expose": [
         _rule(
             "!has(self.host) || self.type == 'NodePort'",

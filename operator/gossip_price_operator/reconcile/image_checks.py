@@ -29,7 +29,7 @@ from gossip_price_operator.model import names
 from gossip_price_operator.model.values import REPLICAS_FIELD, JobState, Manifest, Wait
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.resources.image_check import (
-    PAIR_SOURCES_VERSION,
+    LATER_SETTINGS,
     SETTINGS_VERSION,
     make_image_check,
 )
@@ -114,8 +114,10 @@ def _list_checks(ctx: Context) -> Iterator[_Check]:
     inputs = ctx.inputs
     if settings := list_new_settings(inputs.spec) + ["bands"] * ctx.has_bands:
         version = SETTINGS_VERSION
-        if newer := [path for path in settings if path.endswith("].sources")]:
-            settings, version = newer, PAIR_SOURCES_VERSION
+        for later, endings in LATER_SETTINGS.items():
+            if newer := [path for path in settings if path.endswith(endings)]:
+                settings, version = newer, later
+                break
         yield _Check(
             None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings, version
         )

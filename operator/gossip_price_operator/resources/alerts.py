@@ -31,6 +31,7 @@ _INTERVAL: Final = "max by ($by) (gossip_price_interval_seconds{$m})"
 _RECENT_INTERVAL: Final = "max by ($by) (max_over_time(gossip_price_interval_seconds{$m}[10m]))"
 _SETTLE_CAP: Final = "max by ($by) (gossip_price_settle_cap_seconds{$m})"
 _STORED: Final = "gossip_price_stored_round_timestamp_seconds{$m}"
+_OUTLIER_SINCE: Final = "gossip_price_source_outlier_since_timestamp_seconds{$m}"
 _STORE_UP: Final = "max by ($by) (gossip_price_store_up{$m})"
 _MARGIN: Final = "max by ($by) (gossip_price_quorum_margin{$m})"
 #: The margin without the members that a node has lost its connection to. That shows in seconds,
@@ -384,6 +385,22 @@ NETWORK_ALERTS: Final = add_hold(
         "{{ $labels.source }} has returned no valid price to {{ $value }} nodes for an hour.",
         "Check the source_failing log events for the source's error. If another source fails,"
         " these nodes may stop observing prices.",
+    ),
+    Alert(
+        "GossipPriceSourceOutlier",
+        "A source has been an outlier for a pair for 30 minutes.",
+        f"count by ($by, source, pair) (time() - {_OUTLIER_SINCE} >= 1800)",
+        "0m",
+        "warning",
+        "{{ $labels.source }} has been an outlier for {{ $labels.pair }} for 30 minutes.",
+        "Run gossip-price explain to compare the quotes. A second wrong source may move the price.",
+        # A restart resets the time, or the source or the whole pair stops being quoted.
+        holds=(
+            f"on ($by, source, pair) {_OUTLIER_SINCE}",
+            "on ($by, source) min by ($by, source)"
+            " (gossip_price_source_failing_since_timestamp_seconds{$m}) > 0",
+            "on ($by, pair) max by ($by, pair) (gossip_price_observed_sources{$m}) == 0",
+        ),
     ),
     Alert(
         "GossipPricePairLostSources",

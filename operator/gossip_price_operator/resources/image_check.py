@@ -23,8 +23,8 @@ from gossip_price_operator.resources.pods import (
 
 #: The first version with `list_new_settings` and a pusher's fee limit for large moves.
 SETTINGS_VERSION: Final = "0.2.0"
-#: The first version with `pairs[].sources`.
-PAIR_SOURCES_VERSION: Final = "0.3.0"
+#: Later versions, newest first, and how the paths of the settings that they added end.
+LATER_SETTINGS: Final = {"0.3.0": ("].sources", "nodes.evidenceSize")}
 #: The exit code of an older image, including one that lacks `--min-version`.
 _USAGE_ERROR: Final = 2
 

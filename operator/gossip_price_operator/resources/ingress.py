@@ -19,7 +19,7 @@ def make_ingress(inputs: Inputs, part: IngressPart) -> Manifest:
     backend = {"service": {"name": _get_service(inputs, "Ingress"), "port": {"number": HTTP_PORT}}}
     # ingress-nginx refuses a path with a dot unless its type is ImplementationSpecific.
     types = {path: "ImplementationSpecific" if "." in path else "Exact" for path in FILES}
-    types |= dict.fromkeys(PREFIXES, "Prefix")
+    types |= dict.fromkeys(_list_prefixes(part), "Prefix")
     paths = [{"path": path, "pathType": kind, "backend": backend} for path, kind in types.items()]
     spec: Manifest = {"rules": [{"host": part.host, "http": {"paths": paths}}]}
     if part.class_name is not None:
@@ -36,7 +36,7 @@ def make_ingress(inputs: Inputs, part: IngressPart) -> Manifest:
 
 def make_http_route(inputs: Inputs, part: HttpRoutePart) -> Manifest:
     """Return the HTTPRoute for the Service of the nodes or the read replicas."""
-    types = dict.fromkeys(FILES, "Exact") | dict.fromkeys(PREFIXES, "PathPrefix")
+    types = dict.fromkeys(FILES, "Exact") | dict.fromkeys(_list_prefixes(part), "PathPrefix")
     rule: Manifest = {
         "matches": [{"path": {"type": kind, "value": path}} for path, kind in types.items()],
         "backendRefs": [{"name": _get_service(inputs, "HTTPRoute"), "port": HTTP_PORT}],
@@ -60,6 +60,10 @@ def read_backend(network: str, live: Manifest) -> str:
         backends = [path["backend"].get("service") or {} for path in paths]
         services |= {one.get("name") for one in (*backends, *rule.get("backendRefs", ()))}
     return names.NODE if services == {names.nodes(network)} else names.REPLICA
+
+
+def _list_prefixes(part: RoutePart) -> tuple[str, ...]:
+    return (*PREFIXES, "/evidence") if part.publish_evidence else PREFIXES
 
 
 def _get_service(inputs: Inputs, kind: str) -> str:

@@ -15,7 +15,7 @@ from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.markets.source_syntax import Credential
 from gossip_price.network.transports import make_transport_variables
 from gossip_price.spec.ca import CaKind
-from gossip_price.spec.history import make_history_variables
+from gossip_price.spec.history import make_evidence_variables, make_history_variables
 from gossip_price.spec.keys import KeySecret
 from gossip_price.spec.parse import make_price_variables
 from gossip_price.spec.parts import PricePart
@@ -208,6 +208,7 @@ def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
         inputs.spec.price_bounds, even_if_empty=inputs.has_format1_bounds
     )
     variables |= make_history_variables(inputs.spec.history)
+    variables |= make_evidence_variables(inputs.spec.nodes.evidence_size)
     variables |= make_transport_variables(inputs.spec.transport, number)
     variables |= make_api_variables(inputs.spec.api)
     return [

@@ -2119,7 +2119,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: dc8046a90fc1b11d
+    gossip-price.io/template-hash: 2b74434029ca8b83
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2213,6 +2213,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRANSPORT
           value: py-libp2p
         - name: GP_TRUSTEDPROXIES
@@ -2406,7 +2408,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: bb0a812d42b5d1b3
+    gossip-price.io/template-hash: cc2c00aff94c2da7
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2500,6 +2502,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRUSTEDPROXIES
           value: 10.0.0.0/8
         - name: GP_RATELIMIT
@@ -2690,7 +2694,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 419cd932453177c4
+    gossip-price.io/template-hash: f4bc0f07ad88a1ae
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2784,6 +2788,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRANSPORT
           value: py-libp2p
         - name: GP_TRUSTEDPROXIES
@@ -2977,7 +2983,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: c3e63f6f9ec260af
+    gossip-price.io/template-hash: 00f34f1e3514378f
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3071,6 +3077,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRUSTEDPROXIES
           value: 10.0.0.0/8
         - name: GP_RATELIMIT
@@ -3261,7 +3269,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: 9982ef9267938c05
+    gossip-price.io/template-hash: f35227bb7672b37a
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3355,6 +3363,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRANSPORT
           value: py-libp2p
         - name: GP_TRUSTEDPROXIES
@@ -3548,7 +3558,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 5ea60a7f731ae591
+    gossip-price.io/template-hash: 9a721208793e4347
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3642,6 +3652,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRUSTEDPROXIES
           value: 10.0.0.0/8
         - name: GP_RATELIMIT
@@ -3832,7 +3844,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: 5fe9a9d517c79d59
+    gossip-price.io/template-hash: d11c257b25c5460e
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3926,6 +3938,8 @@ spec:
           value: 7d
         - name: GP_RETENTION
           value: 730d
+        - name: GP_EVIDENCE_MAX_SIZE
+          value: '33554432'
         - name: GP_TRANSPORT
           value: py-libp2p
         - name: GP_TRUSTEDPROXIES
@@ -4520,6 +4534,27 @@ spec:
         description: Check the source_failing log events for the source's error. If another source fails,
           these nodes may stop observing prices.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSourceFailing.md
+    - alert: GossipPriceSourceOutlier
+      expr: count by (namespace, app_kubernetes_io_instance, source, pair) (time() - gossip_price_source_outlier_since_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        >= 1800) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceSourceOutlier",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, source, pair) gossip_price_source_outlier_since_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceSourceOutlier",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, source) min by (namespace, app_kubernetes_io_instance,
+        source) (gossip_price_source_failing_since_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        > 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceSourceOutlier",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, pair) max by (namespace, app_kubernetes_io_instance,
+        pair) (gossip_price_observed_sources{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceSourceOutlier",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
+      for: 0m
+      labels:
+        severity: warning
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: '{{ $labels.source }} has been an outlier for {{ $labels.pair }} for 30 minutes.'
+        description: Run gossip-price explain to compare the quotes. A second wrong source may move the
+          price.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSourceOutlier.md
     - alert: GossipPricePairLostSources
       expr: count by (namespace, app_kubernetes_io_instance, pair) (0 < gossip_price_observed_sources{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
         < gossip_price_expected_sources{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})

@@ -41,6 +41,9 @@ class Case:
 PAIR: Final = 'pair="ETH-USD"'
 _STORED: Final = "stored_round_timestamp_seconds"
 _FAILING: Final = "source_failing_since_timestamp_seconds"
+_KRAKEN: Final = 'source="kraken"'
+_OUTLIER: Final = ("source_outlier_since_timestamp_seconds", "", f"{_KRAKEN},{PAIR}")
+_MARKET: Final = ({"source": "kraken", "pair": "ETH-USD"},)
 _SIZE: Final = "database_size_bytes"
 #: The recorded capacity of an external database. The default managed volume leaves as much room.
 CAPACITY: Final = ":database_capacity_bytes"
@@ -412,6 +415,34 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         ),
         Case("not within the hour", {(_FAILING, "a", 'source="kraken"'): "60+0x70"}, at=61),
         Case("the source recovered", {(_FAILING, "a", 'source="kraken"'): "60+0x61 0+0x9"}, at=63),
+    ),
+    "GossipPriceSourceOutlier": (
+        Case("30 minutes: one alert for all nodes", {_OUTLIER: "60x31"}, 31, _MARKET),
+        Case("29 minutes", {_OUTLIER: "60x31"}, 30),
+        Case("a restart does not end it", {_OUTLIER: "60x31 1900x2"}, 33, _MARKET),
+        Case(
+            "the source agrees again, although one node has no quotes",
+            {
+                _OUTLIER: "60x31 stale",
+                (_FAILING, "a", _KRAKEN): "1x33",
+                (_FAILING, "b", _KRAKEN): "0x33",
+                ("observed_sources", "a", PAIR): "0x33",
+                ("observed_sources", "b", PAIR): "3x33",
+            },
+            33,
+        ),
+        Case(
+            "worse: the source fails",
+            {_OUTLIER: "60x31 stale", (_FAILING, "", _KRAKEN): "0x31 1900x2"},
+            33,
+            _MARKET,
+        ),
+        Case(
+            "worse: the pair is not observed",
+            {_OUTLIER: "60x31 stale", ("observed_sources", "", PAIR): "3x31 0x2"},
+            33,
+            _MARKET,
+        ),
     ),
     "GossipPricePairLostSources": (
         Case(

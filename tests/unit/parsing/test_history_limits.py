@@ -96,3 +96,17 @@ def test_retention_alone_reaches_nodes_of_an_external_database_and_reruns_the_mi
     variables = {one["name"]: one.get("value") for one in container["env"]}
     assert (variables["GP_RETENTION"], variables.get("GP_COMPACT_AFTER")) == ("30d", None)
     assert get_migration_name(inputs) != get_migration_name(make_inputs(spec))
+
+
+@pytest.mark.parametrize(("size", "value"), [(None, None), (0, "0"), ("0", "0"), ("64Ki", "65536")])
+def test_evidence_size_reaches_members_only_if_set(size: object, value: str | None) -> None:
+    node = make_node(make_inputs({"nodes": {"evidenceSize": size}}), 0)
+    (container,) = node["spec"]["template"]["spec"]["containers"]
+    variables = {one["name"]: one.get("value") for one in container["env"]}
+    assert variables.get("GP_EVIDENCE_MAX_SIZE") == value
+
+
+@pytest.mark.parametrize("size", [65_535, "64m", "64MB", "-1Mi", "", False, 0.5])
+def test_invalid_evidence_size_is_rejected(size: object) -> None:
+    with pytest.raises(SpecError, match=r"nodes\.evidenceSize: .* at least 64Ki"):
+        make_inputs({"nodes": {"evidenceSize": size}})

@@ -140,6 +140,15 @@ async def test_check_without_a_result_is_repeated_and_stops_no_running_node() ->
     assert list_scaled(cluster) == [True] * 4
 
 
+async def test_evidence_size_is_withheld_from_version_0_2_0() -> None:
+    cluster = make_cluster(OLD, SCALED)
+    cluster.old_version = "0.2.0"
+    await cluster.start()
+    await change(cluster, nodes={"evidenceSize": 0})
+    assert list_restarts(cluster) == []
+    assert "does not support spec.nodes.evidenceSize;" in cluster.conditions["Stalled"]["message"]
+
+
 async def test_sources_of_a_pair_are_withheld_from_version_0_2_0() -> None:
     cluster = make_cluster(OLD, SCALED)
     cluster.old_version = "0.2.0"

@@ -46,9 +46,27 @@ def read_state(cluster: FakeCluster) -> tuple[str, str, str | None]:
 def test_routes_publish_every_path_except_metrics_and_probes() -> None:
     source = "".join(file.read_text() for file in Path(gossip_price.api.__path__[0]).rglob("*.py"))
     paths = set(re.findall(r'Route\(\s*"([^"]+)"', source))
-    prefixes = tuple(f"{prefix}/" for prefix in PREFIXES)
+    prefixes = tuple(f"{prefix}/" for prefix in (*PREFIXES, "/evidence"))
     hidden = {path for path in paths - set(FILES) if not f"{path}/".startswith(prefixes)}
     assert hidden == {"/metrics", "/livez", "/readyz"}
+
+
+@pytest.mark.parametrize(("field", "kind"), [("ingress", k.INGRESS), ("httpRoute", k.HTTP_ROUTE)])
+async def test_evidence_is_published_only_on_request_and_without_replicas(
+    field: str, kind: Kind, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    routes = {"ingress": INGRESS, "httpRoute": HTTP_ROUTE}
+    cluster = await start(monkeypatch, **routes)
+    for wanted in (True, False):
+        cluster.server.change(k.NETWORK, "eth", spec={field: {"publishEvidence": wanted}})
+        await cluster.reconcile()
+        for one in (k.INGRESS, k.HTTP_ROUTE):
+            is_published = "'/evidence'" in str(cluster.server.objects[one, NAME]["spec"])
+            assert is_published == (wanted and one == kind)
+    with pytest.raises(SpecError, match="publishEvidence cannot be combined with readReplicas"):
+        make_inputs(
+            {field: {**routes[field], "publishEvidence": True}, "readReplicas": {"count": 1}}
+        )
 
 
 @pytest.mark.parametrize("host", BAD_HOSTS)

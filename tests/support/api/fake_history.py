@@ -115,7 +115,7 @@ class FakeHistory:
                 "previousTime": format_s(newest_s - DAY_S),
                 "sources": 3 + zlib.crc32(pair.encode()) % 6,
             }
-        return {"pair": pair} | quote | self.quotes.get(pair, {})
+        return {"pair": pair, "confidence": None} | quote | self.quotes.get(pair, {})
 
 
 @cache  # most tests request the same candles

@@ -47,6 +47,10 @@ class PairSummary(ResponseBody):
 
     pair: Pair
     price: Annotated[Decimal | None, Meta(description="Null if this node knows no price.")]
+    confidence: Annotated[
+        Decimal | None,
+        Meta(description="The larger distance from `price` to its band's edges. Null without one."),
+    ]
     time: Time | None
     previous: Annotated[
         Decimal | None,

@@ -54,6 +54,7 @@ def _describe(summary: PairSummary) -> dict[str, Any]:
     return {
         "pair": summary.pair,
         "price": None if latest is None else format_price(latest.price),
+        "confidence": None if summary.confidence is None else format_price(summary.confidence),
         "time": None if latest is None else _format_round(latest.round),
         "previous": None if previous is None else format_price(previous.price),
         "previousTime": None if previous is None else _format_round(previous.round),

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from gossip_price.network.bands import Edges, compute_confidence
 from gossip_price.network.document import DAY_S, INTEGER_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
@@ -26,6 +27,7 @@ class PairSummary(NamedTuple):
     latest: Point | None
     previous: Point | None
     sources: int | None
+    confidence: int | None
 
 
 class PairBoard:
@@ -59,7 +61,8 @@ class PairBoard:
     async def read(self) -> tuple[PairSummary, ...]:
         """Return the summaries. The same object is returned until one of its inputs changes."""
         now = self._wall_s()
-        pairs = self._get_chain().get_current(now).listed_pairs
+        document = self._get_chain().get_current(now)
+        pairs = document.listed_pairs
         # Once there is a cached result, only one request waits for a slow database.
         if self._refreshed_s is None or not self._lock.locked():
             async with self._lock:
@@ -69,7 +72,9 @@ class PairBoard:
         inputs = (self._window.changes, self._refreshed_s, pairs, seen)
         if inputs != self._inputs:
             counts = {one.pair: len(one.sources) for one in seen}
-            self._summaries = tuple(self._summarise(one, now, counts.get(one)) for one in pairs)
+            self._summaries = tuple(
+                self._summarise(one, now, counts.get(one), document.bands.get(one)) for one in pairs
+            )
             self._inputs = inputs
         return self._summaries
 
@@ -89,10 +94,21 @@ class PairBoard:
             await asyncio.sleep(0)
         self._previous, self._refreshed_s = previous, self._wall_s()
 
-    def _summarise(self, pair: str, now: int, sources: int | None) -> PairSummary:
+    def _summarise(
+        self, pair: str, now: int, sources: int | None, edges: Edges | None
+    ) -> PairSummary:
         latest, previous = self._window.get_latest(pair), self._previous.get(pair)
         if latest is None or latest.round < now - DAY_S:
             previous = None
         elif previous is None or previous.round > latest.round:
             previous = latest
-        return PairSummary(pair, latest, previous, sources)
+        return PairSummary(pair, latest, previous, sources, self._find_confidence(latest, edges))
+
+    def _find_confidence(self, latest: Point | None, edges: Edges | None) -> int | None:
+        """Return a price's confidence, or None unless both edges have a price in its round."""
+        if latest is None or edges is None:
+            return None
+        low, high = map(self._window.get_latest, edges)
+        if low is None or high is None or not low.round == high.round == latest.round:
+            return None
+        return compute_confidence(latest.price, low.price, high.price)

@@ -70,6 +70,7 @@ async def test_pairs_have_the_latest_and_the_oldest_known_price(node: SummaryNod
             "pair": ETH,
             "price": format_units(POINTS[-1][1]),
             "time": format_time(POINTS[-1][0]),
+            "confidence": None,
             "previous": "2500",
             "previousTime": format_time(START),
             "sources": 2,
@@ -80,6 +81,18 @@ async def test_pairs_have_the_latest_and_the_oldest_known_price(node: SummaryNod
     node.wall_s = START + 86_400 + 1
     btc, eth, _ = (await node.get("pairs"))["pairs"]
     assert (btc["previous"], eth["previousTime"]) == (None, format_time(POINTS[1][0]))
+
+
+async def test_confidence_needs_both_edges_from_the_round_of_the_price(tmp_path: Path) -> None:
+    network = make_network(1, pairs=(ETH, f"{ETH}HIGH", f"{ETH}LOW"))
+    node = SummaryNode([network], tmp_path, None)
+    cases = {(50, 52, 47): format_units(3), (60, 61, 0): None, (70, 70, 70): "0"}
+    for index, (prices, confidence) in enumerate(cases.items()):
+        node.settle(network.signed(index, prices=prices, observers=()))
+        for _ in range(2):
+            assert [one["confidence"] for one in (await node.get("pairs"))["pairs"]] == [confidence]
+            node.restart()
+    await node.aclose()
 
 
 @pytest.mark.parametrize(

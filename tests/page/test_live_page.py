@@ -130,7 +130,9 @@ async def test_shows_source_errors_and_highlights_outlier_sources(
 ) -> None:
     node.add_source_result("kraken", "2935.1", ratio=0.0)
     node.add_source_result("binance", "2935.2", market="ETH-USDT", ratio=0.0001)
+    node.add_source_result("gemini", reason="unlisted", detail="no data[0].last")
     page = await open_page(node.url)
+    await expect_text(page, "#sources li.market", "geminidoes not list ETH-USD")
     await expect_text(page, "#sources-aside", "ETH-USD from 2 sources: 2 of 2 healthy, 2 required")
     await expect(page.locator("#sources li").nth(1)).to_have_text(
         "binanceETH-USDT2,935.2+0.01\u00a0%"
@@ -196,6 +198,8 @@ async def test_pair_with_too_few_observations_has_no_price(
     page = await open_page(node.url)
     await expect_text(page, "#now-stage", "No ETH-USD price: 2 of 3 required observations")
     await expect_text(page, "#now-chips .chip >> nth=2", "no price")
+    node.observe(node.begin_round(node.round_index + 1), 0)
+    await expect_text(page, ".lane[data-state=lost]", "no price: 2 of 3 required observations")
 
 
 async def test_explains_disagreement_until_it_ends(node: FakeNode, open_page: OpenPage) -> None:
@@ -763,7 +767,7 @@ async def test_tab_order(node: FakeNode, open_page: OpenPage) -> None:
     page = await open_page(node.url)
     await expect(page.locator("[data-verify]")).to_have_count(12)
     reached = []
-    for _ in range(19):
+    for _ in range(25):
         await page.keyboard.press("Tab")
         reached.append(
             await page.evaluate(
@@ -772,8 +776,9 @@ async def test_tab_order(node: FakeNode, open_page: OpenPage) -> None:
             )
         )
     assert reached == [
-        "skip", "theme", "search", "Pair", "Price", "24 h", "Age", "Sources", "ETH-USD",
-        "1h", "1d", "1w", "1M", "1y", "matrix", "verify-all", "trusted", "Verify", "Verify",
+        "skip", "theme", "search", "Pair", "Price", "Conf.", "24 h", "Age", "Sources", "ETH-USD",
+        "1h", "1d", "1w", "1M", "1y", "now-time", *["lane-time"] * 4,
+        "matrix", "verify-all", "trusted", "17:19:15", "Verify",
     ]  # fmt: skip
 
 

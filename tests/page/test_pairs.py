@@ -37,13 +37,17 @@ async def test_lists_searches_sorts_and_updates_pairs(
     node: FakeNode, open_page: OpenPage, expected_errors: list[str]
 ) -> None:
     quotes = node.history.quotes
-    quotes["BTC-USD"] = {"price": "110000", "previous": "100000", "sources": 9}
+    quotes["BTC-USD"] = {"price": "110000", "previous": "100000", "sources": 9, "confidence": "55"}
+    quotes["ADA-USD"] = {"price": "0.99999", "previous": "1"}
     quotes["SOL-USD"] = NO_PRICE
     quotes["XRP-USD"] = {"price": "1", "previous": "2", "time": "2027-01-16T14:00:00Z"}
     page = await open_page(node.url)
     await expect_text(page, "#pairs-count", "200 in total")
-    await expect(find_cells(page, "BTC-USD")).to_contain_text(["110,000.00", "+10.0 %", " s", "9"])
-    await expect(find_cells(page, "SOL-USD")).to_have_text(["no price", *"\N{EN DASH}" * 3])
+    await expect(find_cells(page, "BTC-USD")).to_contain_text(
+        ["110,000.00", "±0.05 %", "+10.0 %", " s", "9"]
+    )
+    await expect(find_cells(page, "SOL-USD")).to_have_text(["no price", *"\N{EN DASH}" * 4])
+    await expect(page.locator("[data-pair=ADA-USD] .minor").nth(1)).to_have_text("0.00 %")
     change = page.get_by_title("Change over 20\u00a0h")
     await expect(change).to_have_text("\N{MINUS SIGN}50.0 %*")
     await expect(page.locator("#pairs-note")).to_be_visible()

@@ -74,7 +74,7 @@ async def test_dashboard_follows_real_network_through_failures(
     await expect(page.locator("#matrix-verdict")).to_have_text("No connectivity problems detected.")
     await expect(page.locator("#members tbody tr")).to_have_count(4)
     await expect_another_price(page)
-    await expect(page.locator("#pairs tbody td").nth(3)).to_have_text(re.compile(r"^\d+$"))
+    await expect(page.locator("#pairs tbody td").nth(4)).to_have_text(re.compile(r"^\d+$"))
     for name in ("year", "hour"):
         await page.get_by_role("button", name=f"last {name}").click()
         await expect(page.locator("#chart-summary")).to_contain_text("Last")

@@ -1,7 +1,7 @@
 // A price's confidence and band, as shown beside it.
 
 import { make } from "./dom.js";
-import { formatSpread, makeFormatter } from "./format.js";
+import { formatConfidence, makeFormatter } from "./format.js";
 import { findBands } from "./verify-bands.js";
 
 /** Say why a price lacks its pair's band. Returns null if it has one, or the pair has none. */
@@ -18,8 +18,7 @@ export function drawBand(price, verified) {
   const { low, high, confidence } = verified ?? { ...band, low: band.low?.price, high: band.high?.price };
   if (![low, high, confidence].every((one) => parseFloat(one) >= 0)) return warn("Unreadable band");
   const format = makeFormatter(Math.min(low, Number(confidence) || low));
-  const ratio = confidence / price.price;
-  const percent = ratio < 1e-4 ? `<${formatSpread(1e-4)}` : formatSpread(ratio);
+  const percent = formatConfidence(confidence / price.price);
   const draw = (label, title, text) => make("span", { title }, make("span", {}, label), make("b", {}, text), " ");
   return make(
     "p",

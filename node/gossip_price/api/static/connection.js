@@ -21,19 +21,19 @@ export class ApiProblem extends Error {
 }
 
 /**
- * GET a path under /api/v1 and return the parsed JSON.
+ * GET a path under `base` and return the parsed JSON.
  *
  * Throws ApiProblem for an error status or an unreadable body, and the error from fetch() if the
  * node is unreachable, times out or `signal` aborts. After a 429, requests to the same route fail
  * without being sent until the Retry-After delay has passed. `cache` is the option of fetch().
  */
-export async function fetchJson(path, { signal = null, cache = "no-store" } = {}) {
+export async function fetchJson(path, { signal = null, cache = "no-store", base = "api/v1" } = {}) {
   const [route] = path.split("?");
   const limit = rateLimits.get(route);
   const leftMs = (limit?.untilMs ?? 0) - performance.now();
   if (leftMs > 0) throw new ApiProblem(429, limit.problem, leftMs / 1000);
   const timeout = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-  const response = await fetch(`api/v1/${path}`, {
+  const response = await fetch(`${base}/${path}`, {
     headers: { accept: "application/json" },
     cache,
     signal: signal === null ? timeout : AbortSignal.any([timeout, signal]),

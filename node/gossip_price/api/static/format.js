@@ -52,15 +52,20 @@ export function formatUnits(units) {
   return `${digits.slice(0, -18)}.${digits.slice(-18)}`.replace(/\.?0+$/, "");
 }
 
-/** Format a ratio as a signed percentage, such as +0.02 % or −5.1 %. */
+/** Prefix the formatted size of `value` with its sign, unless the size was rounded to zero. */
+const addSign = (value, size) => (Number(size) === 0 ? size : `${value < 0 ? "−" : "+"}${size}`);
+
+/** Format a ratio as a signed percentage, such as +0.02 %, −5.1 % or 0.00 %. */
 export function formatRatio(ratio) {
   const percent = Math.abs(100 * ratio);
-  const sign = ratio < 0 ? "−" : "+";
-  return `${sign}${percent.toFixed(percent < 1 ? 2 : 1)}\u00a0%`;
+  return `${addSign(ratio, percent.toFixed(percent < 1 ? 2 : 1))}\u00a0%`;
 }
 
 /** Format the relative width of a price range, such as 2.35 %. */
 export const formatSpread = (ratio) => `${(100 * ratio).toFixed(2)}\u00a0%`;
+
+/** Format a confidence relative to its price. It never rounds to zero, which would claim certainty. */
+export const formatConfidence = (ratio) => (ratio < 1e-4 ? `<${formatSpread(1e-4)}` : formatSpread(ratio));
 
 /** Format basis points as a percentage without trailing zeros, such as 1 % or 0.25 %. */
 export const formatBasisPoints = (points) => `${points / 100}\u00a0%`;
@@ -103,11 +108,10 @@ export function formatAgo(ms) {
 
 /** Format a clock offset, such as +12 ms or −1.4 s. */
 export function formatOffset(ms) {
-  const sign = ms < 0 ? "−" : "+";
   const size = Math.abs(ms);
   return size < 1000
-    ? `${sign}${Math.round(size)}\u00a0ms`
-    : `${sign}${(size / 1000).toFixed(1)}\u00a0s`;
+    ? `${addSign(ms, size.toFixed(0))}\u00a0ms`
+    : `${addSign(ms, (size / 1000).toFixed(1))}\u00a0s`;
 }
 
 /** Abbreviate a large count: 12345 becomes 12.3k. */

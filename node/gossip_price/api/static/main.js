@@ -3,6 +3,7 @@
 
 import { ApiProblem, fetchJson, subscribe } from "./connection.js";
 import { find, setText } from "./dom.js";
+import { drawEvidence, setUpEvidence } from "./evidence.js";
 import { drawHeadline, drawNetworkInfo } from "./headline.js";
 import { drawHistory, setUpHistory } from "./history.js";
 import { checkLatest, refreshLatest } from "./latest.js";
@@ -87,6 +88,7 @@ function draw() {
   drawMembers(state);
   drawPrices(state, shownCount);
   drawNotices(state);
+  drawEvidence(state);
   find("older").hidden = state.prices.length <= shownCount && state.next === null;
 }
 
@@ -286,6 +288,7 @@ function changesLatest(name, { round, signers, needed }) {
 find("metrics-link").hidden = location.port === "";
 setUpPairs(state, changeView);
 setUpHistory(state, changeView);
+setUpEvidence(state, changeView);
 start();
 
 setInterval(() => {

@@ -20,6 +20,7 @@ import {
   isPriceStale,
   listRecentPrices,
 } from "./model.js";
+import { describeReason, isUnlisted } from "./sources.js";
 
 /** Consecutive outlier rounds before a warning. A single one may be a sudden market move. */
 const OUTLIER_ROUNDS = 3;
@@ -89,10 +90,16 @@ function describeSourceProblem({ network, pair, rounds, sources }) {
   const outage = `The sources of ${formatMembers(network, empty)} give no ${pair} price.`;
   const title = "Price sources are failing.";
   if (sources?.counted?.[pair] !== 0) return isOutage ? { kind: "bad", title, text: outage } : null;
-  const failed = sources.answers.filter(({ reason }) => reason !== null);
+  const failed = sources.answers.filter((one) => one.reason !== null && !isUnlisted(one));
+  const countQuotes = (name) => sources.answers.filter((one) => one.pair === name && one.reason === null).length;
+  const scarce = sources.answers.find((one) => isUnlisted(one) && countQuotes(one.pair) < sources.needed);
+  if (failed.length === 0 && scarce) {
+    const text = isOutage ? outage : `This node observes no ${pair} price.`;
+    return { kind: isOutage ? "bad" : "warn", title: `Too few sources list ${scarce.pair}.`, text };
+  }
   const errors = failed.slice(0, SOURCES_NAMED).map((one) => {
     const name = one.pair === pair ? one.source : `${one.source} (${one.pair})`;
-    return `${name}: ${one.detail ?? one.reason}`;
+    return `${name}: ${describeReason(one)}`;
   });
   if (failed.length > errors.length) errors.push(`and ${failed.length - errors.length} more`);
   const cause = errors.join("; ") || "Their prices are out of range or too far apart";

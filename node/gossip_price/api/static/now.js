@@ -1,8 +1,9 @@
 // The current round panel: observations, their median, signatures and the settlement countdown.
 
 import { drawIfChanged, find, make, makeIcon, makeJump, setText } from "./dom.js";
-import { formatPrice, formatRatio, formatDuration, formatTime } from "./format.js";
+import { formatPrice, formatRatio, formatDuration } from "./format.js";
 import { findJump, findLeadingReport, getNow, isOffline, analyzeRound } from "./model.js";
+import { setRoundLink } from "./view.js";
 
 const PREVIOUS_ROUNDS = 4;
 /** Display text for the reasons why a round is lost. The node's metrics use the same keys. */
@@ -26,14 +27,14 @@ export function drawRounds(state) {
 
 function drawCurrent(state, round, now) {
   if (round === null) {
-    clearCurrent();
+    clearCurrent(state, now);
     return;
   }
   const leading = findLeadingReport(round);
   const analysis = analyzeRound(state, round);
-  setText(find("now-time"), `${formatTime(1000 * round.round, now)} UTC`);
+  setRoundLink(find("now-time"), state, 1000 * round.round, " UTC");
   setText(find("now-stage"), describe(state, round, leading));
-  find("now-stage").dataset.state = round.state;
+  find("now-stage").dataset.state = getPairState(round, leading);
   drawMeter(find("now-meter"), state, round, leading, now);
   const members = state.network?.members ?? [];
   drawMedian(round, analysis, members);
@@ -47,8 +48,10 @@ function drawCurrent(state, round, now) {
 }
 
 /** Remove the round of the previously selected pair. */
-function clearCurrent() {
-  setText(find("now-time"), "");
+function clearCurrent(state, now) {
+  // Even without a known round, this link leads to those from before a restart.
+  const intervalMs = 1000 * state.network?.interval;
+  if (intervalMs) setRoundLink(find("now-time"), state, now - (now % intervalMs), " UTC");
   setText(find("now-stage"), "Waiting for the first round");
   find("now-stage").dataset.state = "";
   drawMeter(find("now-meter"), null, { state: "" }, null, null);
@@ -117,12 +120,16 @@ function describeObservation(observation) {
     : formatPrice(observation.price);
 }
 
+/** Whether a quorum signed a report that lacks the selected pair. */
+const isUnpriced = (round, leading) => leading?.price === null && ["proven", "settled", "stored"].includes(round.state);
+
+const getPairState = (round, leading) => (isUnpriced(round, leading) ? "lost" : round.state);
+
 /** Return a one-line status for the current round. */
 function describe({ network, pair }, round, leading) {
   const members = network?.members.length ?? "?";
   const count = `${leading?.signers.length ?? 0} of ${members}`;
-  const unpriced = leading !== null && leading.price === null && round.state !== "signing";
-  if (unpriced) return `No ${pair} price: ${explainUnpriced(round)}`;
+  if (isUnpriced(round, leading)) return `No ${pair} price: ${explainUnpriced(round)}`;
   switch (round.state) {
     case "observing":
       return round.observed.length === 0
@@ -154,6 +161,7 @@ function explainUnpriced({ observed, needed }) {
 
 /** Return a short status for a previous round. */
 function describeBriefly({ network }, round, leading) {
+  if (isUnpriced(round, leading)) return `no price: ${explainUnpriced(round)}`;
   const labels = { signing: "not proven", proven: "settling", observing: "no report" };
   const state = labels[round.state] ?? round.state;
   return leading
@@ -178,41 +186,39 @@ function drawMeter(meter, state, round, leading, now) {
   } else if (round.state === "settled" || round.state === "stored") {
     fraction = 1;
   }
-  meter.dataset.state = round.state;
+  meter.dataset.state = getPairState(round, leading);
   meter.dataset.label = text;
   bar.style.width = `${(100 * Math.min(1, fraction)).toFixed(1)}%`;
 }
 
+/** Existing lanes are reused, so that their links keep keyboard focus. */
 function drawPreviousRounds(state, rounds, now) {
   const lanes = find("lanes");
   const prices = rounds.map((round) => findLeadingReport(round)?.price);
-  const shown = rounds.slice(0, PREVIOUS_ROUNDS).map((round, at) => {
+  const shown = rounds.slice(0, PREVIOUS_ROUNDS);
+  shown.forEach((round, at) => {
+    const lane = [...lanes.children].find((one) => one.round === round.round) ?? makeLane(round);
+    if (lanes.children[at] !== lane) lanes.insertBefore(lane, lanes.children[at] ?? null);
+    const [link, status, price, meter] = lane.children;
     const leading = findLeadingReport(round);
     const jump = findJump(state, prices[at], prices.slice(at + 1).find(Boolean));
-    return { round, leading, jump, text: describeBriefly(state, round, leading) };
+    lane.dataset.state = getPairState(round, leading);
+    setRoundLink(link, state, 1000 * round.round);
+    setText(status, describeBriefly(state, round, leading));
+    drawIfChanged(price, [prices[at], jump], () => (prices[at] ? [formatPrice(prices[at]), makeJump(jump) ?? ""] : []));
+    drawMeter(meter, state, round, leading, now);
   });
-  drawIfChanged(
-    lanes,
-    shown.map(({ text, leading, jump, round }) => [
-      round.round,
-      text,
-      round.state,
-      leading?.price,
-      jump,
-    ]),
-    () =>
-      shown.map(({ round, leading, jump, text }) =>
-        make(
-          "li",
-          { class: "lane", "data-state": round.state },
-          make("span", { class: "lane-time" }, formatTime(1000 * round.round, now)),
-          make("span", { class: "lane-status" }, text),
-          make("span", {}, leading?.price ? formatPrice(leading.price) : "", makeJump(jump)),
-          make("div", { class: "meter small", "aria-hidden": "true" }, make("i")),
-        ),
-      ),
+  while (lanes.children.length > shown.length) lanes.lastElementChild.remove();
+}
+
+function makeLane({ round }) {
+  const lane = make(
+    "li",
+    { class: "lane" },
+    make("a", { class: "lane-time" }),
+    make("span", { class: "lane-status" }),
+    make("span"),
+    make("div", { class: "meter small", "aria-hidden": "true" }, make("i")),
   );
-  shown.forEach(({ round, leading }, at) =>
-    drawMeter(lanes.children[at].lastElementChild, state, round, leading, now),
-  );
+  return Object.assign(lane, { round });
 }

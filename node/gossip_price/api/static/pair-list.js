@@ -10,6 +10,7 @@ const DAY_TOLERANCE_MS = 3_600_000;
 export const ORDERS = new Map([
   ["pair", { label: "Pair", read: ({ pair }) => pair }],
   ["price", { label: "Price", read: ({ price }) => price && Number(price) }],
+  ["confidence", { label: "Conf.", name: "Conf. (confidence)", read: ({ confidence }) => confidence }],
   ["change", { label: "24 h", name: "24 h change", read: ({ change }) => change }],
   ["age", { label: "Age", read: ({ timeMs }) => timeMs && -timeMs }],
   ["sources", { label: "Sources", read: ({ sources }) => sources }],
@@ -25,12 +26,14 @@ export function describePair(state, pair) {
   const latest = findQuotable(state, pair);
   const isNewer = latest !== null && !(Date.parse(quote.time) > Date.parse(latest.time));
   const { price = null, time = null } = isNewer ? latest : quote;
+  const confidence = parseFloat(isNewer ? latest.band?.confidence : quote.confidence);
   const timeMs = time === null ? null : Date.parse(time);
   const periodMs = timeMs - Date.parse(quote.previousTime);
   const hasChange = price !== null && periodMs > 0;
   return {
     pair,
     price,
+    confidence: confidence >= 0 ? confidence / price : null,
     timeMs,
     change: hasChange ? price / quote.previous - 1 : null,
     // The period of the change if it is not a day, as in a network that started today.

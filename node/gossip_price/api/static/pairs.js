@@ -2,7 +2,7 @@
 // the network. The rows are one tab stop, and the arrow keys move between them.
 
 import { find, make, setText } from "./dom.js";
-import { formatDuration, formatRatio, formatShortPrice } from "./format.js";
+import { formatConfidence, formatDuration, formatRatio, formatShortPrice } from "./format.js";
 import { getNow, isPriceStale } from "./model.js";
 import { describePair, listPairs, ORDERS } from "./pair-list.js";
 import { formatViewUrl } from "./view.js";
@@ -22,7 +22,7 @@ let active = null; // the pair whose row is the tab stop
 
 export function setUpPairs(state, changeView) {
   for (const [key, { label, name }] of ORDERS) {
-    const button = make("button", { type: "button", value: key, "aria-label": name }, label);
+    const button = make("button", { type: "button", value: key, "aria-label": name, title: name }, label);
     button.addEventListener("click", () => changeView({ sort: findNextSort(state.view.sort, key) }));
     table.tHead.rows[0].append(make("th", { scope: "col", role: "columnheader" }, button));
   }
@@ -168,7 +168,7 @@ function makeRow(pair) {
 
 function updateRow(state, row, index) {
   const entry = describePair(state, row.dataset.pair);
-  const { pair, price, timeMs, change, otherPeriodMs, sources } = entry;
+  const { pair, price, confidence, timeMs, change, otherPeriodMs, sources } = entry;
   const ageMs = timeMs === null ? null : getNow(state) - timeMs;
   const isStale = isPriceStale(state, pair, timeMs);
   // Only the largest unit fits.
@@ -179,7 +179,7 @@ function updateRow(state, row, index) {
   row.shown = shown;
   row.style.setProperty("--index", index);
   row.ariaRowIndex = index + 2;
-  const [head, priceCell, changeCell, ageCell, sourcesCell] = row.cells;
+  const [head, priceCell, confidenceCell, changeCell, ageCell, sourcesCell] = row.cells;
   Object.assign(head.firstElementChild, {
     href: formatViewUrl({ ...state.view, pair }),
     tabIndex: pair === active ? 0 : -1,
@@ -190,13 +190,12 @@ function updateRow(state, row, index) {
     const text = formatShortPrice(price);
     setCell(priceCell, text, text.length > LONG_TEXT ? "long" : "", price);
   }
-  const direction = change > 0 ? "up" : change < 0 ? "down" : "minor";
-  if (otherPeriodMs === null)
-    setCell(changeCell, change === null ? UNKNOWN : formatRatio(change), direction);
-  else {
-    const title = `Change over ${formatDuration(otherPeriodMs)}`;
-    setCell(changeCell, `${formatRatio(change)}*`, direction, title);
-  }
+  if (confidence === null) setCell(confidenceCell, UNKNOWN, "minor absent");
+  else setCell(confidenceCell, `±${formatConfidence(confidence)}`, "minor");
+  const percent = change === null ? UNKNOWN : formatRatio(change);
+  const direction = { "+": "up", "−": "down" }[percent[0]] ?? "minor";
+  if (otherPeriodMs === null) setCell(changeCell, percent, direction);
+  else setCell(changeCell, `${percent}*`, direction, `Change over ${formatDuration(otherPeriodMs)}`);
   setCell(ageCell, age, isStale ? "stale" : "minor", isStale ? "Stale price" : "");
   setCell(sourcesCell, String(sources ?? UNKNOWN), "minor");
   sourcesCell.dataset.unit = sources === 1 ? "source" : "sources";

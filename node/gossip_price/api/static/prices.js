@@ -3,9 +3,10 @@
 import { drawBand } from "./band.js";
 import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
-import { formatPrice, formatTime, shorten } from "./format.js";
-import { findJump, getNow, getVerdict } from "./model.js";
+import { formatPrice, shorten } from "./format.js";
+import { findJump, getVerdict } from "./model.js";
 import { hasEpoch, lacksTrusted, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
+import { setRoundLink } from "./view.js";
 
 const COLUMNS = ["Round", "Price", "Signatures", "State", "ID", "Proof"];
 export const INITIAL_ROWS = 12;
@@ -79,14 +80,14 @@ function drawProofIfChanged(before, verdict) {
   return row;
 }
 
-/** Update or create a price's row. The button is reused so that a click in progress is not lost. */
+/** Update or create a price's row. Its controls are reused so that a click in progress is not lost. */
 function drawRow(state, price, jump, band, before) {
   const text = JSON.stringify([price, jump, band]);
   const row = before ?? makeRow(state, price.id);
   if (row.shown === text) return row;
-  const actionCell = row.lastElementChild;
-  while (row.firstElementChild !== actionCell) row.firstElementChild.remove();
-  actionCell.before(...drawCells(state, price, jump, band));
+  setRoundLink(row.querySelector("a"), state, Date.parse(price.time));
+  for (const cell of [...row.cells].slice(1, -1)) cell.remove();
+  row.lastElementChild.before(...drawCells(price, jump, band));
   row.shown = text;
   return row;
 }
@@ -95,17 +96,13 @@ function makeRow(state, id) {
   const button = make("button", { type: "button", "data-verify": id }, "Verify");
   button.addEventListener("click", () => verifyOne(state, id));
   const cell = makeCell(COLUMNS.at(-1), button, { class: "act" });
-  return make("tr", { role: "row", "data-key": id }, cell);
+  const round = makeCell(COLUMNS[0], make("a"), { class: "number when" });
+  return make("tr", { role: "row", "data-key": id }, round, cell);
 }
 
-function drawCells(state, price, jump, band) {
-  const [round, amount, signatures, at, id] = COLUMNS;
+function drawCells(price, jump, band) {
+  const [, amount, signatures, at, id] = COLUMNS;
   return [
-    makeCell(
-      round,
-      make("time", { datetime: price.time }, formatTime(Date.parse(price.time), getNow(state))),
-      { class: "number when" },
-    ),
     makeCell(amount, [formatPrice(price.price), makeJump(jump), drawBand(price, band)], { class: "number amount", title: price.price }),
     makeCell(signatures, `${price.signatures.length} of ${price.document?.members.length ?? "?"}`, {
       class: "number count",

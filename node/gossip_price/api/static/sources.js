@@ -4,18 +4,24 @@ import { drawIfChanged, find, make, makeIcon, setText } from "./dom.js";
 import { formatPrice, formatRatio, formatTime } from "./format.js";
 import { getNow } from "./model.js";
 
+/** Whether a source has no market for the pair, which is normal and not a failure. */
+export const isUnlisted = ({ reason }) => reason === "unlisted";
+
+export const describeReason = (result) => (isUnlisted(result) ? "not listed" : (result.detail ?? result.reason));
+
 export function drawSources(state) {
   const { sources, pair, network } = state;
   const all = sources?.answers ?? [];
   // A derived pair is not fetched directly, so show the results for its component pairs.
   const direct = all.filter((one) => one.pair === pair);
   const shown = (direct.length > 0 ? direct : all).toSorted(
-    (a, b) => (a.reason === null) - (b.reason === null),
+    (a, b) => isUnlisted(a) - isUnlisted(b) || (a.reason === null) - (b.reason === null),
   );
   const isUnavailable = sources?.available === false;
   find("sources").hidden = shown.length === 0 && !isUnavailable;
   find("sources-none").hidden = !isUnavailable;
   if (shown.length === 0) return;
+  const listed = shown.filter((one) => !isUnlisted(one)).length;
   const healthy = shown.filter(({ reason }) => reason === null).length;
   const counted = sources.counted?.[pair];
   const basis = counted ? `${pair} from ${counted} ${counted === 1 ? "source" : "sources"}: ` : "";
@@ -23,7 +29,7 @@ export function drawSources(state) {
   const [usable, word] = direct.length > 0 && counted > healthy ? [counted, "live"] : [healthy, "healthy"];
   setText(
     find("sources-aside"),
-    `${basis}${usable} of ${shown.length} ${word}${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
+    `${basis}${usable} of ${listed} ${word}${direct.length > 0 ? `, ${sources.needed} required` : ""}`,
   );
   const hasTooFewSources = direct.length > 0 && usable < sources.needed;
   setText(find("sources-verdict"), hasTooFewSources ? `This node has too few healthy sources to observe ${pair}.` : "");
@@ -34,7 +40,9 @@ export function drawSources(state) {
 }
 
 function drawResult(result, pair, maxRatio, now) {
-  const { source, market, price, ratio, time, latencyMs, reason, detail, failingSince } = result;
+  const { source, market, price, ratio, time, latencyMs, reason, failingSince } = result;
+  if (isUnlisted(result))
+    return make("li", { class: "market" }, make("b", {}, source), `does not list ${result.pair}`);
   const isOutlier = Math.abs(ratio ?? 0) > maxRatio;
   const details = [
     market,
@@ -51,7 +59,7 @@ function drawResult(result, pair, maxRatio, now) {
     ratio === null
       ? null
       : make("span", { class: isOutlier ? "number off" : "number market" }, formatRatio(ratio)),
-    reason === null ? null : make("span", { class: "detail" }, detail ?? reason),
+    reason === null ? null : make("span", { class: "detail" }, describeReason(result)),
     failingSince === null
       ? null
       : make("span", { class: "market" }, `since ${formatTime(Date.parse(failingSince), now)}`),

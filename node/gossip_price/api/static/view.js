@@ -1,11 +1,17 @@
-// The view: the pair, chart range, search text and sort order, which the URL's query holds.
+// The view: the pair, round, chart range, search text and sort order, which the URL's query holds.
 
 import { RANGES } from "./candles.js";
+import { setText } from "./dom.js";
+import { formatTime } from "./format.js";
+import { getNow } from "./model.js";
 import { ORDERS } from "./pair-list.js";
 
 /** Longer values in the URL are truncated. The search field has the same limit. */
 const TEXT_MAX = 64;
-const DEFAULTS = { pair: "", range: "1h", q: "", sort: "" };
+const DEFAULTS = { pair: "", round: "", range: "1h", q: "", sort: "" };
+
+/** Format a time as the view's `round`, in RFC 3339. An invalid time chooses no round. */
+export const formatRound = (ms) => new Date(ms).toJSON()?.replace(".000", "") ?? "";
 
 /** Return the view that the URL describes. The URL is untrusted, so `pair` may not exist. */
 export function readView() {
@@ -13,6 +19,8 @@ export function readView() {
   const read = (name) => (query.get(name) ?? "").slice(0, TEXT_MAX);
   return {
     pair: readPairFragment() ?? read("pair"),
+    // A time without a zone would depend on the browser's.
+    round: /T.*(Z|[+-]\d\d:\d\d)$/.test(read("round")) ? formatRound(Date.parse(read("round"))) : "",
     range: RANGES.has(read("range")) ? read("range") : DEFAULTS.range,
     q: read("q"),
     sort: ORDERS.has(read("sort").replace(/^-/, "")) ? read("sort") : DEFAULTS.sort,
@@ -38,6 +46,15 @@ export function formatViewUrl(view) {
     else url.searchParams.set(name, view[name]);
   }
   return url.href;
+}
+
+/** Make `link` show a round's time and lead to its evidence. See evidence.js. */
+export function setRoundLink(link, state, ms, suffix = "") {
+  const round = formatRound(ms);
+  link.dataset.round = round;
+  link.href = formatViewUrl({ ...DEFAULTS, pair: state.pair, round });
+  link.title = "Explain this round";
+  setText(link, formatTime(ms, getNow(state)) + suffix);
 }
 
 /** Apply `change` to the view in the URL. Consecutive edits of the search share a history entry. */

@@ -30,6 +30,7 @@ def make_evidence(round_: int) -> Evidence:
         EvidenceQuote("bybit", counted=False, reason="http_4xx", detail=MARKUP),
         EvidenceQuote("gemini", counted=False, reason="unlisted", detail="no data[0].last"),
     ]
+    cause = "1 of 2 required sources (gemini: unlisted: no data[0].last)"
     return Evidence(
         notice=NOTICE,
         summary=f"No price: {MARKUP}",
@@ -47,7 +48,7 @@ def make_evidence(round_: int) -> Evidence:
         confidence=None,
         signers=[0, 1, 2],
         observations=[EvidenceObservation(0, None, used=True)],
-        steps=[EvidenceStep("ETH-USD", "price", None, "too_few", "1 of 2 sources", quotes)],
+        steps=[EvidenceStep("ETH-USD", "price", None, "too_few", cause, quotes)],
     )
 
 
@@ -65,6 +66,7 @@ async def test_chosen_round_shows_its_evidence_or_why_there_is_none(
     await expect(page.locator("#evidence section tbody tr")).to_contain_text(
         ["3,0002,997via USDT-USDbid 29yes", f"no: {MARKUP}", "no: not listed"]
     )
+    await expect(page.locator("#evidence p.off")).to_have_text("1 of 2 required sources")
     await expect_no_overflow(page)
 
     response.update(status=404, json={"detail": f"{NO_EVIDENCE} of that round"})

@@ -101,11 +101,13 @@ function drawBody({ notice, member, members, needed, outcome, price, confidence,
 
 function drawStep({ pair, role, price, reason, detail, quotes }) {
   const columns = ["Source", "Quoted", "Converted", "Book", "Counted"];
+  // The detail repeats every source's raw error, even if unlisted. The tables show those instead.
+  const cause = detail?.replace(/(required sources) \(.*/s, "$1") ?? reason;
   return make(
     "section",
     {},
     make("h3", {}, `This node’s ${pair} ${role}: ${price ? formatPrice(price) : "none"}`),
-    reason ? make("p", { class: "off" }, detail ?? reason) : null,
+    reason ? make("p", { class: "off" }, cause) : null,
     quotes.length > 0 ? drawTable(`Sources of ${pair}`, columns, quotes.map(drawQuote)) : null,
   );
 }

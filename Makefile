@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-evidence bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -20,7 +20,7 @@ TAG ?= $(VERSION)
 # Tests marked `long` run only in test-long, or when ARGS selects tests by name.
 MARKERS ?= $(if $(filter -k%,$(ARGS)),,not long)
 # These run in test-interop instead of test, which has a time budget.
-DEFERRED := $(addprefix tests/integration/,test_absence_alerts.py test_alerts.py test_contract_walk.py test_inhibition.py test_libp2p_hostile.py)
+DEFERRED := $(addprefix tests/integration/,test_absence_alerts.py test_alerts.py test_contract_walk.py test_explain.py test_inhibition.py test_libp2p_hostile.py)
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -49,7 +49,7 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
 	@exec .venv/bin/python -m pytest -n 2 --dist loadfile tests/compat/live -m '$(MARKERS)' $(ARGS)
 
-test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, the database code against PgBouncer, the API behind nginx, the alerts and the Grafana dashboard on Prometheus, inhibition on Alertmanager, and the documented clients and pusher
+test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, the database code against PgBouncer, the API behind nginx, the alerts and the Grafana dashboard on Prometheus, inhibition on Alertmanager, the documented clients and pusher, and explain after a restart
 	@scripts/check-prerequisites pooler proxy js >/dev/null
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
@@ -96,6 +96,9 @@ bench-catchup: .venv/.ready ## measure the requests and bytes needed to recover 
 
 bench-sources: .venv/.ready ## compare the latency and CPU use of streamed and polled price sources
 	@exec .venv/bin/python benchmarks/sources.py
+
+bench-evidence: .venv/.ready ## measure the CPU time and bytes per round of the evidence
+	@exec .venv/bin/python benchmarks/evidence.py $(ARGS)
 
 bench-crash: .venv/.ready ## replay a generated market crash, or the trades file in ARGS, and measure prices and bands
 	@exec .venv/bin/python benchmarks/crash/run.py $(ARGS)

@@ -194,6 +194,7 @@ ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
                 " (gossip_price_source_failing_since_timestamp_seconds{$m} > 0)"
             },
             "s",
+            6,
         ),
         Panel(
             "Spread between sources",
@@ -201,6 +202,15 @@ ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
             " disagree by this much.",
             {"{{pair}}": f"max by (pair) (gossip_price_source_spread_ratio{_PAIR})"},
             "percentunit",
+            6,
+        ),
+        Panel(
+            "Price deviation by source",
+            "Does a source habitually deviate? Its typical distance from the signed price.",
+            # The comparison drops the NaN of a node that has no measurement yet.
+            {"{{source}}": "avg by (source) (abs(gossip_price_source_distance_ratio{$m}) >= 0)"},
+            "percentunit",
+            6,
         ),
         Panel(
             "Price deviation by member",
@@ -210,6 +220,7 @@ ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
                 "limit": "max(gossip_price_max_deviation_ratio{$m})",
             },
             "percentunit",
+            6,
         ),
     ),
     "Members and nodes": (

@@ -170,7 +170,8 @@ class Stepper:
 class Engine:
     """The asyncio event loop of one node. `run` drives it until `close` is called.
 
-    `remote_signer` is required if the stepper has no signer. The caller closes it.
+    `remote_signer` is required if the stepper has no signer. The caller closes it. `on_fetched` is
+    called as soon as the source has returned a round's prices.
     """
 
     def __init__(
@@ -183,7 +184,9 @@ class Engine:
         clock: Clock,
         observers: Iterable[Observer],
         remote_signer: RemoteSigner | None = None,
+        on_fetched: Callable[[ev.Fetch], None] = lambda _fetch: None,
     ) -> None:
+        self._on_fetched = on_fetched
         self._remote_signer = remote_signer
         self._stepper = stepper
         self._machine = stepper.machine
@@ -413,6 +416,7 @@ class Engine:
             effect.pairs, deadline_s, last_s, effect.max_deviation_bp
         )
         self.offer(ev.Observed(effect.epoch, effect.round, prices))
+        self._on_fetched(effect)
 
     async def _request(self, effect: ev.SendRequest) -> None:
         deadline_s = effect.deadline_ms / 1000

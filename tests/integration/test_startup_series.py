@@ -31,6 +31,8 @@ from support.monitoring.promql_names import FOREIGN, find_names
 EXCEPTIONS = {
     "gossip_price_database_size_bytes": "0 would look like growth, and one NaN would silence"
     " GossipPriceDatabaseFilling for six hours",
+    "gossip_price_source_outlier_since_timestamp_seconds": "a series for every source and pair"
+    " would be too many, and the alert needs no earlier value",
 }
 #: These have no neutral value.
 UNKNOWN = {

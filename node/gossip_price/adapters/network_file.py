@@ -167,14 +167,15 @@ class NetworkWatch:
         """Return the epoch that is active by the local clock, or the first if none has started."""
         return self._chain.get_current(self._clock.now().wall_ms // 1000)
 
-    async def run(self, on_poll: Callable[[], None] = lambda: None) -> None:
+    async def run(self, *on_poll: Callable[[], None]) -> None:
         """Poll the file every POLL_S seconds until cancelled.
 
         `on_poll` lets other periodic work share the timer, because each wake-up costs CPU time.
         """
         while True:
             self.poll()
-            on_poll()
+            for work in on_poll:
+                work()
             await asyncio.sleep(POLL_S)
 
     def poll(self) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import os
+import posixpath
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
@@ -95,7 +96,7 @@ class NodeApi:
     async def request(
         self, path: str, query: Mapping[str, str], etag: str | None = None
     ) -> tuple[bytes, httpx.Response]:
-        """GET `path` below /api/v1. The status is 200, or 304 for `etag`. Raises NodeError."""
+        """GET `path`, relative to /api/v1. Raises NodeError unless 200, or 304 for `etag`."""
         headers = {"if-none-match": etag} if etag else {}
         try:
             async with asyncio.timeout(self._timeout_s), self._open(path, query, headers) as found:
@@ -142,7 +143,8 @@ class NodeApi:
         self, path: str, query: Mapping[str, str], headers: Mapping[str, str]
     ) -> AsyncIterator[httpx.Response]:
         try:
-            url = self._url.copy_with(path=f"{self._prefix}/api/v1/{path}").copy_merge_params(query)
+            path = self._prefix + posixpath.join("/api/v1", path)
+            url = self._url.copy_with(path=path).copy_merge_params(query)
             request = httpx.Request("GET", url, headers={**self._headers, **headers})
             async with aclosing(await self._send(request)) as response:
                 status = response.status_code

@@ -12,6 +12,7 @@ from gossip_price.api.http.app import (
 from gossip_price.api.http.server import AppServer, HttpServer
 from gossip_price.api.routes.bootstrap import make_absent_routes
 from gossip_price.api.routes.events import make_event_routes
+from gossip_price.api.routes.evidence import make_evidence_routes
 from gossip_price.api.routes.hermes import make_hermes_routes
 from gossip_price.api.routes.network import NetworkPage, make_network_routes
 from gossip_price.api.routes.prices import make_price_routes
@@ -29,6 +30,7 @@ __all__ = [
     "make_app",
     "make_docs_routes",
     "make_event_routes",
+    "make_evidence_routes",
     "make_hermes_routes",
     "make_metrics_routes",
     "make_network_routes",

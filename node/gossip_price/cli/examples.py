@@ -10,6 +10,7 @@ EXAMPLES: Final = {
     "up": "--feed simulated --pairs ETH-USD,BTC-USD --data demo",
     "node": "--config node.yaml",
     "status": "--url http://127.0.0.1:8081",
+    "explain": "ETH-USD 2026-11-23T09:00 --url http://127.0.0.1:8081 http://127.0.0.1:8082",
     "sources": "--pairs ETH-USD,BTC-USD",
     "verify": "prices.csv --network data/network.json",
     "export": "prices.csv --url http://127.0.0.1:8081 --since 1h",

@@ -33,7 +33,7 @@ class BlockingNode(NodeApi):
         self._runner = asyncio.Runner()
 
     def get(self, path: str, query: Mapping[str, str] | None = None) -> bytes:
-        """Return the body of the response for `path` below /api/v1. Raises NodeError."""
+        """Return the body of the response for `path`, relative to /api/v1. Raises NodeError."""
         return self._runner.run(self.request(path, query or {}))[0]
 
     def explain(self, error: NodeError, if_busy: str = "retry later") -> str:

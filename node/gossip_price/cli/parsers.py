@@ -114,17 +114,22 @@ def parse_first_round(text: str) -> int:
 
     Raises ArgumentTypeError.
     """
+    return math.ceil(parse_time(text))
+
+
+def parse_time(text: str) -> float:
+    """Like `parse_first_round`, but keep the fraction of a second."""
     try:
         # An age needs a unit, because a number could also be a date or a Unix time.
         if text.endswith(("d", "h", "m", "s")):
-            return max(0, math.ceil(time.time()) - parse_duration_option(text))
+            return max(0, time.time() - parse_duration_option(text))
         moment = datetime.fromisoformat(text)
     except (ValueError, argparse.ArgumentTypeError):
         raise argparse.ArgumentTypeError(
             f"got {text!r}, expected an ISO 8601 time such as 2026-11-23 or 2026-11-23T09:00:00Z,"
             " or an age such as 1h or 7d"
         ) from None
-    return max(0, math.ceil((moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp()))
+    return max(0, (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp())
 
 
 def walk_parsers(parser: Parser) -> Iterator[Parser]:

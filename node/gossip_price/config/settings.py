@@ -60,6 +60,7 @@ from gossip_price.parsing.history_limits import (
     check_order,
     format_age,
     parse_compact_after,
+    parse_evidence_size,
     parse_retention,
 )
 from gossip_price.parsing.problems import (
@@ -431,6 +432,13 @@ class Settings(SourceSettings):
         description="Most disk space that the journal uses, such as `2Gi`; at least `16Mi`."
         " Defaults to `1Gi`, or to what seven days of the newest epoch need if that is more. The"
         " journal also stays within its volume.",
+    )
+    evidence_max_bytes: Annotated[int, BeforeValidator(parse_evidence_size)] = Field(
+        default=64 * MIB,
+        alias="GP_EVIDENCE_MAX_SIZE",
+        description="Most disk space for the evidence behind `gossip-price explain`, such as"
+        " `256Mi`; at least `64Ki`. It also stays within 7% of the journal's volume. `0` keeps"
+        " none, and deletes the file.",
     )
     http_addr: Annotated[HostPort, BeforeValidator(_parse_host_port)] = Field(
         default=HostPort("0.0.0.0", 8080),  # noqa: S104  # probes come from outside the pod

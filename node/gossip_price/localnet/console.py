@@ -223,11 +223,12 @@ class LiveLog:
 
     def _print_unpriced_pair(self, fields: Mapping[str, Any]) -> None:
         pair, reason = (clean(str(fields.get(name, ""))) for name in ("pair", "reason"))
+        if count := _get_integer(fields, "omitted"):
+            pair = clean(str(fields.get("names"))) if count <= 8 else f"{count} more pairs"
         # A node's summary of repeated log lines has no `pair` field.
         if pair and self._is_new("unpriced", pair, reason):
-            self._print(
-                Text(f"{pair} has no price: {_REASON_TEXTS.get(reason, reason)}", style=_WARN)
-            )
+            verb, cause = "have" if count > 1 else "has", _REASON_TEXTS.get(reason, reason)
+            self._print(Text(f"{pair} {verb} no price: {cause}", style=_WARN))
 
     def _print_disagreement(self, fields: Mapping[str, Any]) -> None:
         names = ("pair", "spread", "max_deviation", "remedy")

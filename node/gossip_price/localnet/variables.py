@@ -19,6 +19,7 @@ from gossip_price.parsing.problems import Problem
 #: Passed to every node. They take precedence over the manifest.
 PASSED: Final = (
     "GP_CORSORIGINS",
+    "GP_EVIDENCE_MAX_SIZE",
     "GP_JOURNAL_MAX_SIZE",
     "GP_MAXSTREAMS",
     "GP_PYTH_FEEDS",

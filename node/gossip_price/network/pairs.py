@@ -17,6 +17,7 @@ _CURRENCIES: Final = (
 _SYNTHETIC: Final = re.compile(r"C[0-9]{3,}-USD")
 #: Longer lists are abbreviated.
 _SHOWN_MAX: Final = 8
+_LOGGED_MAX: Final = 50
 
 
 def make_sample_pairs(count: int) -> tuple[str, ...]:
@@ -42,3 +43,10 @@ def format_pairs(pairs: Sequence[str]) -> str:
     if len(pairs) <= _SHOWN_MAX:
         return ", ".join(pairs)
     return f"{len(pairs)} pairs ({pairs[0]} … {pairs[-1]})"
+
+
+def take_omitted(pairs: set[str]) -> dict[str, object]:
+    """Empty a set of pairs that a rate limit kept out of the log, and return their log fields."""
+    names = sorted(pairs)
+    pairs.clear()
+    return {"omitted": len(names), "names": ",".join(names[:_LOGGED_MAX])} if names else {}

@@ -23,6 +23,8 @@ PEER_IDS_MAX: Final = 512
 PROBLEM_CHARS_MAX: Final = 500
 #: Maximum length of `disagreement.pairs`.
 DISAGREEING_PAIRS_MAX: Final = 10
+#: A source that has been an outlier for a pair this long is in `outliers`, and raises an alert.
+OUTLIER_AFTER_S: Final = 1_800
 #: The `degraded` problem of a member without a heartbeat since the node or the epoch started.
 NOT_SEEN: Final = "has not been seen"
 
@@ -112,6 +114,24 @@ class StatusSources(ResponseBody):
     available: SourcesAvailable = None
 
 
+class StatusOutlier(ResponseBody):
+    """A source that has been an outlier for `count` pairs for 30 minutes or more."""
+
+    source: str
+    count: Count
+    since: Annotated[dict[str, Round], Meta(description="When it began, for up to 20 pairs.")]
+
+
+class StatusEvidence(ResponseBody):
+    """A member's record of past rounds. `problem` is the latest failure of the past hour."""
+
+    oldest_round: Round | None
+    bytes: Count
+    max_bytes: Count
+    failures: Count
+    problem: str | None
+
+
 class DisagreeingPair(ResponseBody):
     """The members' observations of a pair on which too few of them agree."""
 
@@ -185,6 +205,8 @@ class Status(ResponseBody):
         ),
     ] = TransportName.BUILTIN.value
     disagreement: LatestDisagreement = None
+    outliers: list[StatusOutlier] | None = None
+    evidence: StatusEvidence | None = None
 
 
 def make_status_decoder(

@@ -8,4 +8,6 @@ Read the modules in this order:
 4. `aggregation`: the conversion of a quote, the median of a pair, and the product of components.
 5. `combining`: the order of those steps, and how many sources each needs.
 6. `band`: the uncertainty of the result.
+
+`trace` decides nothing. It records these steps for `gossip-price explain`.
 """

@@ -28,6 +28,7 @@ from gossip_price.pricing.quotes import (
     QuoteResults,
     SourceError,
     check_range,
+    get_live_quote,
     to_units,
 )
 from gossip_price.proofs.types import SourcePrice
@@ -155,6 +156,24 @@ def derive(
         return Aggregate(price, SourcePrice(pair, to_units(price), sources=names), {})
     except SourceError as error:
         return _fail(pair, error.reason, error.detail, {})
+
+
+def list_outliers(outcome: Aggregate, bounds: PriceBounds) -> list[str]:
+    """Return the sources that are outliers, including those that are reported as doubted."""
+    errors = {name: one for name, one in outcome.results.items() if isinstance(one, SourceError)}
+    if not errors:
+        return []
+    doubted = {
+        name: one.quote
+        for name, one in errors.items()
+        if one.quote and (one.quote.wide or one.reason == "out_of_range") and get_live_quote(one)
+    }
+    far: Collection[str] = ()
+    if doubted and outcome.price:
+        ordered = sorted([outcome.price, *(one.price for one in doubted.values())])
+        limit_bp = bounds.outlier_limit or OUTLIER_LIMIT_BP
+        far = _find_outliers(doubted, ordered, outcome.price, limit_bp)
+    return [name for name, one in errors.items() if one.reason == "outlier" or name in far]
 
 
 def compute_median(ordered: Sequence[Decimal]) -> Decimal:

@@ -8,7 +8,7 @@ from itertools import filterfalse
 from typing import Final
 
 from gossip_price.markets.price_policy import OUTVOTING, UNBOUNDED, PriceBounds
-from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive
+from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive, price_directly
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted
 
@@ -42,7 +42,7 @@ class Combination:
     ) -> None:
         self._has_quoted = has_quoted
         self.plan = plan
-        self._by_source = by_source
+        self.by_source = by_source
         self._min_sources = min_sources
         self.bounds = bounds
         self._is_weighted = is_weighted
@@ -51,7 +51,7 @@ class Combination:
     @cached_property
     def direct(self) -> dict[str, Quote]:
         """The quotes that need no aggregation, because the only source's quote is final."""
-        given = next(iter(self._by_source.values()))
+        given = next(iter(self.by_source.values()))
         return {
             pair: quote
             for pair in self.plan.direct
@@ -69,7 +69,14 @@ class Combination:
     @property
     def rates(self) -> dict[str, Aggregate]:
         """The outcome of each conversion rate, for a pair that needs the fewest sources."""
-        return self._get_rates(1)
+        return self.get_rates(1)
+
+    def find(self, pair: str) -> Aggregate | None:
+        """Return the outcome of a requested or derived pair, even if it is in `direct`."""
+        if (quote := self.direct.get(pair)) is None:
+            return self.aggregated.get(pair)
+        (name,) = self.by_source
+        return Aggregate(quote.price, price_directly(name, {pair: quote})[pair], {name: quote}, 1)
 
     def has_price(self, pair: str) -> bool:
         """Return whether one of the observed pairs has a price."""
@@ -115,23 +122,23 @@ class Combination:
         }
 
     def _is_listed(self, name: str, pair: str) -> bool:
-        return not is_unlisted(self._by_source[name].get(pair)) or self._has_quoted(name, pair)
+        return not is_unlisted(self.by_source[name].get(pair)) or self._has_quoted(name, pair)
 
     def _list_uses(self, pair: str) -> list[Aggregate]:
         """Return a requested pair's outcome as a price, as a conversion rate, or as both."""
         is_rate = pair in self.plan.rate_parts
         uses = [self._aggregate(pair)] if pair in self.plan.required or not is_rate else []
         if is_rate:
-            needed = max(map(self._count_rate_sources, self.plan.required))
-            uses.append(self._get_rates(needed)[pair])
+            needed = max(map(self.count_rate_sources, self.plan.required))
+            uses.append(self.get_rates(needed)[pair])
         return uses
 
     def _aggregate(self, pair: str) -> Aggregate:
         results = {}
-        for name, given in self._by_source.items():
+        for name, given in self.by_source.items():
             if (result := given.get(pair)) is not None:
                 if rate := self.plan.by_source[name].rates.get(pair):
-                    rates = self._get_rates(self._count_rate_sources(pair))
+                    rates = self.get_rates(self.count_rate_sources(pair))
                     result = convert(result, rate, rates.get(rate))
                 results[name] = result
         bounds = self.bounds.get(pair, UNBOUNDED)
@@ -147,11 +154,11 @@ class Combination:
     def _get_min_sources(self, pair: str) -> int:
         return self.bounds.get(pair, UNBOUNDED).min_sources or self._min_sources
 
-    def _count_rate_sources(self, pair: str) -> int:
+    def count_rate_sources(self, pair: str) -> int:
         """Return how many sources must agree on a rate that converts the quotes of `pair`."""
         return min(RATE_SOURCES, self._get_min_sources(pair))
 
-    def _get_rates(self, needed: int) -> dict[str, Aggregate]:
+    def get_rates(self, needed: int) -> dict[str, Aggregate]:
         """Return the conversion rates on which `needed` sources, or the only one, must agree."""
         if needed not in self._rates:
             parts = {pair: self._aggregate_rate(pair, needed) for pair in self.plan.rate_parts}
@@ -161,7 +168,7 @@ class Combination:
     def _aggregate_rate(self, pair: str, needed: int) -> Aggregate:
         given = {
             name: results[pair]
-            for name, results in self._by_source.items()
+            for name, results in self.by_source.items()
             if pair in results and pair not in self.plan.by_source[name].rates
         }
         bounds = self.bounds.get(pair, UNBOUNDED)

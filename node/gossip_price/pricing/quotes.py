@@ -46,14 +46,14 @@ class SourceError(Exception):
         self.quote = quote
 
 
-class Quote(Struct, frozen=True, gc=False):
+class Quote(Struct, frozen=True, gc=False, array_like=True):
     """A price from one source, in whole units of the quote currency.
 
     `time_ms` is the source's timestamp in Unix ms, and `volume` is the 24-hour volume in the base
     currency. `book` is the best bid and ask and `last` the last trade, as the source wrote them:
     unscaled, unconverted, and for the opposite pair if `is_inverted`. Each is None if the source
     does not report it, and `last` also without a book. `wide` describes a spread above the default
-    limit, and is otherwise empty.
+    limit, and is otherwise empty. Quotes are stored in a `trace`, so a new field goes last.
     """
 
     price: Decimal

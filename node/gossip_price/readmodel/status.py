@@ -17,6 +17,7 @@ from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.protocols import LEVEL_BANDS
 from gossip_price.network.status_response import (
+    OUTLIER_AFTER_S,
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
     Disagreement,
@@ -25,6 +26,8 @@ from gossip_price.network.status_response import (
     Status,
     StatusDatabase,
     StatusDegraded,
+    StatusEvidence,
+    StatusOutlier,
     StatusPeers,
     StatusPrice,
     StatusSources,
@@ -85,6 +88,8 @@ class StatusBoard:
         get_seen: Callable[[], Collection[SourcePrice]] = tuple,
         find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
         get_disagreement: Callable[[], Disagreement | None] = lambda: None,
+        list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
+        get_evidence: Callable[[], StatusEvidence | None] = lambda: None,
     ) -> None:
         self._me = me
         self._get_chain = get_chain
@@ -94,6 +99,8 @@ class StatusBoard:
         self._get_seen = get_seen
         self._find_degraded = find_degraded
         self._get_disagreement = get_disagreement
+        self._list_outliers = list_outliers
+        self._get_evidence = get_evidence
         self._duplicate_seen_s: int | None = None
         self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
         #: The entries of the last response. Each costs three hashes, so they are made on request.
@@ -201,6 +208,8 @@ class StatusBoard:
                 StatusDegraded(**one) for one in (*self._find_degraded(), *self._find_duplicate())
             ],
             disagreement=self._get_disagreement(),
+            outliers=self._list_outliers(self._wall_s() - OUTLIER_AFTER_S),
+            evidence=self._get_evidence(),
         )
         values: dict[str, Any] = msgspec.to_builtins(status)
         return values

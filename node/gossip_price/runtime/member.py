@@ -16,6 +16,8 @@ from typing import Final
 
 from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
+from gossip_price.adapters.evidence.file import EvidenceFile
+from gossip_price.adapters.evidence.recorder import EvidenceRecorder
 from gossip_price.adapters.journal.format1_backlog import store_format1_backlog
 from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import read_key
@@ -53,6 +55,7 @@ from gossip_price.runtime.app import (
     register,
     wait_for_shutdown,
 )
+from gossip_price.runtime.evidence_site import EvidenceSite
 from gossip_price.runtime.health import NodeHealth
 from gossip_price.runtime.listener import NoSources, Reception
 from gossip_price.runtime.node_site import NodeSite
@@ -63,6 +66,7 @@ from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from gossip_price.telemetry.metrics import (
     BacklogCollector,
     EpochCollector,
+    EvidenceCollector,
     HealthCollector,
     JournalCollector,
     JumpCollector,
@@ -99,7 +103,7 @@ async def run_member(settings: Settings) -> None:
             await _run(settings, network, chain, identity=identity, signer=signer, stop=stop)
 
 
-async def _run(
+async def _run(  # noqa: PLR0915  # the one place that wires a node's components
     settings: Settings,
     network: NetworkFile,
     chain: EpochChain,
@@ -155,6 +159,15 @@ async def _run(
         admit=transport.admit,
         announce=transport.announce,
     )
+    journal_file = _require(settings.journal_file, "GP_JOURNAL_FILE")
+    recorder = EvidenceRecorder(
+        EvidenceFile(journal_file, 0 if is_keyless else settings.evidence_max_bytes),
+        signer.address,
+        get_chain=lambda: watch.chain,
+        find_proven=machine.find_proven,
+        clock=clock,
+    )
+    evidence = EvidenceSite(recorder, lambda: source.outcome if source else None)
     site = NodeSite(
         NodeContext(
             Self(
@@ -178,6 +191,7 @@ async def _run(
         first_epoch=format1[-1].successor.epoch if format1 else 1,
         streams_max=settings.max_streams,
         pyth_feeds=parse_pyth_feeds(settings.pyth_feeds),
+        evidence=None if is_keyless else evidence,
     )
     del restored  # would otherwise keep a week of ids and the backlog in memory
     backlog = BacklogCollector(lambda: machine.describe_backlog(clock.now()))
@@ -189,6 +203,7 @@ async def _run(
         source=source or NoSources(),
         store=store,
         clock=clock,
+        on_fetched=evidence.take_fetch,
         observers=(
             metrics.observe,
             backlog.observe,
@@ -209,7 +224,10 @@ async def _run(
         EpochCollector(lambda: watch.chain, signer.address, lambda: clock.now().wall_ms // 1000),
         backlog,
         price_age,
-        JournalCollector(_require(settings.journal_file, "GP_JOURNAL_FILE"), journal.get_usage),
+        EvidenceCollector(
+            source.get_failing_since() if source else (), evidence.watch, recorder.describe
+        ),
+        JournalCollector(journal_file, journal.get_usage),
         StorageCollector(lambda: maintenance.status),
         MembersCollector(
             clock.now,
@@ -224,8 +242,10 @@ async def _run(
     await transport.start(
         reception.watch(engine.deliver) if is_keyless else engine.deliver, engine.respond
     )
-    jobs = () if is_keyless else (maintenance.run(random.random),)
-    loops = [asyncio.create_task(run) for run in (engine.run(), watch.run(site.poll), *jobs)]
+    jobs = () if is_keyless else (maintenance.run(random.random), recorder.run())
+    loops = [
+        asyncio.create_task(run) for run in (engine.run(), watch.run(site.poll, notes.poll), *jobs)
+    ]
     chores = (
         (site.restore_latest(),)
         if source is None
@@ -246,7 +266,8 @@ async def _run(
     finally:
         for task in (*loops, *startup):
             task.cancel()
-        await close_all(*(part.aclose() for part in (transport, store, site, http, source) if part))
+        parts = (transport, store, site, http, source, recorder)
+        await close_all(*(part.aclose() for part in parts if part))
         notes.flush()
         journal.close()
 

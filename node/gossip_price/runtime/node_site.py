@@ -14,6 +14,7 @@ from gossip_price.api import (
     NetworkPage,
     make_docs_routes,
     make_event_routes,
+    make_evidence_routes,
     make_hermes_routes,
     make_network_routes,
     make_page_routes,
@@ -37,6 +38,7 @@ from gossip_price.readmodel.archive import (
     Replay,
 )
 from gossip_price.readmodel.live import EventRing, Jumps, LiveBoard, PresenceWatch
+from gossip_price.runtime.evidence_site import EvidenceSite
 from gossip_price.runtime.history_site import HistorySite
 from gossip_price.runtime.site import NodeContext, gather, make_status, read_wall_ms
 
@@ -45,7 +47,7 @@ class NodeSite:
     """The read models and HTTP routes of a member or listener. Call `aclose` at shutdown.
 
     `database_url` returns the current Postgres URL. `restored` is the state loaded from the journal
-    at startup. `source` is None on a node without a signing key, and `is_simulated` then says
+    at startup. `source` and `evidence` are None without a signing key, and `is_simulated` then says
     whether the members' prices are simulated, if that is known.
     """
 
@@ -62,6 +64,7 @@ class NodeSite:
         first_epoch: int = 1,
         streams_max: int = STREAMS_DEFAULT,
         pyth_feeds: Sequence[PythFeed] = (),
+        evidence: EvidenceSite | None = None,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -126,6 +129,7 @@ class NodeSite:
             get_seen=get_seen,
             find_degraded=network.find_degraded,
             get_disagreement=live.get_disagreement,
+            evidence=evidence,
         )
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)
@@ -146,6 +150,7 @@ class NodeSite:
             jumps.observe,
             summaries.observe,
             agreement.observe,
+            *([evidence.observe] if evidence else []),
         )
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
@@ -155,6 +160,7 @@ class NodeSite:
             *make_round_routes(live),
             *make_event_routes(self._events, live.list_pairs),
             *make_source_routes(source, live.list_pairs),
+            *make_evidence_routes(evidence.recorder if evidence else None, get_chain, read_wall_ms),
             *make_network_routes(network),
             *make_docs_routes(),
             *make_page_routes(),

@@ -19,6 +19,7 @@ from gossip_price.api import (
     NetworkPage,
     make_absent_routes,
     make_docs_routes,
+    make_evidence_routes,
     make_network_routes,
     make_page_routes,
     make_status_routes,
@@ -31,6 +32,7 @@ from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.status import Self, StatusBoard
+from gossip_price.runtime.evidence_site import EvidenceSite
 
 _CLOCK: Final = SystemClock()
 
@@ -51,6 +53,7 @@ def make_bootstrap_routes(context: NodeContext) -> tuple[BaseRoute, ...]:
         *make_status_routes(make_status(context).describe),
         *make_network_routes(NetworkPage(lambda: gather(context, None, is_simulated=None))),
         *make_absent_routes(),
+        *make_evidence_routes(None, context.get_chain, read_wall_ms),
         *make_docs_routes(),
         *make_page_routes(),
     )
@@ -63,6 +66,7 @@ def make_status(
     get_seen: Callable[[], Collection[SourcePrice]] = tuple,
     find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
     get_disagreement: Callable[[], Disagreement | None] = lambda: None,
+    evidence: EvidenceSite | None = None,
 ) -> StatusBoard:
     """Create the status read model. `settled` holds the newest prices from before the restart."""
     return StatusBoard(
@@ -75,6 +79,8 @@ def make_status(
         get_seen=get_seen,
         find_degraded=find_degraded,
         get_disagreement=get_disagreement,
+        list_outliers=lambda since_s: evidence.watch.list_outliers(since_s) if evidence else [],
+        get_evidence=lambda: evidence.recorder.describe() if evidence else None,
     )
 
 

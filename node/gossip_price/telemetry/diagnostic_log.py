@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.observations import select_listed
 from gossip_price.network.document import Document
+from gossip_price.network.pairs import take_omitted
 from gossip_price.proofs.proof import format_price
 
 #: A rate-limited event is logged at most once per reason in this interval, with a repeat count.
@@ -119,6 +120,9 @@ class DiagnosticLogger:
         self._states: dict[str, tuple[bool, float]] = {}
         #: For each (kind, reason): when it was last logged, and the number suppressed since.
         self._rate_limits: dict[tuple[DiagnosticKind, str], tuple[float, int]] = {}
+        #: For each of them: the pairs since it was last logged, and those that no line covers yet.
+        self._pairs: dict[tuple[DiagnosticKind, str], set[str]] = {}
+        self._omitted: dict[tuple[DiagnosticKind, str], set[str]] = {}
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Log a diagnostic event, unless it is rate-limited or repeats a component's state."""
@@ -141,8 +145,17 @@ class DiagnosticLogger:
                 diagnostic = replace(diagnostic, prices=select_listed(document, diagnostic.prices))
             self._log.log(level, diagnostic.kind.value, extra=_describe(diagnostic) | extra)
 
+    def poll(self) -> None:
+        """Log the further pairs of rate-limited events. Call this periodically."""
+        for (kind, reason), pairs in self._omitted.items():
+            if fields := take_omitted(pairs):
+                self._log.log(
+                    _LEVELS.get(kind, logging.INFO), kind.value, extra={"reason": reason} | fields
+                )
+
     def flush(self) -> None:
         """Log the counts of suppressed events. Call this at shutdown."""
+        self.poll()
         for (kind, reason), (_, suppressed) in self._rate_limits.items():
             if suppressed:
                 level = _LEVELS.get(kind, logging.INFO)
@@ -167,8 +180,11 @@ class DiagnosticLogger:
         logged_s, suppressed = self._rate_limits.get(key, (float("-inf"), 0))
         if now_s - logged_s < REPEAT_S:
             self._rate_limits[key] = (logged_s, suppressed + 1)
+            if diagnostic.pair and diagnostic.pair not in self._pairs[key]:
+                self._pairs[key].add(diagnostic.pair)
+                self._omitted.setdefault(key, set()).add(diagnostic.pair)
             return None
-        self._rate_limits[key] = (now_s, 0)
+        self._rate_limits[key], self._pairs[key] = (now_s, 0), {diagnostic.pair}
         return {"repeated": suppressed} if suppressed else {}
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Final
 
 from prometheus_client import CollectorRegistry
@@ -13,6 +14,7 @@ from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.reachability import MemberPresence
 from gossip_price.core.storage.write_queue import Backlog
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.status_response import StatusEvidence, StatusOutlier
 from gossip_price.ports import Connection
 from gossip_price.proofs.types import Now, SourcePrice
 from gossip_price.readmodel.live import Deviation
@@ -20,6 +22,7 @@ from gossip_price.readmodel.storage import StorageStatus
 from gossip_price.telemetry.metrics import (
     BacklogCollector,
     EpochCollector,
+    EvidenceCollector,
     HealthCollector,
     JournalCollector,
     JumpCollector,
@@ -60,7 +63,11 @@ def make_full_registry(journal: Path) -> CollectorRegistry:
                 reason="why",
             )
         )
+    outlier = StatusOutlier(source="coinbase", count=1, since={PAIR: START})
+    watch = SimpleNamespace(list_outliers=lambda: [outlier], get_distances=dict)
+    evidence = StatusEvidence(oldest_round=START, bytes=1, max_bytes=2, failures=0, problem=None)
     for collector in (
+        EvidenceCollector(["coinbase"], watch, lambda: evidence),
         JumpCollector(lambda: {"ETH-USD": 1}),
         SourceCollector(
             lambda: ({("coinbase", "ok"): 3}, {("coinbase", "ok"): 3}),

@@ -125,6 +125,15 @@ def test_says_that_a_listener_has_no_source_status(
     assert (code, "no source status" in out) == (HEALTHY, True)
 
 
+def test_shows_a_lasting_outlier_and_the_reach_of_the_evidence(node, capsys) -> None:
+    outliers = [{"source": "okx", "count": 1, "since": {PAIR: START - 1800}}]
+    evidence = {"oldestRound": START, "bytes": 0, "maxBytes": 0, "failures": 1, "problem": "full"}
+    node.serve(change_responses(lambda _, one: one.update(outliers=outliers, evidence=evidence)))
+    code, out = run_status(node, capsys)
+    assert (code, "okx has been an outlier for ETH-USD for 30 minutes" in out) == (DEGRADED, True)
+    assert "back to 2027-01-16 00:00:00 UTC, in 0 of 0 KiB\n  some was lost: full" in out
+
+
 def test_highlights_stopped_member(node: Node, capsys: pytest.CaptureFixture[str]) -> None:
     node.serve(STOPPED_RESPONSES)
     code, out = run_status(node, capsys)

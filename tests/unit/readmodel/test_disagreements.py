@@ -62,6 +62,7 @@ def test_log_is_rate_limited_and_recovery_clears_it(caplog: pytest.LogCaptureFix
         ("disagreement", 60, 2),
         ("disagreement_ended", 135, 2),
     ]
+    assert [one.get("names") for one in list_logged(caplog)] == [None, "ETH-USD", "ETH-USD"]
 
 
 def test_only_pairs_with_enough_distant_observations_are_listed() -> None:

@@ -287,16 +287,17 @@ def test_deviation_logs_both_proven_and_observed_price(stream: io.StringIO) -> N
     assert (line["pair"], line["price"], line["seen"]) == ("ETH-USD", "2500", "2501")
 
 
-def test_unpriced_events_are_rate_limited_across_pairs(stream: io.StringIO) -> None:
+def test_rate_limited_events_name_or_count_every_pair_once(stream: io.StringIO) -> None:
     configure(stream)
     logger = DiagnosticLogger(mono_s=Mono())
-    for number in range(200):
-        logger.observe(Diagnostic(DiagnosticKind.UNPRICED, pair=f"C{number}-USD", reason="too_few"))
+    for count in (3, 3, 200):
+        for number in range(count):
+            logger.observe(Diagnostic(DiagnosticKind.UNPRICED, pair=f"C{number}-USD", reason="few"))
+        logger.poll()
     logger.flush()
-    assert [(line.get("pair"), line.get("repeated")) for line in read(stream)] == [
-        ("C0-USD", None),
-        (None, 199),
-    ]
+    first, second, third, last = read(stream)
+    assert (first["pair"], second["names"], second["omitted"]) == ("C0-USD", "C1-USD,C2-USD", 2)
+    assert (third["omitted"], len(third["names"].split(",")), last["repeated"]) == (197, 50, 205)
 
 
 @pytest.mark.parametrize(

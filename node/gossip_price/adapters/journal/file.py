@@ -14,7 +14,12 @@ from urllib.parse import quote
 
 from gossip_price.adapters.filesystem import sync_directory
 from gossip_price.adapters.journal import rescue, schema
-from gossip_price.adapters.journal.volume import Budget, JournalVolume
+from gossip_price.adapters.journal.volume import (
+    Budget,
+    JournalVolume,
+    delete_evidence,
+    locate_evidence,
+)
 from gossip_price.ports import ForeignJournalError, JournalError
 
 log = logging.getLogger(__name__)
@@ -78,11 +83,15 @@ class JournalFile:
         return (pages - free_pages) * page_bytes, budget
 
     def retry_if_full(self, write: Callable[[], None]) -> None:
-        """Call `write`. If the volume is full, free the reserve and the log, and call it again."""
+        """Call `write`. If the volume is full, free the reserve, evidence and log, and retry."""
         try:
             return write()
         except _NoSpaceError:
             self._volume.release_reserve()
+        if locate_evidence(self._path).is_file():
+            with suppress(_NoSpaceError):
+                return write()
+            delete_evidence(self._path)
         try:
             with self._translate_errors():
                 self._connection = self._connect()

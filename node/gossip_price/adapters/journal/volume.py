@@ -1,7 +1,8 @@
 """Divides a volume between the journal's main file, its write-ahead log and a reserve.
 
 SQLite needs free space even to delete rows, so the main file must stop growing before the volume is
-full. The reserve is a file that is deleted if something else fills the volume.
+full. The reserve is a file that is deleted if something else fills the volume. The evidence file
+gives way to the journal, so its space counts as the journal's own.
 """
 
 from __future__ import annotations
@@ -39,7 +40,8 @@ class JournalVolume:
         self._path = path
         self._max_bytes = max_bytes
         self._reserve = path.with_name(path.name + ".reserve")
-        self._files = (path, path.with_name(path.name + "-wal"), self._reserve)
+        wal = path.with_name(path.name + "-wal")
+        self._files = (path, wal, self._reserve, locate_evidence(path))
 
     def plan(self, file_bytes: int) -> Budget:
         """Return the budget for a main file of the size `file_bytes`. Raises OSError.
@@ -76,6 +78,20 @@ class JournalVolume:
         """Delete the reserve, if there is one."""
         with suppress(OSError):
             self._reserve.unlink()
+
+
+def locate_evidence(journal: Path) -> Path:
+    """Return the path of the evidence file that belongs to a journal."""
+    return journal.with_name(journal.name + ".evidence")
+
+
+def delete_evidence(journal: Path) -> None:
+    """Delete a journal's evidence file, and free its space even if it is open."""
+    for suffix in ("", "-journal"):
+        path = Path(f"{locate_evidence(journal)}{suffix}")
+        with suppress(OSError):
+            os.truncate(path, 0)
+            path.unlink()
 
 
 def measure_space(directory: Path, files: tuple[Path, ...]) -> Space:

@@ -14,6 +14,7 @@ from functools import lru_cache
 from typing import Final
 
 from gossip_price.adapters.sources.client import GOOD
+from gossip_price.network.pairs import take_omitted
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate
 from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError, get_quote
@@ -45,8 +46,9 @@ class _FailureState:
     logged: dict[str, tuple[int, str]] = field(default_factory=dict)
     #: When the log rate limit regains its full burst (monotonic).
     limited_until_ms: int = 0
-    #: Number of observations whose failures the rate limit suppressed.
+    #: Number of observations whose failures the rate limit suppressed, and their pairs.
     suppressed: int = 0
+    omitted: set[str] = field(default_factory=set)
     #: The observed pairs for which the source has had a live quote, and any quote at all.
     served: set[str] = field(default_factory=set)
     quoted: set[str] = field(default_factory=set)
@@ -140,13 +142,17 @@ def _log_failing(
     for pair, error in failing.items():
         if state.logged.get(pair, (0, ""))[1] != _get_fingerprint(error):
             changed.setdefault(error.reason, []).append(pair)
-    if not changed:
+    if not changed and not state.omitted:
         return
     until_ms = max(mono_ms, state.limited_until_ms) + LOG_INTERVAL_MS
     if until_ms - mono_ms > LOG_BURST * LOG_INTERVAL_MS:
-        state.suppressed += 1
+        state.suppressed += bool(changed)
+        state.omitted.update(*changed.values())
         return
     state.limited_until_ms = until_ms
+    if passed := take_omitted(state.omitted.difference(*changed.values())):
+        log.warning("source_failed_briefly", extra={"source": name} | passed)
+    state.omitted.clear()
     for reason, pairs in changed.items():
         fields = {"source": name, **_get_pair_fields(pairs), "reason": reason}
         fields["detail"] = failing[pairs[0]].detail

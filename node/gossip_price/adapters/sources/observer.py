@@ -35,7 +35,7 @@ from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import omit_edges
 from gossip_price.ports import Clock
-from gossip_price.pricing.aggregation import Aggregate, aggregate, compute_median, price_directly
+from gossip_price.pricing.aggregation import Aggregate, compute_median, price_directly
 from gossip_price.pricing.band import observe_edges
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.plan import Plan
@@ -199,10 +199,9 @@ class HttpPriceSource:
                 self._queries[source.name] = poller.query
         self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
-        #: The most recent observation's pairs, each with its aggregate or its direct quote.
-        self._newest_pairs: Sequence[str] = ()
+        #: The most recent observation's quotes and prices, or None before the first.
+        self.outcome: Combination | None = None
         self._newest: Mapping[str, Aggregate] = {}
-        self._direct: Mapping[str, Quote] = {}
 
     @property
     def simulated(self) -> bool:
@@ -240,11 +239,10 @@ class HttpPriceSource:
 
     def count_expected(self, pair: str) -> int | None:
         """Return how many sources a pair in `list_outcomes` should have, unless it is derived."""
-        if pair in self._direct:
-            return 1
         if pair in self._parts:
             return None
-        return self._failures.count_expected(self._newest[pair])
+        # Any other pair is priced directly by the only source.
+        return self._failures.count_expected(self._newest[pair]) if pair in self._newest else 1
 
     async def observe(
         self,
@@ -341,10 +339,10 @@ class HttpPriceSource:
     def _record(self, plan: Plan, outcome: Combination) -> None:
         """Keep a finished observation, and log what has changed."""
         self.observed_ms = self._clock.now().wall_ms
-        self._newest_pairs, self._direct = plan.all_pairs, outcome.direct
+        self.outcome = outcome
         self._newest = newest = outcome.aggregated
-        self._failures.record({pair: one.results for pair, one in newest.items()}, self._direct)
-        seen = price_directly(self._sources[0].name, self._direct)
+        self._failures.record({pair: one.results for pair, one in newest.items()}, outcome.direct)
+        seen = price_directly(self._sources[0].name, outcome.direct)
         seen.update({pair: one.seen for pair, one in newest.items()})
         self.seen = tuple(map(seen.__getitem__, plan.pairs))
         self._warn(plan, outcome.find_unlisted())
@@ -373,17 +371,16 @@ class HttpPriceSource:
 
         If `pair` is given, only that pair, its components and its conversion rates are included.
         """
+        if self.outcome is None:
+            return ()
         all_pairs = (
-            self._newest_pairs
+            self.outcome.plan.all_pairs
             if pair is None
             else list_requested_pairs((pair,), self._sources, self._parts)
         )
         described: list[SourceAnswer] = []
         for one in all_pairs:
-            found = self._newest.get(one)
-            if one in self._direct:
-                found = aggregate(one, {self._sources[0].name: self._direct[one]}, 1)
-            if found is None:
+            if (found := self.outcome.find(one)) is None:
                 continue
             median, results = found.price, found.results
             quotes = {name: get_quote(result) for name, result in results.items()}

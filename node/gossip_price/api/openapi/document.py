@@ -16,6 +16,7 @@ from gossip_price.api.openapi.endpoint import Endpoint, Parameter
 from gossip_price.api.openapi.history import HISTORY_ENDPOINTS
 from gossip_price.api.openapi.prices import PAIR, PRICE_ENDPOINTS
 from gossip_price.api.routes import rounds, udf
+from gossip_price.formats import evidence
 from gossip_price.network.status_response import Status
 from gossip_price.readmodel.live.board import ALL_PAIRS_MAX
 from gossip_price.readmodel.live.events import EVENTS_MAX, SUBSCRIBERS_MAX
@@ -121,6 +122,23 @@ ENDPOINTS: Final = (
         "includes the pairs used to derive or convert it.",
         price_responses.SourceAnswers,
         (PAIR,),
+        (400, 404, 429),
+    ),
+    Endpoint(
+        evidence.PATH,
+        "getEvidence",
+        "Get this member's evidence of a round",
+        "The quotes, observations and outcome that this member recorded for a pair. They are"
+        " diagnostic and unsigned. A proxy publishes this route only if its operator opts in.",
+        evidence.Evidence,
+        (
+            Parameter("pair", "One of that round's pairs.", {"type": "string"}, required=True),
+            Parameter(
+                "time",
+                "Any time within the round. Default: the latest round.",
+                {"type": "string", "format": "date-time"},
+            ),
+        ),
         (400, 404, 429),
     ),
     Endpoint(

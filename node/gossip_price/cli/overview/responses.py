@@ -21,7 +21,7 @@ RESPONSE_BYTES_MAX: Final = 4 << 20
 TIMEOUT_S: Final = 5.0
 #: The current round, which may still be collecting observations, and two finished ones.
 _ROUNDS: Final = 3
-_MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
+MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 _STATUS_DECODER: Final = make_status_decoder(
     (
         "prices.pair",
@@ -34,6 +34,8 @@ _STATUS_DECODER: Final = make_status_decoder(
         "degraded",
         "sources",
         "disagreement",
+        "outliers",
+        "evidence",
     ),
     limits={"disagreement.pairs": msgspec.Meta(min_length=1)},
 )
@@ -211,7 +213,7 @@ def _decode(node: BlockingNode, network: bytes, status: bytes) -> Overview:
             _STATUS_DECODER.decode(status),
             {"network": msgspec.json.decode(network), "status": msgspec.json.decode(status)},
         )
-    except _MALFORMED as error:
+    except MALFORMED as error:
         raise UnreachableError(
             f"{node.origin} did not return a valid gossip-price response: {node.describe(error)}"
         ) from error
@@ -223,5 +225,5 @@ def _fetch_rounds(node: BlockingNode, overview: Overview) -> tuple[Round, ...]:
     try:
         body = node.get("rounds", {"pair": pair, "limit": str(_ROUNDS)})
         return msgspec.json.decode(body, type=_Rounds).rounds
-    except (NodeError, *_MALFORMED):
+    except (NodeError, *MALFORMED):
         return ()  # They only explain a missing price, and a bootstrap node has none.

@@ -48,6 +48,7 @@ def show(overview: Overview, reasons: Sequence[str], console: Console) -> None:
     _show_prices(overview, console)
     _show_disagreement(overview, console)
     _show_sources(overview, console)
+    _show_evidence(overview, console)
     console.print()
     if not reasons:
         console.print(Text("healthy", style=_GOOD))
@@ -247,6 +248,19 @@ def _show_sources(overview: Overview, console: Console) -> None:
         print_line(console, Text(line, style="" if count else _WARN))
     if problem:
         print_line(console, Text(f"  {clean(problem)}", style=_WARN))
+
+
+def _show_evidence(overview: Overview, console: Console) -> None:
+    if (evidence := overview.status.evidence) is None:
+        return
+    console.print()
+    console.print(Text("evidence for `gossip-price explain`", style="bold"))
+    oldest = evidence.oldest_round
+    reach = "none" if oldest is None else f"back to {_format_time(_from_unix(oldest))}"
+    sizes = f"{evidence.bytes // 1024:,} of {evidence.max_bytes // 1024:,} KiB"
+    print_line(console, Text(f"  {reach}, in {sizes}"))
+    if evidence.problem:
+        print_line(console, Text(f"  some was lost: {clean(evidence.problem)}", style=_WARN))
 
 
 def _format_price(price: StatusPrice, overview: Overview) -> Text:

@@ -102,6 +102,15 @@ def _find_in_quorum(overview: Overview) -> Iterator[str]:
 def _find_in_sources(overview: Overview) -> Iterator[str]:
     if has_source_outage(overview):
         yield f"this node's price sources are failing: {overview.status.sources.problem}"
+    for one in overview.status.outliers or ():
+        minutes = (int(overview.network.now.timestamp()) - min(one.since.values(), default=0)) // 60
+        pairs = (
+            format_pairs(list(one.since)) if one.count == len(one.since) else f"{one.count} pairs"
+        )
+        yield (
+            f"this node's source {one.source} has been an outlier for {pairs} for {minutes}"
+            " minutes; `gossip-price explain` shows its quotes"
+        )
     overdue, needed = _list_overdue(overview), overview.network.quorum.needed
     # With fewer observations than a quorum, working sources would not give a price either.
     latest = next((one for one in overview.rounds if len(one.observed) >= needed), None)

@@ -18,6 +18,7 @@ from gossip_price.core.observations import (
     unpack_listed,
 )
 from gossip_price.network.disagreement import REMEDY, format_basis_points, format_spread
+from gossip_price.network.pairs import take_omitted
 from gossip_price.network.status_response import (
     DISAGREEING_PAIRS_MAX,
     DisagreeingPair,
@@ -52,6 +53,7 @@ class Disagreements:
         #: Wall time of the last warning, or None if its end has been logged.
         self._warned_ms: int | None = None
         self._suppressed = 0
+        self._omitted: set[str] = set()
 
     def get_latest(self) -> Disagreement | None:
         """Return the disagreement in the newest evaluated round, or None if it had none."""
@@ -90,13 +92,19 @@ class Disagreements:
             self._evaluate(self._pending.pop(start), b"")
 
     def _evaluate(self, seen: RoundSeen, prices: bytes) -> None:
-        before, self._latest = self._latest, _find_disagreement(seen, prices)
+        found = list(_list_disagreeing(seen, prices))
+        if self._is_rate_limited():
+            self._omitted.update(one.pair for one in found)
+        before, self._latest = self._latest, _describe(seen, found)
         self._round = seen.start
         self._expires_ms = _compute_due_ms(seen) + _KEPT_ROUNDS * seen.document.interval * 1000
         # The end waits for the rate limit, so that a relapse after it is never suppressed.
         if self._latest is None and self._warned_ms is not None and not self._is_rate_limited():
             repeated = {"repeated": self._suppressed} if self._suppressed else {}
-            log.info("disagreement_ended", extra={"round": seen.start, **repeated})
+            log.info(
+                "disagreement_ended",
+                extra={"round": seen.start, **repeated, **take_omitted(self._omitted)},
+            )
             self._warned_ms, self._suppressed = None, 0
         if self._latest != before:
             if self._latest is not None:
@@ -128,7 +136,7 @@ class Disagreements:
             fields["pairs"] = disagreement.count
         if self._suppressed:
             fields["repeated"] = self._suppressed
-        log.warning("disagreement", extra=fields | {"remedy": REMEDY})
+        log.warning("disagreement", extra=fields | take_omitted(self._omitted) | {"remedy": REMEDY})
         self._warned_ms, self._suppressed = self._wall_ms(), 0
 
 
@@ -137,8 +145,7 @@ def _compute_due_ms(seen: RoundSeen) -> int:
     return (seen.start + 2 * seen.document.fallback_delay + seen.document.skew) * 1000
 
 
-def _find_disagreement(seen: RoundSeen, prices: bytes) -> Disagreement | None:
-    found = list(_list_disagreeing(seen, prices))
+def _describe(seen: RoundSeen, found: list[DisagreeingPair]) -> Disagreement | None:
     if not found:
         return None
     return Disagreement(

@@ -6,6 +6,7 @@ metrics from diagnostic events, and the other collectors read current state at s
 
 from gossip_price.telemetry.metrics.backlog import BACKLOG_FAMILIES, BacklogCollector
 from gossip_price.telemetry.metrics.epoch import EPOCH_FAMILIES, EpochCollector
+from gossip_price.telemetry.metrics.evidence import EVIDENCE_FAMILIES, EvidenceCollector
 from gossip_price.telemetry.metrics.families import Family, order
 from gossip_price.telemetry.metrics.health import HEALTH_FAMILIES, HealthCollector
 from gossip_price.telemetry.metrics.jumps import JUMP_FAMILIES, JumpCollector
@@ -28,6 +29,7 @@ NODE_FAMILIES = order(
         *BOOTSTRAP_FAMILIES,
         *DIAGNOSTIC_FAMILIES,
         *SOURCE_FAMILIES,
+        *EVIDENCE_FAMILIES,
         *EPOCH_FAMILIES,
         *BACKLOG_FAMILIES,
         *STORAGE_FAMILIES,
@@ -43,6 +45,7 @@ __all__ = [
     "NODE_FAMILIES",
     "BacklogCollector",
     "EpochCollector",
+    "EvidenceCollector",
     "Family",
     "HealthCollector",
     "JournalCollector",

@@ -30,6 +30,7 @@ from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.site import NodeContext
 from gossip_price.verifier import verify
 from support.api.api_node import ApiNode, make_diagnostic, make_source
+from support.api.recording_member import RecordingMember
 from support.protocol.networks import PAIR, PRICE, make_network
 
 PREFIX = "/oracle"
@@ -54,6 +55,9 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         describe_presence=lambda _now: (),
         presence_changes=0,
     )
+    member = RecordingMember(tmp_path, NETWORK)
+    member.prove(REPORT)
+    await member.recorder.flush()
     site = NodeSite(
         NodeContext(Self(False, "16Uiu2", None, "0.1.0"), lambda: node.chain, transport, dict),
         machine=machine,
@@ -61,6 +65,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         restored=node.journal.load(),
         database_url=refuse,
         source=make_source(PRESETS["coinbase"]),
+        evidence=member.site,
     )
     node.settle(REPORT)
     for kind in (DiagnosticKind.PROVEN, DiagnosticKind.SETTLED):
@@ -76,6 +81,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
     await server.start()
     yield f"{server.url}{PREFIX}/"
     await site.aclose()
+    await member.recorder.aclose()
     await server.aclose()
     node.journal.close()
 
@@ -100,6 +106,7 @@ async def test_generated_client_reads_every_json_route(
     needed: dict[str, dict[str, Any]] = {
         "get_price": {"id": "0x" + row.id.hex()},
         "get_price_at": {"pair": PAIR, "time": now},
+        "get_evidence": {"pair": PAIR},
         "list_candles": {"pair": PAIR, "resolution": "1m"},
         "list_prices": {"from_": datetime.fromtimestamp(NETWORK.round(0), UTC)},
         "get_udf_symbol": {"symbol": PAIR},

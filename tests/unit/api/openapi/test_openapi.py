@@ -24,6 +24,7 @@ from gossip_price.api import (
     make_app,
     make_docs_routes,
     make_event_routes,
+    make_evidence_routes,
     make_network_routes,
     make_price_routes,
     make_round_routes,
@@ -275,6 +276,7 @@ def test_documented_paths_equal_served_paths(node: ApiNode) -> None:
         *make_round_routes(node.board),
         *make_event_routes(node.ring, node.board.list_pairs),
         *make_source_routes(make_source(PRESETS["coinbase"]), list),
+        *make_evidence_routes(None, lambda: node.chain, int),
         *make_network_routes(facts),
         *make_status_routes(dict),
         *HistorySite(

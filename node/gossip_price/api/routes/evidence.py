@@ -1,0 +1,67 @@
+"""The evidence route: what this member recorded about one pair in one round."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import msgspec
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Route
+
+from gossip_price.adapters.evidence.file import EvidenceError
+from gossip_price.adapters.evidence.recorder import EvidenceRecorder
+from gossip_price.api.http.cacheable import NO_STORE
+from gossip_price.api.http.parameters import Parameters
+from gossip_price.api.http.problems import ProblemError
+from gossip_price.formats.evidence import NO_EVIDENCE, PATH
+from gossip_price.formats.rfc3339 import format_s
+from gossip_price.network.epochs import EpochChain
+from gossip_price.readmodel.evidence import Entry, describe_round, merge
+
+
+def make_evidence_routes(
+    recorder: EvidenceRecorder | None,
+    get_chain: Callable[[], EpochChain],
+    wall_ms: Callable[[], int],
+) -> list[BaseRoute]:
+    """Return the evidence route. `recorder` is None on a node without a signing key."""
+
+    async def evidence(request: Request) -> Response:
+        parameters, now_s = Parameters(request, ("pair", "time")), wall_ms() // 1000
+        is_latest = parameters.get_text("time") is None
+        unix_s = now_s if is_latest else parameters.require_time("time")
+        if recorder is None:
+            raise _make_absent("only members query price sources; ask one of them")
+        round_, entry = await _read(recorder, unix_s)
+        # The latest round explains nothing while the leader and the first fallback are at work.
+        is_young = now_s - round_ < 3 * get_chain().get_current(round_).fallback_delay
+        if is_latest and is_young and not entry.report and round_ != recorder.file.oldest:
+            round_, entry = await _read(recorder, round_ - 1)
+        document = get_chain().find(entry.epoch)
+        if document is None or not (is_latest or unix_s < round_ + document.interval):
+            cause = "is in the future" if unix_s > now_s else "has no record at this member"
+            raise _make_absent(f"that time {cause}; the round before it is {format_s(round_)}")
+        pair = parameters.require_pair(document.listed_pairs)
+        body = msgspec.json.encode(describe_round(entry, document, round_, pair))
+        return Response(body, headers={"cache-control": NO_STORE}, media_type="application/json")
+
+    return [Route(PATH, evidence, methods=["GET"])]
+
+
+async def _read(recorder: EvidenceRecorder, unix_s: int) -> tuple[int, Entry]:
+    if not recorder.file.max_bytes:
+        raise _make_absent("this member keeps none, because GP_EVIDENCE_MAX_SIZE is 0")
+    try:
+        round_, entries = await recorder.read(unix_s)
+    except EvidenceError as error:
+        raise _make_absent(str(error)) from error
+    if entries:
+        return round_, merge(entries)
+    if (oldest := recorder.file.oldest) is None:
+        raise _make_absent(recorder.describe().problem or "this node has recorded no round yet")
+    raise _make_absent(f"this member no longer has the round; its oldest is {format_s(oldest)}")
+
+
+def _make_absent(cause: str) -> ProblemError:
+    return ProblemError(404, f"{NO_EVIDENCE}: {cause}")

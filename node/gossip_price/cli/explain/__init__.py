@@ -1,0 +1,133 @@
+"""`gossip-price explain`: ask members why a pair had its price in a round, or none."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import sys
+from collections import Counter
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from typing import Final
+
+import msgspec
+from rich.console import Console
+
+from gossip_price.adapters.node_api import NodeError
+from gossip_price.cli.explain.screen import show
+from gossip_price.cli.node_requests import BlockingNode
+from gossip_price.cli.overview.responses import MALFORMED, RESPONSE_BYTES_MAX, TIMEOUT_S
+from gossip_price.cli.parsers import TIME_HELP, parse_time
+from gossip_price.cli.status import find_default_url
+from gossip_price.formats.evidence import NO_EVIDENCE, NOTICE, PATH, Evidence
+from gossip_price.formats.explanation import summarise
+from gossip_price.formats.rfc3339 import format_s
+
+_PARALLEL: Final = 16
+
+
+class Answer(msgspec.Struct):
+    """The evidence from the node at `url`, or why there is none. `url` has no credentials."""
+
+    url: str
+    evidence: Evidence | None = None
+    problem: str | None = None
+
+
+def configure(parser: argparse.ArgumentParser) -> None:
+    """Add the command's options."""
+    parser.add_argument("pair", metavar="PAIR", type=str.upper, help="a pair, such as ETH-USD")
+    parser.add_argument(
+        "time",
+        metavar="TIME",
+        nargs="?",
+        type=_parse_time,
+        help=f"any time in the round: Unix seconds, {TIME_HELP} (default: the latest round)",
+    )
+    parser.add_argument(
+        "--url",
+        action="extend",
+        nargs="+",
+        help="HTTP addresses of the members to ask (repeatable; default: as for `status`)",
+    )
+    parser.add_argument("--json", action="store_true", help="print the result as one JSON object")
+    parser.epilog = "Exit codes: 0 if every member gave its evidence, 1 if some did, 2 if none did."
+
+
+def run(options: argparse.Namespace) -> int:
+    """Print the explanation, and return the exit code."""
+    urls = list(dict.fromkeys(options.url or [find_default_url(os.environ)]))
+    answers = _ask_all(urls, options.pair, options.time)
+    views = sorted((one.evidence for one in answers if one.evidence), key=lambda one: one.member)
+    problems = [f"{one.url}: {one.problem}" for one in answers if one.problem]
+    if options.json:
+        summary, members = summarise(views) if views else None, msgspec.to_builtins(answers)
+        print(json.dumps({"summary": summary, "notice": NOTICE, "members": members}))
+    elif views:
+        show(views, problems, Console(highlight=False))
+    else:
+        print(*(f"gossip-price explain: {one}" for one in problems), sep="\n", file=sys.stderr)
+    return 2 if not views else 1 if problems else 0
+
+
+def _parse_time(text: str) -> int:
+    # Logs and reports name a round in Unix seconds. No ISO 8601 date has ten digits.
+    unix_s = int(text) if text.isdecimal() and len(text) == 10 else int(parse_time(text))
+    if format_s(unix_s) is None:
+        raise argparse.ArgumentTypeError(f"got {text!r}, expected a time before the year 10000")
+    return unix_s
+
+
+def _ask_all(urls: Sequence[str], pair: str, unix_s: int | None) -> list[Answer]:
+    """Return the members' answers about one round: the latest of those named most often."""
+    with ThreadPoolExecutor(_PARALLEL) as pool:
+        answers = list(pool.map(lambda url: _ask(url, pair, unix_s), urls))
+        named = Counter(_name_round(one.evidence) for one in answers if one.evidence)
+        if len(named) < 2:
+            return answers
+        chosen = max(named, key=lambda name: (named[name], name[0]))
+
+        def align(url: str, answer: Answer) -> Answer:
+            if unix_s is None and answer.evidence and _name_round(answer.evidence) != chosen:
+                answer = _ask(url, pair, chosen[0])
+            if answer.evidence and _name_round(answer.evidence) != chosen:
+                return Answer(answer.url, problem="its network or round differs from the others'")
+            return answer
+
+        return list(pool.map(align, urls, answers))
+
+
+def _name_round(view: Evidence) -> tuple[int, str]:
+    return view.round, view.network_id
+
+
+def _ask(url: str, pair: str, unix_s: int | None) -> Answer:
+    try:
+        node = BlockingNode(url, TIMEOUT_S, RESPONSE_BYTES_MAX)
+    except ValueError as error:
+        return Answer("--url", problem=str(error))
+    query = {"pair": pair} | ({} if unix_s is None else {"time": str(format_s(unix_s))})
+    try:
+        with closing(node):
+            view = msgspec.json.decode(node.get(PATH, query), type=Evidence)
+    except NodeError as error:
+        return Answer(node.origin, problem=_explain_failure(error.status, node.describe(error)))
+    except MALFORMED as error:
+        return Answer(node.origin, problem=f"invalid response: {node.describe(error)}")
+    if view.pair != pair or not (unix_s is None or 0 <= unix_s - view.round < view.interval):
+        return Answer(node.origin, problem="invalid response: it is about another pair or time")
+    return Answer(node.origin, view)
+
+
+def _explain_failure(status: int | None, text: str) -> str:
+    detail = text.partition(": ")[2]
+    if status is None:
+        return f"unreachable: {text}"
+    if status == 404 and detail:
+        is_known = detail.startswith(NO_EVIDENCE)
+        return detail if is_known else "too old to keep evidence; upgrade it to 0.3.0 or later"
+    if status in (403, 404):
+        return f"{text}; a proxy publishes evidence only by opt-in, so ask the member directly"
+    return text

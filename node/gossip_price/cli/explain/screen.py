@@ -1,0 +1,101 @@
+"""Prints members' evidence of a round. All of their text is cleaned, and none is read as markup."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+from typing import Final
+
+from rich.console import Console
+from rich.text import Text
+
+from gossip_price.cli.overview.layout import Column, print_line, print_table
+from gossip_price.formats.evidence import NOTICE, Evidence, EvidenceQuote
+from gossip_price.formats.explanation import name_members, summarise
+from gossip_price.formats.rfc3339 import format_s
+from gossip_price.localnet.console import clean
+
+#: The most rows and notes that one member can add.
+_ROWS_MAX: Final = 1_000
+
+_Cell = tuple[str, str, str]
+"""The title of a table, the label of a row, and one member's value."""
+
+
+def show(views: Sequence[Evidence], problems: Sequence[str], console: Console) -> None:
+    """Print the summary, the tables with one column for each member, and the sources' errors."""
+
+    def say(text: str = "", style: str = "") -> None:
+        print_line(console, Text(clean(text), style))
+
+    say(summarise(views), "bold")
+    say()
+    say(f"{views[0].pair} in the round of {format_s(views[0].round)}")
+    for problem in problems:
+        say(problem, "yellow")
+    tables: dict[str, dict[str, list[str]]] = {}
+    for list_cells in (_list_sources, _list_outcome):
+        for column, view in enumerate(views):
+            for title, label, value in islice(list_cells(view), _ROWS_MAX):
+                tables.setdefault(title, {}).setdefault(label, ["-"] * len(views))[column] = value
+    for title, rows in tables.items():
+        headings = [title, *(f"member {view.member}" for view in views)]
+        cells = zip(headings, [rows, *zip(*rows.values(), strict=True)], strict=True)
+        say()
+        print_table(console, [_make_column(heading, texts) for heading, texts in cells])
+    notes: dict[str, list[int]] = {}
+    for view in views:
+        for note in islice(_list_notes(view), _ROWS_MAX):
+            notes.setdefault(note, []).append(view.member)
+    say()
+    for note, members in notes.items():
+        say(f"{name_members(members)}: {note}")
+    say(f"Values in [brackets] did not count. {NOTICE}", "dim")
+
+
+def _make_column(heading: str, texts: Iterable[str]) -> Column:
+    return Column(clean(heading), [Text(clean(text)) for text in texts], is_right_aligned=False)
+
+
+def _list_sources(view: Evidence) -> Iterator[_Cell]:
+    for step in view.steps:
+        title = f"{step.pair} {'sources' if step.role == 'price' else step.role}"
+        for quote in step.quotes:
+            yield title, quote.source, _format_quote(quote)
+            if quote.rate and quote.quoted:
+                yield title, f"{quote.source} in {quote.rate.partition('-')[0]}", quote.quoted
+        yield title, "= result", step.price or "none"
+
+
+def _format_quote(quote: EvidenceQuote) -> str:
+    price = quote.price and (quote.price if quote.counted else f"[{quote.price}]")
+    return " ".join(filter(None, (price, quote.reason)))
+
+
+def _list_outcome(view: Evidence) -> Iterator[_Cell]:
+    title, received = "received by", {one.member: one for one in view.observations}
+    for member in range(view.members):
+        value = "-"
+        if one := received.get(member):
+            value = f"[{one.price}]" if one.price and one.used is False else one.price or "none"
+        yield title, f"observation of {member}", value
+    yield title, "signers", ",".join(map(str, view.signers)) or "none"
+    yield (
+        title,
+        "signed price",
+        view.price or ("not recorded" if view.outcome == "open" else "none"),
+    )
+    if view.confidence:
+        yield title, "confidence", view.confidence
+
+
+def _list_notes(view: Evidence) -> Iterator[str]:
+    if not view.steps:
+        yield "did not query the sources, as happens after a start during the round"
+    for step in view.steps:
+        if step.detail:
+            # The sources' errors follow in parentheses, and have their own notes.
+            yield f"{step.pair}: {step.detail.partition(' (')[0]}"
+        for quote in step.quotes:
+            if quote.detail and quote.reason not in ("unlisted", "no_rate"):
+                yield f"{quote.source}, {step.pair}: {quote.detail}"

@@ -1,0 +1,123 @@
+"""The path from sources' responses and the engine's events to the evidence route."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+
+import msgspec
+
+from gossip_price.adapters.evidence.recorder import PENDING_MAX
+from gossip_price.adapters.rate_limiter import KeyedBuckets
+from gossip_price.core.events import DiagnosticKind as Kind
+from gossip_price.formats.evidence import Evidence
+from support.api.recording_member import RecordingMember
+from support.protocol.networks import PRICE, make_network
+from support.sources.exchanges import Exchanges
+
+NETWORK = make_network(4, interval=60)
+BOOK = {"path": ["last"], "bidPath": ["bid"], "askPath": ["ask"]}
+
+
+async def query(member, monkeypatch, reply, sources, **options):
+    exchanges = Exchanges(monkeypatch)
+    exchanges.reply = lambda url: reply(*url.path.split("/")[1:], url)
+    given = [
+        {"name": name, "url": f"http://127.0.0.1/{name}/{{pair}}", **BOOK, **more}
+        for name, more in sources.items()
+    ]
+    source = exchanges.start_node(*given, **options)
+    await source.probe(member.document.pairs, 5)
+    member.recorder.take_quotes(member.document.hash, member.network.round(0), source.outcome)
+
+
+async def test_records_components_conversions_and_books_without_credentials(tmp_path, monkeypatch):
+    def reply(name, pair, url):
+        if name == "c":
+            return 401, f"bad key in {url.query}"
+        price = {"ETH": 3000, "BTC": 60000, "USDT": 0.5}[pair.partition("-")[0]]
+        price *= 2 if name == "b" else 1
+        return {"last": price, "bid": price, "ask": price * 1.01}
+
+    (tmp_path / "key").write_text("s3cr3t-value")
+    member = RecordingMember(tmp_path, make_network(4, pairs=("ETH-BTC",)))
+    secret = {"query": {"key": {"file": str(tmp_path / "key")}}}
+    sources = {"a": {}, "b": {"quotes": {"USD": "USDT"}}, "c": secret}
+    await query(member, monkeypatch, reply, sources, derived={"ETH-BTC": ("ETH-USD", "BTC-USD")})
+    view = msgspec.convert(await member.get(pair="ETH-BTC"), Evidence)
+    assert [(one.pair, one.role, one.price) for one in view.steps] == [
+        ("ETH-BTC", "price", "0.05"),
+        ("ETH-USD", "component", "3000"),
+        ("BTC-USD", "component", "60000"),
+        ("USDT-USD", "rate", "0.5"),
+    ]
+    _, b, c = view.steps[1].quotes
+    assert (b.quoted, b.price, b.bid, b.ask, b.counted) == ("6000", "3000", "6000", "6060.0", True)
+    assert (c.counted, c.reason) == (False, "http_4xx")
+    _, (body,) = member.recorder.file.read(view.round)
+    assert b"bad key" in body
+    assert b"s3cr3t" not in body
+
+
+async def test_restart_during_a_round_adds_to_it(tmp_path, monkeypatch):
+    member = RecordingMember(tmp_path, NETWORK)
+    ticker = dict.fromkeys(("last", "bid", "ask"), 5000)
+    await query(member, monkeypatch, lambda *_: ticker, {"only": {}})
+    member.emit(Kind.OBSERVED, prices=(2 * PRICE,))
+    member.emit(Kind.COSIGNED, id=b"another report")
+    member.emit(Kind.ROUND_LOST, reason="too_few_observations")
+    await member.recorder.aclose()
+    member = RecordingMember(tmp_path, NETWORK)
+    assert (await member.get())["outcome"] == "lost"
+    member.prove(NETWORK.signed(members=(1, 2, 3), observers=(1, 2, 3)))
+    view = await member.get()
+    assert view["summary"] == (
+        "ETH-USD was 2500, signed by members 1, 2 and 3; member 0 observed a price 100% too high."
+    )
+    assert [one["used"] for one in view["observations"]] == [False, True, True, True]
+    assert (view["steps"][0]["quotes"][0]["price"], view["reason"]) == ("5000", None)
+
+
+async def test_chooses_the_round_or_says_why_there_is_none(tmp_path):
+    member = RecordingMember(tmp_path, NETWORK)
+    assert "no round yet" in (await member.get())["detail"]
+    member.prove(NETWORK.signed(1))
+    member.emit(Kind.OBSERVED, 3, prices=(PRICE,))
+    member.clock.wall_ms = NETWORK.round(3) * 1000
+    assert (await member.get(None))["round"] == NETWORK.round(1)
+    member.clock.wall_ms += 30_000
+    assert (await member.get(None))["round"] == NETWORK.round(3)
+    member.prove(NETWORK.signed(0))  # caught up
+    for index, cause in ((0, "no longer has"), (2, "has no record"), (4, "in the future")):
+        assert cause in (await member.get(index))["detail"]
+    assert (await member.get(1, "BTC-USD"))["parameter"] == "pair"
+
+
+async def test_route_is_rate_limited(tmp_path):
+    member = RecordingMember(tmp_path, NETWORK, 0, limiter=KeyedBuckets(1, 1, 9, float))
+    assert "GP_EVIDENCE_MAX_SIZE is 0" in (await member.get())["detail"]
+    assert (await member.get())["status"] == 429
+
+
+async def test_stalled_disk_blocks_no_event_and_is_reported(tmp_path, monkeypatch, caplog):
+    member, disk = RecordingMember(tmp_path, NETWORK), threading.Event()
+    monkeypatch.setattr(member.recorder.file, "append", lambda _entries: disk.wait(30))
+    write = asyncio.create_task(member.recorder.flush())
+    await asyncio.sleep(0)
+    for index in range(PENDING_MAX + 2):
+        member.emit(Kind.OBSERVED, index, prices=(PRICE,))
+    assert (write.done(), member.recorder.describe().failures) == (False, 2)
+    assert caplog.messages == ["evidence_failed"]
+    disk.set()
+    await write
+
+
+async def test_damage_stays_in_the_status_after_recording_resumes(tmp_path):
+    (tmp_path / "journal.evidence").write_bytes(b"not a database" * 99)
+    member = RecordingMember(tmp_path, NETWORK)
+    await member.recorder.flush()
+    member.prove(NETWORK.signed())
+    assert (await member.get())["price"] == "2500"
+    assert "damaged" in member.recorder.describe().problem
+    member.clock.mono_ms += 3_600_000
+    assert member.recorder.describe().problem is None

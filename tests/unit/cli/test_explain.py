@@ -1,0 +1,118 @@
+"""`gossip-price explain` against members that are behind, old, unreachable or dishonest."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from gossip_price import cli
+from gossip_price.formats.evidence import PATH
+from support.api.canned_node import run_node
+
+ROUND, AT = 1_800_000_000, "&time=2027-01-15T08%3A00%3A00Z"
+VIEW = {
+    "notice": "",
+    "summary": "ignored",
+    "networkId": "0x" + "00" * 32,
+    "pair": "ETH-USD",
+    "member": 0,
+    "members": 4,
+    "round": ROUND,
+    "interval": 60,
+    "needed": 3,
+    "maxDeviation": 100,
+    "outcome": "priced",
+    "reason": None,
+    "price": "5",
+    "confidence": None,
+    "signers": [0, 1, 2],
+    "observations": [{"member": index, "price": "5", "used": None} for index in range(3)],
+    "steps": [],
+}
+PRICED = "ETH-USD was 5, signed by members 0, 1 and 2."
+
+
+@pytest.fixture
+def explain(capsys, monkeypatch):
+    """Run the command against one member for each response: a view, or a status and a body."""
+
+    def run(*responses, options=(), query=""):
+        for index, one in enumerate(responses):
+            status, body = one if isinstance(one, tuple) else (200, VIEW | {"member": index} | one)
+            path = f"/{index}{PATH}?pair=ETH-USD"
+            node.responses[path + AT] = (
+                200,
+                json.dumps(dict(body, round=ROUND) if status == 200 else body).encode(),
+            )
+            node.responses[path + query] = status, json.dumps(body).encode()
+        url = node.url.replace("//", "//user:hunter2@")
+        urls = [f"{url}/{index}" for index in range(len(responses))]
+        code = cli.run(["explain", "eth-usd", *options, "--url", *urls])
+        text = "".join(capsys.readouterr())
+        assert "hunter2" not in text
+        return code, text
+
+    monkeypatch.delenv("COLUMNS", raising=False)
+    with run_node() as node:
+        yield run
+
+
+@pytest.mark.parametrize(
+    ("response", "problem"),
+    [
+        ((404, {"detail": "GET /evidence: unknown path"}), "too old"),
+        ((404, {"detail": "no evidence: gone\x1b[2J"}), "no evidence: gone [2J"),
+        ((403, "<html>"), "only by opt-in"),
+        ((200, []), "invalid response"),
+        *(({"price": price}, "invalid response") for price in ("0", "1e999", "5\n")),
+        ({"pair": "BTC-USD"}, "another pair"),
+        ({"networkId": "0x" + "11" * 32}, "its network"),
+    ],
+)
+def test_names_a_member_without_evidence_and_goes_on(explain, response, problem):
+    code, text = explain({}, response)
+    assert (code, text.splitlines()[0]) == (1, PRICED)
+    assert problem in text
+
+
+def test_fails_if_no_member_is_reachable(capsys):
+    with run_node() as node:
+        pass
+    assert cli.run(["explain", "ETH-USD", "--url", node.url]) == 2
+    assert "unreachable" in capsys.readouterr().err
+
+
+def test_asks_again_if_members_have_different_latest_rounds(explain):
+    code, text = explain({"round": ROUND - 60}, {}, {}, {"round": ROUND + 60}, options=["--json"])
+    rounds = [one["evidence"]["round"] for one in json.loads(text)["members"]]
+    assert (code, json.loads(text)["summary"], rounds) == (0, PRICED, [ROUND] * 4)
+
+
+@pytest.mark.parametrize("time", [str(ROUND), "2027-01-15T09:00:00.9+01:00", "2027-01-15 08:00"])
+def test_refuses_an_answer_about_another_time(explain, time):
+    code, text = explain({}, {"round": ROUND - 60}, options=[time], query=AT)
+    assert (code, "another pair or time" in text) == (1, True)
+
+
+def test_one_member_cannot_choose_the_price_or_control_the_terminal(explain):
+    evil = "\x1b[2J\n[red]{0}\u202e"
+    quote = {"counted": True, "quoted": "1"} | dict.fromkeys(
+        ("source", "rate", "reason", "detail"), evil
+    )
+    step = {"price": None, "quotes": [quote]} | dict.fromkeys(
+        ("pair", "role", "reason", "detail"), evil
+    )
+    for views in ([{"steps": [step]}], [{}, {"price": "6", "signers": [0, 1, 2, 3]}]):
+        _, text = explain(*views)
+        assert all(line.isprintable() and not line.startswith("[") for line in text.split("\n"))
+    assert text.startswith("Members contradict each other")
+
+
+@pytest.mark.parametrize(
+    ("reason", "cause"), [("split", "votes were split"), ("too_few_signers", "but member 1 signed")]
+)
+def test_explains_a_lost_vote_unless_another_member_saw_the_report(explain, reason, cause):
+    lost = {"outcome": "lost", "reason": reason, "price": None, "signers": [1]}
+    assert cause in explain(lost)[1]
+    assert explain(lost, {})[1].startswith(f"{PRICED[:-1]}; member 0 saw no signed report.")

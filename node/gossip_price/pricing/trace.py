@@ -1,6 +1,6 @@
 """Record how each price followed from the quotes, compactly enough to keep for every round.
 
-These types are stored. A new field goes last, with a default.
+Steps are stored, so a new field goes last, with a default.
 """
 
 from __future__ import annotations
@@ -10,29 +10,27 @@ from decimal import Decimal
 from msgspec import Struct
 
 from gossip_price.pricing.combining import Combination
-from gossip_price.pricing.quotes import Quote, get_quote
-
-
-class TracedResult(Struct, array_like=True, gc=False):
-    """A source's `quote` as it was read, the pair that is its conversion `rate`, and any fault."""
-
-    source: str
-    is_counted: bool
-    quote: Quote | None
-    rate: str = ""
-    reason: str = ""
-    detail: str = ""
+from gossip_price.pricing.quotes import Quote
 
 
 class Step(Struct, array_like=True, gc=False):
-    """A pair's price, or why it has none. `inputs` has the key of each component and rate."""
+    """A pair's price, or why it has none.
+
+    `quotes` has the quote of each of the `sources` as it was read. By source, `rates` has the pair
+    that converts it, and `faults` a reason and a detail. `inputs` has the key of each component's
+    and rate's step.
+    """
 
     pair: str
     price: Decimal | None
     reason: str
     detail: str
-    results: list[TracedResult]
+    sources: tuple[str, ...]
+    counted: tuple[str, ...]
+    rates: dict[str, str]
     inputs: dict[str, str]
+    faults: dict[str, tuple[str, str]]
+    quotes: list[Quote | None]
 
 
 def trace(outcome: Combination) -> dict[str, Step]:
@@ -51,18 +49,21 @@ def trace(outcome: Combination) -> dict[str, Step]:
         found = outcome.get_rates(rate_sources).get(pair) if rate_sources else outcome.find(pair)
         if found is None:
             return key
-        seen, results = found.seen, []
+        seen, sources = found.seen, tuple(found.results)
+        step = steps[key] = Step(
+            pair, found.price, seen.reason, seen.detail, sources, seen.sources, {}, {}, {}, []
+        )
+        for factor in plan.factors.get(pair, ()):
+            step.inputs[factor.pair] = add(factor.pair, rate_sources)
         for name, result in found.results.items():
-            given, rate = outcome.by_source[name][pair], rates[name].get(pair, "")
-            results.append(
-                traced := TracedResult(name, name in seen.sources, get_quote(given), rate)
-            )
+            given = outcome.by_source[name][pair]
+            step.quotes.append(given if isinstance(given, Quote) else given.quote)
             if not isinstance(result, Quote):
-                traced.reason, traced.detail = result.reason, result.detail
-        inputs = {one.pair: add(one.pair, rate_sources) for one in plan.factors.get(pair, ())}
-        for rate in {one.rate: None for one in results if one.rate}:
-            inputs[rate] = add(rate, outcome.count_rate_sources(pair))
-        steps[key] = Step(pair, found.price, seen.reason, seen.detail, results, inputs)
+                step.faults[name] = result.reason, result.detail
+            if pair in rates[name]:
+                rate = step.rates[name] = rates[name][pair]
+                if rate not in step.inputs:
+                    step.inputs[rate] = add(rate, outcome.count_rate_sources(pair))
         return key
 
     for pair in plan.pairs:

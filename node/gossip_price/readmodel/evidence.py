@@ -24,7 +24,7 @@ from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.network.bands import compute_confidence
 from gossip_price.network.document import Document
 from gossip_price.pricing.quotes import HIGHEST, LOWEST, to_units
-from gossip_price.pricing.trace import Step, TracedResult
+from gossip_price.pricing.trace import Step
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import PRICE_BYTES
 
@@ -36,7 +36,7 @@ class Entry(Struct, array_like=True):
     """What a member learned about a round between two writes. A new field goes last.
 
     Entries are only added, so a restart during a round overwrites nothing. Members are indices and
-    prices are packed. `report`, `prices` and the observations in `used` are the proven report's.
+    prices are packed. `report`, `prices` and the observers in `used` are the proven report's.
     Each of the `steps` is decoded only if a request needs it.
     """
 
@@ -44,7 +44,7 @@ class Entry(Struct, array_like=True):
     member: int
     steps: dict[str, Raw] = field(default_factory=dict)
     observations: dict[int, bytes] = field(default_factory=dict)
-    used: dict[int, bytes] = field(default_factory=dict)
+    used: list[int] = field(default_factory=list)
     votes: list[tuple[int, bytes]] = field(default_factory=list)
     report: bytes = b""
     prices: bytes = b""
@@ -61,6 +61,7 @@ def merge(entries: Sequence[Entry]) -> Entry:
             merged.observations = one.observations | merged.observations
             merged.votes += one.votes
             merged.lost = merged.lost or one.lost
+    merged.observations |= main.observations
     return merged
 
 
@@ -96,7 +97,7 @@ def describe_round(entry: Entry, document: Document, round_: int, pair: str) -> 
                 price=_format_units(pick(packed)),
                 used=member in entry.used if entry.used else None,
             )
-            for member, packed in sorted((entry.observations | entry.used).items())
+            for member, packed in sorted(entry.observations.items())
         ],
         steps=list(_describe_steps(entry.steps, pair)),
     )
@@ -120,22 +121,24 @@ def _describe_steps(steps: Mapping[str, Raw], pair: str) -> Iterator[EvidenceSte
             price=_format_price(step.price),
             reason=step.reason or None,
             detail=step.detail[:DETAIL_CHARS_MAX] or None,
-            quotes=[_describe_result(one, rates.get(one.rate)) for one in step.results],
+            quotes=[_describe_quote(step, name, rates) for name in step.sources],
         )
 
 
-def _describe_result(result: TracedResult, rate: Decimal | None) -> EvidenceQuote:
+def _describe_quote(step: Step, name: str, rates: Mapping[str, Decimal | None]) -> EvidenceQuote:
+    reason, detail = step.faults.get(name, (None, ""))
     described = EvidenceQuote(
-        source=result.source,
-        counted=result.is_counted,
-        rate=result.rate or None,
-        reason=result.reason or None,
-        detail=result.detail[:DETAIL_CHARS_MAX] or None,
+        source=name,
+        counted=name in step.counted,
+        rate=step.rates.get(name),
+        reason=reason,
+        detail=detail[:DETAIL_CHARS_MAX] or None,
     )
-    if quote := result.quote:
+    if quote := step.quotes[step.sources.index(name)]:
         described.quoted = _format_price(quote.price)
+        rate = rates.get(described.rate or "")
         converted = rate and ARITHMETIC.multiply(quote.price, rate)
-        described.price = _format_price(converted) if result.rate else described.quoted
+        described.price = _format_price(converted) if described.rate else described.quoted
         described.bid, described.ask, described.last, described.volume = (
             None if number is None else f"{number:.40g}"
             for number in (*(quote.book or (None, None)), quote.last, quote.volume)

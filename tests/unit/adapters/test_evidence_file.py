@@ -77,6 +77,16 @@ def test_damage_is_reported_and_recording_resumes(tmp_path, page):
     assert file.read(150) == (150, [make_body(150)] * 2)
 
 
+def test_changed_bit_costs_only_its_round(tmp_path):
+    fill(file := EvidenceFile(tmp_path / "j", MIB), range(20))
+    data = bytearray((path := tmp_path / "j.evidence").read_bytes())
+    data[data.rindex(make_body(10))] ^= 1
+    path.write_bytes(data)
+    with pytest.raises(EvidenceError, match="damaged"):
+        file.read(10)
+    assert file.read(11) == (11, [make_body(11)] * 2)
+
+
 def test_journal_drops_nothing_for_space_that_evidence_holds(tmp_path, monkeypatch):
     (tmp_path / "j.evidence").write_bytes(bytes(3 * MIB))
     set_volume(monkeypatch, tmp_path, 4 * MIB)

@@ -6,11 +6,12 @@ Each call opens the file anew, because the journal may delete it at any time (`j
 from __future__ import annotations
 
 import sqlite3
-import zlib
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final
+
+from backports import zstd
 
 from gossip_price.adapters.journal.volume import delete_evidence, locate_evidence, measure_space
 from gossip_price.parsing.quantities import MIB
@@ -21,6 +22,11 @@ VOLUME_PERCENT_MAX: Final = 7
 _FREE_BYTES: Final = 16 * MIB
 #: Deleting takes space for the rollback journal, so each transaction deletes at most about this.
 _STEP_BYTES: Final = MIB // 4
+#: SQLite does not notice damage inside a body, so each has a checksum.
+_COMPRESSION: Final[dict[int, int]] = {
+    zstd.CompressionParameter.compression_level: 1,
+    zstd.CompressionParameter.checksum_flag: 1,
+}
 _SCHEMA: Final = """
     PRAGMA page_size = 8192;
     PRAGMA auto_vacuum = FULL;
@@ -53,7 +59,7 @@ class EvidenceFile:
         if not self.max_bytes:
             delete_evidence(self._journal)
             return
-        rows = [(round_, zlib.compress(body, 1)) for round_, body in entries]
+        rows = [(round_, zstd.compress(body, options=_COMPRESSION)) for round_, body in entries]
         with self._open() as connection:
             total, free, own = measure_space(self._path.parent, (self._path,))
             spare = max(0, own + free - min(_FREE_BYTES, total // 8))
@@ -77,8 +83,8 @@ class EvidenceFile:
                 (unix_s,),
             ).fetchall()
         try:
-            return int(rows[0][0]) if rows else 0, [zlib.decompress(body) for _, body in rows]
-        except (zlib.error, TypeError) as error:
+            return int(rows[0][0]) if rows else 0, [zstd.decompress(body) for _, body in rows]
+        except (zstd.ZstdError, TypeError) as error:
             raise EvidenceError(f"the round's entry is damaged ({error})") from error
 
     def _shrink(self, connection: sqlite3.Connection, size: int) -> None:

@@ -81,14 +81,16 @@ class EvidenceRecorder:
             return
         index = document.index_by_address
         if event.kind is DiagnosticKind.OBSERVED:
-            entry.observations[index[event.member]] = pack_prices(event.prices)
+            entry.observations.setdefault(index[event.member], pack_prices(event.prices))
         elif event.kind is DiagnosticKind.COSIGNED:
             entry.votes.append((index[event.member], event.id[:ID_BYTES]))
         elif event.kind is DiagnosticKind.ROUND_LOST:
             entry.lost = event.reason
         elif record := self._find_proven(event.id):
             entry.report, entry.prices = event.id[:ID_BYTES], record.signed.prices
-            entry.used = {one.member: one.prices for one in record.signed.observations}
+            # The report may have observations that this node missed, or that a member sent twice.
+            entry.used = [one.member for one in record.signed.observations]
+            entry.observations |= {one.member: one.prices for one in record.signed.observations}
 
     def _get_entry(self, epoch: bytes, round_: int) -> Entry | None:
         document = self._get_chain().find(epoch)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final
 
-from msgspec import Meta
+from msgspec import Meta, field
 
 from gossip_price.network.document import MEMBERS_MAX
 from gossip_price.network.status_response import Hash, ResponseBody
@@ -69,6 +69,9 @@ class EvidenceObservation(ResponseBody):
     member: _Index
     price: _Price | None
     used: bool | None
+    band: Annotated[list[_Price | None], Meta(max_length=2, description="Its edges, if any.")] = (
+        field(default_factory=list)
+    )
 
 
 class Evidence(ResponseBody):
@@ -88,7 +91,7 @@ class Evidence(ResponseBody):
     pair: _Name
     round: _Whole
     interval: _Whole
-    needed: _Index
+    needed: Annotated[int, Meta(ge=1, le=MEMBERS_MAX)]
     max_deviation: _Whole
     outcome: _Name
     reason: _Name | None

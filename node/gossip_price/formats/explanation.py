@@ -5,16 +5,34 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from statistics import median
-from typing import Final
+from typing import Final, NamedTuple
 
 from gossip_price.core.observations import compute_price
 from gossip_price.formats.evidence import Evidence, EvidenceQuote, EvidenceStep
 from gossip_price.proofs.notation import parse_price
 
-#: The sentence has at most this many clauses about sources. The table has the rest.
-_CLAUSES_MAX: Final = 4
-#: A quote or an observation that is this far from its median is named.
+#: The sentence has at most this many clauses after the first. The tables have the rest.
+_CLAUSES_MAX: Final = 5
+#: The sentence names a price that is this far from its median, and a rate this far from 1.
 _NOTABLE: Final = 0.01
+_FAULTS: Final = {
+    "unlisted": "had no such market at {who}",
+    "illiquid": "had a thin or wide market at {who}",
+    "stale": "had a stale quote at {who}",
+    "out_of_range": "quoted outside the limits at {who}",
+}
+
+
+class _Finding(NamedTuple):
+    """A clause with places for the members, `{who}`, and for the `{size}` of a difference.
+
+    A size below 10 is a share, where 0.01 is 1%, and a larger one is a factor.
+    """
+
+    member: int
+    text: str
+    size: float = 0
+    source: str = ""
 
 
 def summarise(views: Sequence[Evidence]) -> str:
@@ -22,19 +40,21 @@ def summarise(views: Sequence[Evidence]) -> str:
     # A member that was cut off knows less than one that saw the report.
     best = max(views, key=lambda one: (_is_proven(one), len(one.signers), len(one.observations)))
     if len({one.price for one in views if _is_proven(one)}) > 1:
-        claims = _group((one.member, f"{{}}: {one.price or 'no price'}") for one in views)
+        claims = _group(_Finding(one.member, f"{{who}}: {one.price or 'none'}") for one in views)
         return f"Members contradict each other, so verify the price ({'; '.join(claims)})."
-    unaware = [one for one in views if _is_proven(best) and not _is_proven(one)]
-    clauses = [
-        *_group((one.member, "{} saw no signed report") for one in unaware),
-        *_group(_explain_observations(best)),
-        *_group((one.member, clause) for one in views for clause in _explain_member(one.steps)),
-        *_group((one.member, clause) for one in views for clause in _explain_sources(one.steps)),
-    ]
+    clauses = _group(
+        [
+            *_compare_members(best, views),
+            *(finding for one in views for finding in _explain_member(one)),
+            *(finding for one in views for finding in _explain_sources(one)),
+        ]
+    )
     if len(clauses) > _CLAUSES_MAX:
         clauses[_CLAUSES_MAX:] = [f"and {len(clauses) - _CLAUSES_MAX} more below"]
     if best.price:
-        head = f"{best.pair} was {best.price}, signed by {name_members(best.signers)}"
+        is_bare = not best.confidence and any(one.band for one in best.observations)
+        band = " without its band" if is_bare else ""
+        head = f"{best.pair} was {best.price}{band}, signed by {name_members(best.signers)}"
     else:
         so_far = " recorded" if all(one.outcome == "open" for one in views) else ""
         head = f"No price{so_far}: {_explain_round(best)}"
@@ -52,55 +72,88 @@ def _is_proven(view: Evidence) -> bool:
     return view.outcome in ("priced", "unpriced")
 
 
-def _group(clauses: Iterable[tuple[int, str]]) -> list[str]:
-    """Merge equal clauses, and put their members in the place of `{}`."""
-    members: dict[str, list[int]] = {}
-    for member, clause in clauses:
-        members.setdefault(clause, []).append(member)
-    return [clause.replace("{}", name_members(found), 1) for clause, found in members.items()]
+def _group(findings: Iterable[_Finding]) -> list[str]:
+    """Merge the members that have the same finding, and then the sources that do."""
+    alike: dict[tuple[str, str], list[_Finding]] = {}
+    for one in findings:
+        alike.setdefault((one.source, one.text), []).append(one)
+    sources: dict[str, list[str]] = {}
+    for (source, text), found in alike.items():
+        sizes = sorted(one.size for one in found)
+        size = " to ".join(dict.fromkeys(map(_format_size, (sizes[0], sizes[-1]))))
+        who = name_members(one.member for one in found)
+        sources.setdefault(text.replace("{who}", who).replace("{size}", size), []).append(source)
+    return [f"{', '.join(names)} {clause}".lstrip() for clause, names in sources.items()]
 
 
 def _explain_round(view: Evidence) -> str:
     """Return the first rule of the round that was not met."""
-    needed, seen = view.needed, [one for one in view.observations if one.used is not False]
-    prices = [parse_price(one.price) for one in seen if one.price]
-    if _is_proven(view) and not any(one.used for one in seen):
+    needed, prices = view.needed, [parse_price(one.price) for one in view.observations if one.price]
+    if _is_proven(view) and not any(one.used for one in view.observations):
         return "the signed report lacks this pair"
-    if len(seen) < needed:
-        heard = name_members(one.member for one in seen)
+    if len(view.observations) < needed:
+        heard = name_members(one.member for one in view.observations)
         return f"no quorum, as member {view.member} saw {heard} take part, and {needed} must"
     if len(prices) < needed:
         return f"{len(prices)} of the {needed} required members observed one"
     if not compute_price(prices, needed, view.max_deviation):
+        spread = _format_size(_measure(min(prices), max(prices), median(prices)))
         allowed = f"{needed} must be within {view.max_deviation / 100:g}% of their median"
-        return f"the members' observations were {_format_spread(prices)} apart, and {allowed}"
+        return f"the members' observations were {spread} apart, and {allowed}"
+    if _is_proven(view):
+        omitted = name_members(one.member for one in view.observations if not one.used)
+        return f"enough members agreed, but the report was made without {omitted}"
     if view.reason == "split":
         return "the members' votes were split between reports"
     return f"the observations agreed, but {name_members(view.signers)} signed, and {needed} must"
 
 
-def _explain_observations(view: Evidence) -> Iterator[tuple[int, str]]:
-    """Yield the members whose observations were far from the signed price."""
-    for one in view.observations:
-        if one.price and view.price and (off := _format_distance(one.price, view.price, _NOTABLE)):
-            yield one.member, f"{{}} observed a price {off}"
+def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
+    """Yield the members that were absent, had no price or a distant one, or missed the report."""
+    observed = {one.member: one.price for one in best.observations}
+    queried = {one.member for one in views if one.steps}
+    middle = median([float(price) for price in observed.values() if price] or [0])
+    for member in range(best.members if observed else 0):
+        if price := observed.get(member):
+            size, way = _find_distance(float(price), float(best.price or middle))
+            if size >= _NOTABLE:
+                yield _Finding(member, f"{{who}} observed a price {{size}} {way}", size)
+        elif not best.price and member not in observed:
+            text = (
+                "{who} took part but did not reach"
+                if member in queried
+                else "nothing from {who} reached"
+            )
+            yield _Finding(member, f"{text} member {best.member}")
+        elif not best.price and member not in queried:
+            yield _Finding(member, "{who} had none")
+    for view in views:
+        if _is_proven(best) and not _is_proven(view):
+            yield _Finding(view.member, "{who} saw no signed report")
 
 
-def _explain_member(steps: Sequence[EvidenceStep]) -> Iterator[str]:
-    """Yield why a member had no price, if it had none."""
-    if not steps or steps[0].price:
+def _explain_member(view: Evidence) -> Iterator[_Finding]:
+    """Yield why a member had no price, or else the rates that moved it."""
+    if not view.steps:
         return
-    if lacking := next((one for one in _select_used(steps)[1:] if not one.price), None):
-        yield f"{{}} had no {lacking.pair} {lacking.role}"
-        return
-    live = [one for one in steps[0].quotes if one.reason in (None, "outlier")]
+    main, *inputs = _select_used(view.steps) or view.steps
+    live = [one for one in main.quotes if one.reason in (None, "outlier")]
     prices = [float(one.price) for one in live if one.price]
-    if steps[0].reason == "out_of_range":
-        yield "{} had a price outside the pair's limits"
+    if main.price:
+        for one in inputs:
+            if one.role == "rate" and one.price and abs(float(one.price) - 1) >= _NOTABLE:
+                yield _Finding(
+                    view.member, f"{{who}} converted at {one.pair} {float(one.price):.3g}"
+                )
+    elif lacking := next((one for one in inputs if not one.price), None):
+        yield _Finding(view.member, f"{{who}} had no {lacking.pair} {lacking.role}")
+    elif main.reason == "out_of_range":
+        yield _Finding(view.member, "{who} had a price outside the pair's limits")
     elif any(one.reason for one in live) and prices[1:]:
-        yield f"{{}} had {len(prices)} sources, {_format_spread(prices)} apart"
+        spread = _measure(min(prices), max(prices), median(prices))
+        yield _Finding(view.member, f"{{who}} had {len(prices)} sources, {{size}} apart", spread)
     else:
-        yield f"{{}} had too few usable sources ({len(prices)} of {len(steps[0].quotes)})"
+        yield _Finding(view.member, "{who} had too few usable sources")
 
 
 def _select_used(steps: Sequence[EvidenceStep]) -> list[EvidenceStep]:
@@ -109,45 +162,43 @@ def _select_used(steps: Sequence[EvidenceStep]) -> list[EvidenceStep]:
     return [step for step in steps if has_use or step.role != "rate"]
 
 
-def _explain_sources(steps: Sequence[EvidenceStep]) -> Iterator[str]:
-    """Yield the sources' faults, naming each source once and those with the same fault together."""
-    faults: dict[str, str] = {}
-    for step in _select_used(steps):
+def _explain_sources(view: Evidence) -> Iterable[_Finding]:
+    """Return the first fault of each source."""
+    faults: dict[str, _Finding] = {}
+    for step in _select_used(view.steps):
+        subject = "" if step.role == "price" else f" for {step.pair}"
         for quote in step.quotes:
-            if fault := _explain_quote(quote, step):
-                subject = "" if step is steps[0] else f" for {step.pair}"
-                faults.setdefault(quote.source, fault + subject)
-    sources: dict[str, list[str]] = {}
-    for source, fault in faults.items():
-        sources.setdefault(fault, []).append(source)
-    return (f"{', '.join(names)} {fault}" for fault, names in sources.items())
+            text, size = _explain_quote(quote, step)
+            if text and quote.source not in faults:
+                faults[quote.source] = _Finding(view.member, text + subject, size, quote.source)
+    return faults.values()
 
 
-def _explain_quote(quote: EvidenceQuote, step: EvidenceStep) -> str | None:
-    if quote.reason == "no_rate" or (quote.reason == "unlisted" and step.price):
-        return None
-    if quote.price and step.price and (quote.counted or quote.reason == "outlier"):
-        off = _format_distance(
-            quote.price, step.price, 0 if quote.reason == "outlier" else _NOTABLE
-        )
-        return off and f"quoted {off} at {{}}"
-    if status := re.match("status ([0-9]{3})", quote.detail or ""):
-        return f"answered {{}} with {status[1]}"
-    if quote.reason == "outlier":
-        return None if step.role == "price" else "disagreed at {}"
-    return quote.reason and f"failed at {{}} ({quote.reason})"
+def _explain_quote(quote: EvidenceQuote, step: EvidenceStep) -> tuple[str, float]:
+    reason = quote.reason
+    if quote.price and step.price and (quote.counted or reason == "outlier"):
+        size, way = _find_distance(float(quote.price), float(step.price))
+        is_off = size >= _NOTABLE or reason == "outlier"
+        return f"quoted {{size}} {way} at {{who}}" if is_off else "", size
+    if reason is None or reason == "no_rate" or (reason == "unlisted" and step.price):
+        return "", 0
+    if reason == "outlier":
+        return "" if step.role == "price" else "disagreed at {who}", 0
+    status = re.match("status ([0-9]{3})", quote.detail or "")
+    failure = f"answered {{who}} with {status[1]}" if status else f"failed at {{who}} ({reason})"
+    return _FAULTS.get(reason, failure), 0
 
 
-def _format_distance(price: str, reference: str, least: float) -> str | None:
-    ratio = float(price) / float(reference)
-    factor, way = max(ratio, 1 / ratio), "high" if ratio > 1 else "low"
-    size = f"{factor:,.0f} times" if factor > 10 else _format_share(abs(ratio - 1))
-    return f"{size} too {way}" if abs(ratio - 1) >= least else None
+def _find_distance(price: float, middle: float) -> tuple[float, str]:
+    low, high = sorted((price, middle))
+    return _measure(low, high, middle), f"{'above' if price > middle else 'below'} the median"
 
 
-def _format_spread(prices: Sequence[float]) -> str:
-    return _format_share((max(prices) - min(prices)) / median(prices))
+def _measure(low: float, high: float, middle: float) -> float:
+    return high / low if high >= 10 * low else (high - low) / middle
 
 
-def _format_share(share: float) -> str:
-    return f"{share:.0%}" if share >= 0.1 else f"{100 * share:.2g}%"
+def _format_size(size: float) -> str:
+    if size >= 10:
+        return f"{size:,.0f} times"
+    return f"{size:.0%}" if size >= 0.1 else f"{100 * size:.2g}%"

@@ -72,8 +72,8 @@ def describe_round(entry: Entry, document: Document, round_: int, pair: str) -> 
         start = document.pairs.index(name) * PRICE_BYTES
         return int.from_bytes(packed[start : start + PRICE_BYTES])
 
-    price = pick(entry.prices)
-    band = [price, *(pick(entry.prices, edge) for edge in document.bands.get(pair, ()))]
+    price, edges = pick(entry.prices), document.bands.get(pair, ())
+    band = [price, *(pick(entry.prices, edge) for edge in edges)]
     unproven = "lost" if entry.lost else "open"
     evidence = Evidence(
         notice=NOTICE,
@@ -89,13 +89,14 @@ def describe_round(entry: Entry, document: Document, round_: int, pair: str) -> 
         outcome="priced" if price else "unpriced" if entry.report else unproven,
         reason=None if entry.report else entry.lost or None,
         price=_format_units(price),
-        confidence=format_price(compute_confidence(*band)) if band[1:] and all(band) else None,
+        confidence=format_price(compute_confidence(*band)) if edges and all(band) else None,
         signers=sorted({member for member, id_ in entry.votes if entry.report in (b"", id_)}),
         observations=[
             EvidenceObservation(
                 member=member,
                 price=_format_units(pick(packed)),
                 used=member in entry.used if entry.used else None,
+                band=[_format_units(pick(packed, edge)) for edge in edges],
             )
             for member, packed in sorted(entry.observations.items())
         ],

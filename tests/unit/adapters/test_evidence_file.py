@@ -77,6 +77,15 @@ def test_damage_is_reported_and_recording_resumes(tmp_path, page):
     assert file.read(150) == (150, [make_body(150)] * 2)
 
 
+def test_locked_file_is_not_taken_for_a_damaged_one(tmp_path):
+    fill(file := EvidenceFile(tmp_path / "j", MIB), range(20))
+    with closing(sqlite3.connect(tmp_path / "j.evidence")) as other:
+        other.execute("BEGIN EXCLUSIVE")
+        with pytest.raises(EvidenceError, match="locked"):
+            file.read(5)
+    assert file.read(5)[0] == 5
+
+
 def test_changed_bit_costs_only_its_round(tmp_path):
     fill(file := EvidenceFile(tmp_path / "j", MIB), range(20))
     data = bytearray((path := tmp_path / "j.evidence").read_bytes())

@@ -66,6 +66,7 @@ def explain(capsys, monkeypatch):
         ((403, "<html>"), "only by opt-in"),
         ((200, []), "invalid response"),
         *(({"price": price}, "invalid response") for price in ("0", "1e999", "5\n")),
+        ({"needed": 0}, "invalid response"),
         ({"pair": "BTC-USD"}, "another pair"),
         ({"networkId": "0x" + "11" * 32}, "its network"),
     ],
@@ -116,3 +117,23 @@ def test_explains_a_lost_vote_unless_another_member_saw_the_report(explain, reas
     lost = {"outcome": "lost", "reason": reason, "price": None, "signers": [1]}
     assert cause in explain(lost)[1]
     assert explain(lost, {})[1].startswith(f"{PRICED[:-1]}; member 0 saw no signed report.")
+
+
+@pytest.mark.parametrize(
+    ("prices", "cause"),
+    [
+        (["5", "5", None, "5"], "the report was made without member 3"),
+        (["5", "5", None], "member 2 had none; nothing from member 3 reached member 0"),
+        (["5", "5", "5000"], "member 2 observed a price 1,000 times above the median"),
+    ],
+)
+def test_one_view_names_the_other_members_behind_a_missing_price(explain, prices, cause):
+    seen = [{"member": index, "price": one, "used": index < 3} for index, one in enumerate(prices)]
+    assert cause in explain({"outcome": "unpriced", "price": None, "observations": seen})[1]
+
+
+def test_slightly_different_quotes_make_one_clause(explain):
+    step = {"pair": "ETH-USD", "role": "price", "price": "5", "reason": None, "detail": None}
+    quotes = [{"source": "okx", "counted": True, "price": one} for one in ("5.2", "5.21", "5.22")]
+    _, text = explain(*({"steps": [step | {"quotes": [one]}]} for one in quotes))
+    assert "2; okx quoted 4% to 4.4% above the median at members 0, 1 and 2.\n" in text

@@ -36,7 +36,12 @@ _SCHEMA: Final = """
     COMMIT;
 """
 #: What SQLite reports for a damaged header, page or schema.
-_DAMAGE_CODES: Final = (sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_ERROR)
+_DAMAGE_CODES: Final = (
+    sqlite3.SQLITE_NOTADB,
+    sqlite3.SQLITE_CORRUPT,
+    sqlite3.SQLITE_READONLY,
+    sqlite3.SQLITE_ERROR,
+)
 
 
 class EvidenceError(Exception):

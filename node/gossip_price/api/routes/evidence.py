@@ -42,6 +42,9 @@ def make_evidence_routes(
         if document is None or not (is_latest or unix_s < round_ + document.interval):
             cause = "is in the future" if unix_s > now_s else "has no record at this member"
             raise _make_absent(f"that time {cause}; the round before it is {format_s(round_)}")
+        added = set(get_chain().newest.listed_pairs).difference(document.listed_pairs)
+        if parameters.get_text("pair") in added:
+            raise _make_absent(f"that round's epoch, {document.epoch}, did not have the pair")
         pair = parameters.require_pair(document.listed_pairs)
         body = msgspec.json.encode(describe_round(entry, document, round_, pair))
         return Response(body, headers={"cache-control": NO_STORE}, media_type="application/json")
@@ -60,7 +63,9 @@ async def _read(recorder: EvidenceRecorder, unix_s: int) -> tuple[int, Entry]:
         return round_, merge(entries)
     if (oldest := recorder.file.oldest) is None:
         raise _make_absent(recorder.describe().problem or "this node has recorded no round yet")
-    raise _make_absent(f"this member no longer has the round; its oldest is {format_s(oldest)}")
+    raise _make_absent(
+        f"this member no longer has the round, or never did; its oldest is {format_s(oldest)}"
+    )
 
 
 def _make_absent(cause: str) -> ProblemError:

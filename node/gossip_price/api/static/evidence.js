@@ -16,12 +16,15 @@ const [dialog, older, newer] = ["evidence", "round-older", "round-newer"].map(fi
 /** The chosen round's request: {path, dueMs, evidence, problem}. */
 let request = null;
 
+/** A past round may have a pair that the network no longer has, and that the page cannot select. */
+const getPair = ({ view, pair }) => view.pair.toUpperCase() || pair;
+
 export function setUpEvidence(state, changeView) {
   document.addEventListener("click", (event) => {
     const round = event.target.closest("[data-round]")?.dataset.round;
     if (!round || event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();
-    changeView({ pair: state.pair, round });
+    changeView({ pair: dialog.open ? getPair(state) : state.pair, round });
   });
   find("round-close").addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => {
@@ -31,8 +34,9 @@ export function setUpEvidence(state, changeView) {
 }
 
 export function drawEvidence(state) {
-  const { network, pair, view } = state;
-  if (view.round === "" || pair === null || network.role === "bootstrap") {
+  const { network, view } = state;
+  const pair = getPair(state);
+  if (view.round === "" || state.pair === null || network.role === "bootstrap") {
     request = null;
     dialog.close();
     return;
@@ -118,7 +122,8 @@ function drawQuote(quote) {
     .filter((name) => quote[name])
     .map((name) => `${name}\u00a0${quote[name]}`);
   if (inverted) book.unshift("opposite pair");
-  const verdict = (counted ? "yes" : "no") + (reason ? `: ${describeReason(quote)}` : "");
+  const cause = reason === "no_rate" ? `no ${rate} rate` : describeReason(quote);
+  const verdict = (counted ? "yes" : "no") + (reason ? `: ${cause}` : "");
   return [
     source,
     quoted || price ? formatPrice(quoted ?? price) : null,

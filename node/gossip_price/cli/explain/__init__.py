@@ -50,7 +50,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--url",
         action="extend",
         nargs="+",
-        help="HTTP addresses of the members to ask (repeatable; default: as for `status`)",
+        help="HTTP addresses of the members to ask, after PAIR and TIME (default: as for `status`)",
     )
     parser.add_argument("--json", action="store_true", help="print the result as one JSON object")
     parser.epilog = "Exit codes: 0 if every member gave its evidence, 1 if some did, 2 if none did."
@@ -61,15 +61,18 @@ def run(options: argparse.Namespace) -> int:
     urls = list(dict.fromkeys(options.url or [find_default_url(os.environ)]))
     answers = _ask_all(urls, options.pair, options.time)
     views = sorted((one.evidence for one in answers if one.evidence), key=lambda one: one.member)
-    problems = [f"{one.url}: {one.problem}" for one in answers if one.problem]
+    origins = [
+        f"{one.url}: " + (f"member {one.evidence.member}" if one.evidence else str(one.problem))
+        for one in answers
+    ]
     if options.json:
         summary, members = summarise(views) if views else None, msgspec.to_builtins(answers)
         print(json.dumps({"summary": summary, "notice": NOTICE, "members": members}))
     elif views:
-        show(views, problems, Console(highlight=False))
+        show(views, origins, Console(highlight=False))
     else:
-        print(*(f"gossip-price explain: {one}" for one in problems), sep="\n", file=sys.stderr)
-    return 2 if not views else 1 if problems else 0
+        print(*(f"gossip-price explain: {one}" for one in origins), sep="\n", file=sys.stderr)
+    return 2 if not views else 1 if len(views) < len(answers) else 0
 
 
 def _parse_time(text: str) -> int:

@@ -22,8 +22,8 @@ _Cell = tuple[str, str, str]
 """The title of a table, the label of a row, and one member's value."""
 
 
-def show(views: Sequence[Evidence], problems: Sequence[str], console: Console) -> None:
-    """Print the summary, the tables with one column for each member, and the sources' errors."""
+def show(views: Sequence[Evidence], origins: Sequence[str], console: Console) -> None:
+    """Print the summary, the `origins` lines, tables with a column per member, and the errors."""
 
     def say(text: str = "", style: str = "") -> None:
         print_line(console, Text(clean(text), style))
@@ -31,8 +31,8 @@ def show(views: Sequence[Evidence], problems: Sequence[str], console: Console) -
     say(summarise(views), "bold")
     say()
     say(f"{views[0].pair} in the round of {format_s(views[0].round)}")
-    for problem in problems:
-        say(problem, "yellow")
+    for origin in origins:
+        say(origin)
     tables: dict[str, dict[str, list[str]]] = {}
     for list_cells in (_list_sources, _list_outcome):
         for column, view in enumerate(views):
@@ -79,6 +79,9 @@ def _list_outcome(view: Evidence) -> Iterator[_Cell]:
         if one := received.get(member):
             value = f"[{one.price}]" if one.price and one.used is False else one.price or "none"
         yield title, f"observation of {member}", value
+    for one in view.observations:
+        if one.band:
+            yield title, f"band of {one.member}", " to ".join(edge or "none" for edge in one.band)
     yield title, "signers", ",".join(map(str, view.signers)) or "none"
     yield (
         title,
@@ -91,7 +94,7 @@ def _list_outcome(view: Evidence) -> Iterator[_Cell]:
 
 def _list_notes(view: Evidence) -> Iterator[str]:
     if not view.steps:
-        yield "did not query the sources, as happens after a start during the round"
+        yield "did not query the sources, being stopped, stalled or starting"
     for step in view.steps:
         if step.detail:
             # The sources' errors follow in parentheses, and have their own notes.

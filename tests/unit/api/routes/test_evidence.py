@@ -6,6 +6,7 @@ import asyncio
 import threading
 
 import msgspec
+import pytest
 
 from gossip_price.adapters.evidence.recorder import PENDING_MAX
 from gossip_price.adapters.rate_limiter import KeyedBuckets
@@ -72,7 +73,8 @@ async def test_restart_during_a_round_adds_to_it(tmp_path, monkeypatch):
     member.prove(NETWORK.signed(members=(1, 2, 3), observers=(1, 2, 3)))
     view = await member.get()
     assert view["summary"] == (
-        "ETH-USD was 2500, signed by members 1, 2 and 3; member 0 observed a price 100% too high."
+        "ETH-USD was 2500, signed by members 1, 2 and 3; member 0 observed a price 100% above"
+        " the median."
     )
     assert [one["used"] for one in view["observations"]] == [False, True, True, True]
     assert (view["steps"][0]["quotes"][0]["price"], view["reason"]) == ("5000", None)
@@ -121,3 +123,12 @@ async def test_damage_stays_in_the_status_after_recording_resumes(tmp_path):
     assert "damaged" in member.recorder.describe().problem
     member.clock.mono_ms += 3_600_000
     assert member.recorder.describe().problem is None
+
+
+@pytest.mark.parametrize(("high", "confidence"), [(2 * PRICE, "2500"), (0, None)])
+async def test_gives_the_confidence_or_says_that_the_band_is_missing(tmp_path, high, confidence):
+    network = make_network(4, pairs=("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW"))
+    member = RecordingMember(tmp_path, network)
+    member.prove(network.signed(prices=(PRICE, high, PRICE)))
+    view = await member.get()
+    assert (view["confidence"], "without its band" in view["summary"]) == (confidence, not high)

@@ -98,7 +98,7 @@ bench-sources: .venv/.ready ## compare the latency and CPU use of streamed and p
 	@exec .venv/bin/python benchmarks/sources.py
 
 bench-evidence: .venv/.ready ## measure the CPU time and bytes per round of the evidence
-	@exec .venv/bin/python benchmarks/evidence.py $(ARGS)
+	@exec .venv/bin/python benchmarks/evidence.py
 
 bench-crash: .venv/.ready ## replay a generated market crash, or the trades file in ARGS, and measure prices and bands
 	@exec .venv/bin/python benchmarks/crash/run.py $(ARGS)

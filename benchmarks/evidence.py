@@ -24,8 +24,9 @@ from support.localnet.members import Members
 
 NAMES: Final = ("coinbase-exchange", "kraken", "bitstamp", "cryptocom", "binance", "okx", "kucoin")
 CONVERTED: Final = NAMES[4:]
-INTERVAL_S: Final = 2
-ROUNDS: Final = 120
+#: The number of pairs, and the interval in seconds.
+CASES: Final = ((3, 2), (200, 2), (200, 10))
+DURATION_S: Final = 240
 _RANDOM: Final = random.Random(1)
 
 
@@ -46,9 +47,9 @@ def make_source(feed: str, name: str) -> dict[str, object]:
     return {**source, "timeUnit": "ms", "quotes": {"USD": "USDT"} if name in CONVERTED else {}}
 
 
-def measure(count: int, folder: Path) -> None:
+def measure(count: int, interval_s: int, folder: Path) -> None:
     """Run a network with `count` pairs, and print its figures."""
-    pairs = make_sample_pairs(count)
+    pairs, rounds = make_sample_pairs(count), DURATION_S // interval_s
     prices = {pair[:-4]: 10 ** _RANDOM.uniform(0, 5) for pair in pairs} | {"USDT": 1}
 
     def reply(_name: str) -> tuple[int, object]:
@@ -59,7 +60,7 @@ def measure(count: int, folder: Path) -> None:
         cpu_s = sum(psutil.Process(members.processes[index].pid).cpu_times()[:2])
         return cpu_s, status["evidence"]["bytes"]
 
-    options = "--interval", f"{INTERVAL_S}s", "--settle", "1s", "--pairs", ",".join(pairs)
+    options = "--interval", f"{interval_s}s", "--settle", "1s", "--pairs", ",".join(pairs)
     members = Members(folder, reply, *options)
     with closing(members):
         for index in range(4):
@@ -67,19 +68,20 @@ def measure(count: int, folder: Path) -> None:
             members.start(index, sources, GP_EVIDENCE_MAX_SIZE="64Mi" if index % 2 else "0")
         for _ in range(2):  # the first pass waits for all members
             before = list(map(read, range(4)))
-        time.sleep(ROUNDS * INTERVAL_S)
+        time.sleep(DURATION_S)
         after = list(map(read, range(4)))
-    cpu_ms = [1000 * (end[0] - start[0]) / ROUNDS for start, end in zip(before, after, strict=True)]
+    cpu_ms = [1000 * (end[0] - start[0]) / rounds for start, end in zip(before, after, strict=True)]
     without, with_ = sum(cpu_ms[::2]) / 2, sum(cpu_ms[1::2]) / 2
-    size = (after[1][1] - before[1][1]) / ROUNDS
+    size = (after[1][1] - before[1][1]) / rounds
     print(
-        f"{count} pairs: {size:,.0f} bytes per round, {64 * MIB / size / 1440:.1f} days in 64Mi at"
+        f"{count} pairs every {interval_s} s: {size:,.0f} bytes per round,"
+        f" {64 * MIB / size / 1440:.1f} days in 64Mi at"
         f" one round a minute; {with_:.1f} ms of CPU per round, and {without:.1f} ms without"
         f" evidence ({1 - without / with_:.1%} of the node's CPU)"
     )
 
 
 if __name__ == "__main__":
-    for pair_count in map(int, sys.argv[1:] or (3, 200)):
+    for case in CASES:
         with tempfile.TemporaryDirectory() as directory:
-            measure(pair_count, Path(directory))
+            measure(*case, Path(directory))

@@ -128,7 +128,7 @@ function drawQuote(quote) {
     source,
     quoted || price ? formatPrice(quoted ?? price) : null,
     rate ? [showPrice(price), make("p", { class: "aside" }, `via ${rate}`)] : null,
-    book.length > 0 ? make("span", { class: "aside" }, book.join(", ")) : null,
+    book.length > 0 ? book.map((text) => make("span", { class: "aside book" }, text)) : null,
     make("span", { class: reason && !isUnlisted(quote) ? "off" : null }, verdict),
   ];
 }

@@ -1,6 +1,6 @@
 """The evidence file: compressed entries by round, in SQLite, within a size limit.
 
-Each call opens the file anew, because the journal may delete it at any time (`journal.volume`).
+Each call reopens the file, because the journal may delete it at any time (`journal.volume`).
 """
 
 from __future__ import annotations

@@ -92,7 +92,7 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch):
         results = [explain(pair, signed) for pair in SENTENCES] + [
             explain("BTC-USD", lost["round"])
         ]
-        print(*(one.stdout for one in results), sep="\n")
+        print(*(one.stdout + one.stderr for one in results), sep="\n")
         *sentences, last = (one.stdout.partition("\n")[0] for one in results)
         assert sentences == list(SENTENCES.values())
         assert "no quorum, as member 0 saw members 0 and 1 take part, and 3 must" in last

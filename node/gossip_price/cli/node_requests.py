@@ -44,4 +44,8 @@ class BlockingNode(NodeApi):
     def close(self) -> None:
         """Close the connections."""
         with self._runner:
-            self._runner.run(self._transport.aclose())
+            self._runner.run(self.aclose())
+
+    async def aclose(self) -> None:
+        """Close the connections, for a caller that awaits `request` in its own event loop."""
+        await self._transport.aclose()

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import argparse
+import asyncio
 import json
 import os
 import sys
 from collections import Counter
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
-from typing import Final
+from contextlib import aclosing
 
 import msgspec
 from rich.console import Console
@@ -24,8 +23,6 @@ from gossip_price.cli.status import find_default_url
 from gossip_price.formats.evidence import NO_EVIDENCE, NOTICE, PATH, Evidence
 from gossip_price.formats.explanation import summarise
 from gossip_price.formats.rfc3339 import format_s
-
-_PARALLEL: Final = 16
 
 
 class Answer(msgspec.Struct):
@@ -59,7 +56,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     """Print the explanation, and return the exit code."""
     urls = list(dict.fromkeys(options.url or [find_default_url(os.environ)]))
-    answers = _ask_all(urls, options.pair, options.time)
+    answers = asyncio.run(_ask_all(urls, options.pair, options.time))
     views = sorted((one.evidence for one in answers if one.evidence), key=lambda one: one.member)
     origins = [
         f"{one.url}: " + (f"member {one.evidence.member}" if one.evidence else str(one.problem))
@@ -83,38 +80,39 @@ def _parse_time(text: str) -> int:
     return unix_s
 
 
-def _ask_all(urls: Sequence[str], pair: str, unix_s: int | None) -> list[Answer]:
+async def _ask_all(urls: Sequence[str], pair: str, unix_s: int | None) -> list[Answer]:
     """Return the members' answers about one round: the latest of those named most often."""
-    with ThreadPoolExecutor(_PARALLEL) as pool:
-        answers = list(pool.map(lambda url: _ask(url, pair, unix_s), urls))
-        named = Counter(_name_round(one.evidence) for one in answers if one.evidence)
-        if len(named) < 2:
-            return answers
-        chosen = max(named, key=lambda name: (named[name], name[0]))
+    answers = await asyncio.gather(*(_ask(url, pair, unix_s) for url in urls))
+    named = Counter(_name_round(one.evidence) for one in answers if one.evidence)
+    if len(named) < 2:
+        return answers
+    chosen = max(named, key=lambda name: (named[name], name[0]))
 
-        def align(url: str, answer: Answer) -> Answer:
-            if unix_s is None and answer.evidence and _name_round(answer.evidence) != chosen:
-                answer = _ask(url, pair, chosen[0])
-            if answer.evidence and _name_round(answer.evidence) != chosen:
-                return Answer(answer.url, problem="its network or round differs from the others'")
-            return answer
+    async def align(url: str, answer: Answer) -> Answer:
+        if unix_s is None and answer.evidence and _name_round(answer.evidence) != chosen:
+            answer = await _ask(url, pair, chosen[0])
+        if answer.evidence and _name_round(answer.evidence) != chosen:
+            return Answer(answer.url, problem="its network or round differs from the others'")
+        return answer
 
-        return list(pool.map(align, urls, answers))
+    return await asyncio.gather(*map(align, urls, answers))
 
 
 def _name_round(view: Evidence) -> tuple[int, str]:
     return view.round, view.network_id
 
 
-def _ask(url: str, pair: str, unix_s: int | None) -> Answer:
+async def _ask(url: str, pair: str, unix_s: int | None) -> Answer:
     try:
         node = BlockingNode(url, TIMEOUT_S, RESPONSE_BYTES_MAX)
     except ValueError as error:
         return Answer("--url", problem=str(error))
     query = {"pair": pair} | ({} if unix_s is None else {"time": str(format_s(unix_s))})
     try:
-        with closing(node):
-            view = msgspec.json.decode(node.get(PATH, query), type=Evidence)
+        async with aclosing(node):
+            await asyncio.sleep(0)  # setting up the other nodes must not use this one's timeout
+            body, _ = await node.request(PATH, query)
+        view = msgspec.json.decode(body, type=Evidence)
     except NodeError as error:
         return Answer(node.origin, problem=_explain_failure(error.status, node.describe(error)))
     except MALFORMED as error:

@@ -120,8 +120,9 @@ def check_rules(prometheus: Prometheus) -> None:
         each.partition(" offset ")[0]
         for rule in rules
         for each in find_names(rule["query"]).selectors
-        # These need a signer or a backup, which the network does not have.
-        if not each.startswith(tuple(FOREIGN)) and not re.search('="signer"|_backup_', each)
+        # These need a signer, a backup or an outlier, which the network does not have.
+        if not each.startswith(tuple(FOREIGN))
+        and not re.search('="signer"|_backup_|_outlier_', each)
     }
     wait_until_none(
         "rule selectors without series",

@@ -38,34 +38,35 @@ def trace(outcome: Combination) -> dict[str, Step]:
 
     A rate has another key, because it follows other rules than the price of the same pair.
     """
-    plan = outcome.plan
-    rates = {name: one.rates for name, one in plan.by_source.items()}
     steps: dict[str, Step] = {}
-
-    def add(pair: str, rate_sources: int = 0) -> str:
-        key = f"{pair}/{rate_sources}" if rate_sources else pair
-        if key in steps:
-            return key
-        found = outcome.get_rates(rate_sources).get(pair) if rate_sources else outcome.find(pair)
-        if found is None:
-            return key
-        seen, sources = found.seen, tuple(found.results)
-        step = steps[key] = Step(
-            pair, found.price, seen.reason, seen.detail, sources, seen.sources, {}, {}, {}, []
-        )
-        for factor in plan.factors.get(pair, ()):
-            step.inputs[factor.pair] = add(factor.pair, rate_sources)
-        for name, result in found.results.items():
-            given = outcome.by_source[name][pair]
-            step.quotes.append(given if isinstance(given, Quote) else given.quote)
-            if not isinstance(result, Quote):
-                step.faults[name] = result.reason, result.detail
-            if pair in rates[name]:
-                rate = step.rates[name] = rates[name][pair]
-                if rate not in step.inputs:
-                    step.inputs[rate] = add(rate, outcome.count_rate_sources(pair))
-        return key
-
-    for pair in plan.pairs:
-        add(pair)
+    for pair in outcome.plan.pairs:
+        _add_step(steps, outcome, pair, 0)
     return steps
+
+
+def _add_step(steps: dict[str, Step], outcome: Combination, pair: str, rate_sources: int) -> str:
+    """Add a pair and its inputs, and return its key. `rate_sources` is 0 unless it is a rate."""
+    key = f"{pair}/{rate_sources}" if rate_sources else pair
+    if key in steps:
+        return key
+    found = outcome.get_rates(rate_sources).get(pair) if rate_sources else outcome.find(pair)
+    if found is None:
+        return key
+    seen, sources = found.seen, tuple(found.results)
+    step = steps[key] = Step(
+        pair, found.price, seen.reason, seen.detail, sources, seen.sources, {}, {}, {}, []
+    )
+    for factor in outcome.plan.factors.get(pair, ()):
+        step.inputs[factor.pair] = _add_step(steps, outcome, factor.pair, rate_sources)
+    for name, result in found.results.items():
+        given = outcome.by_source[name][pair]
+        step.quotes.append(given if isinstance(given, Quote) else given.quote)
+        if not isinstance(result, Quote):
+            step.faults[name] = result.reason, result.detail
+        if rate := outcome.plan.by_source[name].rates.get(pair):
+            step.rates[name] = rate
+            if rate not in step.inputs:
+                step.inputs[rate] = _add_step(
+                    steps, outcome, rate, outcome.count_rate_sources(pair)
+                )
+    return key

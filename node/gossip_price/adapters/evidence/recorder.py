@@ -56,7 +56,6 @@ class EvidenceRecorder:
         self._get_chain = get_chain
         self._find_proven = find_proven
         self._clock = clock
-        self._started_s = clock.now().wall_ms // 1000
         self._thread = ThreadPoolExecutor(1, "evidence")
         self._pending: dict[_Key, Entry] = {}
         self._fetched: dict[_Key, Combination] = {}
@@ -73,8 +72,10 @@ class EvidenceRecorder:
         """Record an observation, a vote or an outcome."""
         if event.kind not in _KINDS or not (document := self._get_chain().find(event.epoch)):
             return
-        # Catching up must not fill the file with reports from before its first round.
-        is_early = event.round < (self.file.oldest or document.get_round(self._started_s))
+        # Catching up must not fill the file with reports from before its first round. That round
+        # is in the future if the clock was ahead.
+        current = document.get_round(self._clock.now().wall_ms // 1000)
+        is_early = event.round < min(self.file.oldest or current, current)
         if event.kind in _OF_REPORTS and is_early:
             return
         if not (entry := self._get_entry(event.epoch, event.round)):

@@ -129,7 +129,7 @@ ENDPOINTS: Final = (
         "getEvidence",
         "Get this member's evidence of a round",
         "The quotes, observations and outcome that this member recorded for a pair. They are"
-        " diagnostic and unsigned. A proxy publishes this route only if its operator opts in.",
+        " diagnostic and unsigned. An Ingress or HTTPRoute needs `publishEvidence` for this route.",
         evidence.Evidence,
         (
             Parameter("pair", "One of that round's pairs.", {"type": "string"}, required=True),

@@ -132,3 +132,11 @@ async def test_gives_the_confidence_or_says_that_the_band_is_missing(tmp_path, h
     member.prove(network.signed(prices=(PRICE, high, PRICE)))
     view = await member.get()
     assert (view["confidence"], "without its band" in view["summary"]) == (confidence, not high)
+
+
+async def test_records_outcomes_after_a_clock_that_was_ahead(tmp_path):
+    member = RecordingMember(tmp_path, NETWORK)
+    member.emit(Kind.OBSERVED, 1000, prices=(PRICE,))
+    await member.recorder.flush()
+    member.prove(NETWORK.signed())
+    assert (await member.get())["price"] == "2500"

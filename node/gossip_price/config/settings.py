@@ -479,6 +479,12 @@ class Settings(SourceSettings):
         description="Comma-separated `PAIR[:DECIMALS][=ID]` entries that replace the default"
         " decimals (8) and feed ID of pairs in the [Hermes routes](api.md#hermes).",
     )
+    pyth_grid_s: Annotated[Seconds, Field(ge=1)] | None = Field(
+        default=None,
+        alias="GP_PYTH_GRID",
+        description="The `--grid` of your `PullFeed`, such as `10s`. The [Hermes routes]"
+        "(api.md#hermes) round a requested time up to a multiple of it.",
+    )
     access: Access = Field(
         default=Access.PRIVATE,
         alias="GP_ACCESS",

@@ -191,6 +191,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         first_epoch=format1[-1].successor.epoch if format1 else 1,
         streams_max=settings.max_streams,
         pyth_feeds=parse_pyth_feeds(settings.pyth_feeds),
+        pyth_grid_s=settings.pyth_grid_s,
         evidence=None if is_keyless else evidence,
     )
     del restored  # would otherwise keep a week of ids and the backlog in memory

@@ -64,6 +64,7 @@ class NodeSite:
         first_epoch: int = 1,
         streams_max: int = STREAMS_DEFAULT,
         pyth_feeds: Sequence[PythFeed] = (),
+        pyth_grid_s: int | None = None,
         evidence: EvidenceSite | None = None,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
@@ -155,7 +156,7 @@ class NodeSite:
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
             *make_price_routes(self._archive),
-            *make_hermes_routes(self._archive, pyth_feeds),
+            *make_hermes_routes(self._archive, pyth_feeds, pyth_grid_s),
             *summaries.routes,
             *make_round_routes(live),
             *make_event_routes(self._events, live.list_pairs),

@@ -90,6 +90,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
         "GP_RATELIMIT": "100",
         "GP_MAXSTREAMS": "5000",
         "GP_PYTH_FEEDS": "ETH-USD:6, BTC-USD",
+        "GP_PYTH_GRID": "1m",
         "GP_SOURCES": "coinbase,kraken",
         "GP_MINSOURCES": "2",
         "GP_SOURCE_TIMEOUT": "7",
@@ -127,6 +128,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
     assert settings.source_max_age_s == 120
     assert settings.derived == {"ETH-BTC": ("ETH-USD", "BTC-USD"), "USD-ETH": ("ETH-USD",)}
     assert settings.pyth_feeds == ("ETH-USD:6", "BTC-USD")
+    assert settings.pyth_grid_s == 60
     assert settings.weights is Weights.VOLUME
     assert settings.read_source_proxy() == PROXY
     assert settings.source_ca_file == Path(certifi.where())
@@ -168,6 +170,7 @@ CASES: list[tuple[Environ, str]] = [
     ({"GP_TRUSTEDPROXIES": "::1," * 65}, "GP_TRUSTEDPROXIES.*64"),
     ({"GP_RATELIMIT": "0"}, "GP_RATELIMIT"),
     ({"GP_MAXSTREAMS": "20001"}, "GP_MAXSTREAMS.*20000"),
+    ({"GP_PYTH_GRID": "0s"}, "GP_PYTH_GRID.*1"),
     ({"GP_ANNOUNCEADDR": "/ip4/1.2.3.4/tcp/0"}, r"GP_ANNOUNCEADDR\[0\]: got .*/tcp/0'"),
     ({"GP_ANNOUNCEADDR": "/dns4/-a-/tcp/1"}, "a DNS name after /dns4/"),
     ({"GP_BOOTSTRAPADDR": "/ip4/1.2.3.4/tcp/1"}, r"GP_BOOTSTRAPADDR\[0\]: .*followed by /p2p/"),

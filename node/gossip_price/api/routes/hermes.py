@@ -45,9 +45,14 @@ _IGNORE: Final = "ignore_invalid_price_ids"
 _FLAGS: Final = ("parsed", _IGNORE, "allow_unordered", "benchmarks_only")
 
 
-def make_hermes_routes(archive: Archive, overrides: Sequence[PythFeed] = ()) -> list[BaseRoute]:
-    """Return the routes under `/hermes/v2`. `overrides` replace the default feeds of pairs."""
-    hermes = _Hermes(archive, tuple(overrides))
+def make_hermes_routes(
+    archive: Archive, overrides: Sequence[PythFeed] = (), grid_s: int | None = None
+) -> list[BaseRoute]:
+    """Return the routes under `/hermes/v2`. `overrides` replace the default feeds of pairs.
+
+    `grid_s` is the grid of the consumers' PullFeed, to which a requested time is rounded up.
+    """
+    hermes = _Hermes(archive, tuple(overrides), grid_s)
     return [
         Route("/hermes/v2/price_feeds", hermes.list_feeds, methods=["GET"]),
         Route("/hermes/v2/updates/price/latest", hermes.get_latest, methods=["GET"]),
@@ -59,9 +64,12 @@ def make_hermes_routes(archive: Archive, overrides: Sequence[PythFeed] = ()) -> 
 class _Hermes(PriceStream):
     """The handlers of the routes. The object itself is the ASGI app of the stream."""
 
-    def __init__(self, archive: Archive, overrides: tuple[PythFeed, ...]) -> None:
+    def __init__(
+        self, archive: Archive, overrides: tuple[PythFeed, ...], grid_s: int | None
+    ) -> None:
         super().__init__(archive)
         self._overrides = overrides
+        self._grid_s = grid_s
         self._cache = BodyCache(PAGE_CACHE_BYTES)
 
     async def list_feeds(self, request: Request) -> Response:
@@ -101,11 +109,7 @@ class _Hermes(PriceStream):
         wanted, _ = self._read_format(request)
         prices = []
         try:
-            round_ = await self._archive.epochs.find_first_round(time_s)
-            if round_ is None:
-                raise OlderUnavailableError("cannot read the epoch of that time from the database")
-            if round_ * 1000 > self._proven.wall_ms():
-                raise ProblemError(404, f"Update data not found: round {round_} has not started")
+            round_ = await self._find_round(time_s)
             for feed in wanted.feeds:
                 found = await self._archive.find_in_round(feed.pair, round_)
                 if (price := _choose(feed, found)) is None:
@@ -116,6 +120,23 @@ class _Hermes(PriceStream):
         is_final = bool(prices) and all(price.is_stored for price in prices)
         body = await make_body((await wanted.encode(prices),))
         return await respond(request, body, FINAL if is_final else CURRENT)
+
+    async def _find_round(self, time_s: int) -> int:
+        """Return the round that serves a time. Raises ProblemError or OlderUnavailableError."""
+        if self._grid_s:
+            time_s += -time_s % self._grid_s
+        round_ = await self._archive.epochs.find_first_round(time_s)
+        if round_ is None:
+            raise OlderUnavailableError("cannot read the epoch of that time from the database")
+        if self._grid_s and round_ != time_s:
+            raise ProblemError(
+                404,
+                f"Update data not found: no round starts at {time_s}, the first multiple of"
+                f" GP_PYTH_GRID ({self._grid_s} s) from that time, so it has no unique price",
+            )
+        if round_ * 1000 > self._proven.wall_ms():
+            raise ProblemError(404, f"Update data not found: round {round_} has not started")
+        return round_
 
     def _read_request(self, request: Request) -> tuple[list[str] | None, PriceOptions]:
         wanted, _ = self._read_format(request)

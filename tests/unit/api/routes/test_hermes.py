@@ -56,8 +56,8 @@ def node(tmp_path):
     node.journal.close()
 
 
-async def get(node, route, *ids, feeds=(), **query):
-    routes = make_hermes_routes(node.archive, parse_pyth_feeds(feeds))
+async def get(node, route, *ids, feeds=(), grid_s=None, **query):
+    routes = make_hermes_routes(node.archive, parse_pyth_feeds(feeds), grid_s)
     async with connect(make_app(routes)) as client:
         path = route if str(route).startswith("/") else f"{UPDATES}/{route}"
         return await client.get(path, params={"ids[]": ids, **query})
@@ -133,6 +133,20 @@ async def test_a_time_has_exactly_the_first_round_from_then_on(node):
     for time_s in (start + 1, start + 31, later + 21, NETWORK.round(8), later + 80, 10**15 - 1):
         response = await get(node, time_s, ETH, ignore_invalid_price_ids="true")
         assert (response.status_code, response.headers["cache-control"]) == (404, "no-store")
+
+
+async def test_a_grid_admits_only_the_round_at_its_next_multiple(node):
+    node.prove(*map(sign, range(4)))
+    for index in range(4):
+        prove_next(node, index)
+    start = NETWORK.round(0)
+    for offset, served in {0: 0, 1: 30, 30: 30, 31: 60, 91: 120}.items():
+        response = await get(node, start + offset, ETH, grid_s=30)
+        assert read_times(response.json()) == {ETH: start + served}
+    for offset, multiple in {61: 90, -31: -30}.items():
+        response = await get(node, start + offset, ETH, grid_s=30)
+        assert response.status_code == 404
+        assert f"no round starts at {start + multiple}," in response.json()["detail"]
 
 
 async def test_a_time_is_read_from_the_database_whose_failure_is_no_404(node):

@@ -36,13 +36,26 @@ struct Signed {
     bytes32[2][] signatures;
 }
 
+/// @notice Returns the hash that identifies an epoch's signers and threshold.
+function hashSignerSet(Epoch memory epoch) pure returns (bytes32) {
+    return keccak256(abi.encodePacked(epoch.minimumSigners, epoch.signers));
+}
+
 /// @title Latest prices of one gossip-price network
 /// @notice Anyone can submit prices or the next epoch with a quorum's signatures. The contract has
 /// no owner and cannot be upgraded.
 /// @dev docs/protocol.md specifies the signed messages.
 contract PriceNetwork {
-    /// @notice Version 1 lacks this function, and does not revoke the keys of earlier epochs.
-    uint256 public constant version = 2;
+    /// @dev A run of consecutive epochs with the same signers and threshold, in Unix seconds.
+    /// `end` is exclusive, and zero if there is no such period.
+    struct Period {
+        uint64 start;
+        uint64 end;
+    }
+
+    /// @notice Version 2 lacks `findPeriod`. Version 1 also lacks this function, and does not revoke
+    /// the keys of earlier epochs.
+    uint256 public constant version = 3;
 
     bytes32 private constant REPORT = keccak256("Report(bytes32 epoch,uint64 round,bytes32 prices)");
     bytes32 private constant HANDOVER = keccak256(
@@ -61,6 +74,14 @@ contract PriceNetwork {
     /// @dev Each pair's two latest answers, in either order. An update overwrites the older one,
     /// so keeping the previous answer costs one read and no write.
     mapping(bytes32 pair => Answer[2]) private _answers;
+    /// @dev Each signer set's newest period.
+    mapping(bytes32 signerSet => Period) private _periods;
+    /// @dev The previous period of the set that returned at `start`. Handovers arrive in advance,
+    /// so that period may still be running.
+    mapping(uint64 start => Period) private _earlierPeriods;
+    /// @dev Like `left`, but by the epoch's ID, which is the only part of an `Epoch` that a report's
+    /// signatures cover. Zero if the epoch has no known successor.
+    mapping(bytes32 id => uint256 round) private _ends;
 
     event Updated(bytes32 indexed pair, uint256 price, uint64 round);
     event Followed(bytes32 indexed epoch, Epoch terms);
@@ -74,8 +95,8 @@ contract PriceNetwork {
     error TooFewSigners();
     error StartNotLater();
 
-    /// @notice All trust derives from the first epoch. Before relying on a deployment, compare its
-    /// first `Followed` event with the network's epoch document.
+    /// @notice All trust derives from the first epoch. Before relying on a deployment, check it with
+    /// `gossip-price check-deployment`.
     /// @param networkId The network's ID, used as the EIP-712 domain salt.
     /// @param first The first trusted epoch.
     constructor(bytes32 networkId, Epoch memory first) {
@@ -88,6 +109,7 @@ contract PriceNetwork {
             )
         );
         _follow(first);
+        _periods[hashSignerSet(first)] = Period(first.start, type(uint64).max);
     }
 
     /// @notice Stores prices from one report, skipping pairs that have a price from a later epoch,
@@ -133,6 +155,33 @@ contract PriceNetwork {
             keccak256(abi.encode(HANDOVER, epoch.id, next.id, next.start, signers, next.minimumSigners));
         _check(epoch, terms, signed);
         _follow(next);
+        _ends[epoch.id] = next.start;
+        (bytes32 outgoing, bytes32 incoming) = (hashSignerSet(epoch), hashSignerSet(next));
+        if (incoming == outgoing) return;
+        _periods[outgoing].end = next.start;
+        _earlierPeriods[next.start] = _periods[incoming];
+        _periods[incoming] = Period(next.start, type(uint64).max);
+    }
+
+    /// @notice Returns whether a signer set may sign a report, and the start of the period in which
+    /// it does. The epoch need not be known, so one that keeps the set works before its handover.
+    /// @param signerSet The result of `hashSignerSet`.
+    /// @param epochId The ID of the report's epoch.
+    /// @param round The start of the report's round, in Unix seconds.
+    function findPeriod(bytes32 signerSet, bytes32 epochId, uint64 round)
+        external
+        view
+        returns (bool isTrusted, uint64 start)
+    {
+        uint256 epochEnd = _ends[epochId];
+        if (epochEnd != 0 && round >= epochEnd) return (false, 0);
+        Period memory period = _periods[signerSet];
+        // Signers choose the round, so only the block time stops retired keys from backdating it.
+        while (block.timestamp < period.end && round < period.end) {
+            if (round >= period.start) return (true, period.start);
+            period = _earlierPeriods[period.start];
+        }
+        return (false, 0);
     }
 
     /// @notice Returns a pair's latest price and its round. The round is zero if there is no price.

@@ -7,7 +7,7 @@ import {AbstractPyth} from "@pythnetwork/pyth-sdk-solidity/AbstractPyth.sol";
 import {PythErrors} from "@pythnetwork/pyth-sdk-solidity/PythErrors.sol";
 import {PythStructs} from "@pythnetwork/pyth-sdk-solidity/PythStructs.sol";
 
-import {Epoch, Price, PriceNetwork, Signed} from "./PriceNetwork.sol";
+import {Epoch, Price, PriceNetwork, Signed, hashSignerSet} from "./PriceNetwork.sol";
 
 /// @notice A pair with a band, and how it appears in Pyth's interface.
 /// @param pair The pair's name in ASCII, right-padded with zeros. `low` and `high` name its edges.
@@ -22,8 +22,9 @@ struct Feed {
 
 /// @title Pyth-compatible prices of one gossip-price network
 /// @notice Anyone can submit prices with a quorum's signatures, without a fee. The contract has no
-/// owner and cannot be upgraded. It trusts the epochs that `network` trusts, and reads no price
-/// from it, because anyone can store a price there without its band.
+/// owner and cannot be upgraded. It trusts the signers that `network` trusts, and reads no price
+/// from it, because anyone can store a price there without its band. A band that the constructor
+/// did not list has its pair's name as its ID, and eight decimals.
 /// @dev One element of update data is the calldata of `PriceNetwork.update`, in which each price
 /// is followed by its low and its high edge. docs/pyth.md lists the differences from Pyth.
 contract PullFeed is AbstractPyth {
@@ -32,12 +33,12 @@ contract PullFeed is AbstractPyth {
         int64 price;
         uint64 conf;
         uint48 round;
-        uint48 epochStart;
+        uint48 periodStart;
         uint8 decimals;
         bool isListed;
     }
 
-    /// @dev A verified quote. The ID is zero for a pair that this contract does not list.
+    /// @dev A verified quote. The ID is zero for a price that this contract skips.
     struct Update {
         bytes32 id;
         Quote quote;
@@ -49,11 +50,12 @@ contract PullFeed is AbstractPyth {
     uint256 public constant singleUpdateFeeInWei = 0;
 
     bytes32 private constant REPORT = keccak256("Report(bytes32 epoch,uint64 round,bytes32 prices)");
+    uint8 private constant UNLISTED_DECIMALS = 8;
     bytes32 private immutable DOMAIN;
+    /// @dev A PriceNetwork of version 2 records no periods, so each epoch counts as one.
+    bool private immutable IS_VERSION_2;
 
-    /// @dev The key is the hash of the names of a pair and its edges, so one read checks all three.
-    mapping(bytes32 names => bytes32 id) private _ids;
-    mapping(bytes32 pair => bool) private _hasFeed;
+    mapping(bytes32 pair => bytes32 id) private _listedIds;
     mapping(bytes32 id => Quote) private _quotes;
 
     event Listed(bytes32 indexed id, Feed feed);
@@ -73,11 +75,13 @@ contract PullFeed is AbstractPyth {
         }
     }
 
-    /// @notice Before relying on a deployment, check `network` and the `Listed` events.
-    /// @param network_ A PriceNetwork of version 2. Version 1 does not revoke keys.
+    /// @notice Before relying on a deployment, check it with `gossip-price check-deployment`.
+    /// @param network_ A PriceNetwork of version 2 or 3. Version 1 does not revoke keys.
     /// @param networkId The network's ID, used as the EIP-712 domain salt.
     constructor(PriceNetwork network_, bytes32 networkId, uint64 grid_, Feed[] memory feeds) {
-        if (network_.version() != 2 || grid_ == 0) revert PythErrors.InvalidArgument();
+        uint256 version = network_.version();
+        if ((version != 2 && version != 3) || grid_ == 0) revert PythErrors.InvalidArgument();
+        IS_VERSION_2 = version == 2;
         network = network_;
         grid = grid_;
         bytes32 domainType = keccak256("EIP712Domain(string name,string version,bytes32 salt)");
@@ -85,17 +89,17 @@ contract PullFeed is AbstractPyth {
         for (uint256 i = 0; i < feeds.length; ++i) {
             Feed memory feed = feeds[i];
             if (feed.id == 0 || feed.decimals > 18) revert PythErrors.InvalidArgument();
-            if (_quotes[feed.id].isListed || _hasFeed[feed.pair]) revert PythErrors.InvalidArgument();
-            _ids[keccak256(abi.encode(feed.pair, feed.low, feed.high))] = feed.id;
-            _hasFeed[feed.pair] = true;
+            if (!_isBand(feed.pair, feed.low, feed.high)) revert PythErrors.InvalidArgument();
+            if (_quotes[feed.id].isListed || _listedIds[feed.pair] != 0) revert PythErrors.InvalidArgument();
+            _listedIds[feed.pair] = feed.id;
             _quotes[feed.id] = Quote(0, 0, 0, 0, feed.decimals, true);
             emit Listed(feed.id, feed);
         }
     }
 
-    /// @notice Stores each price that is from a later epoch than the stored one, or from a later
-    /// round of the same epoch. Other prices, and pairs that are not listed, are skipped.
-    /// @dev Reverts with PriceFeedNotFound if the data has only such pairs, so that a misconfigured
+    /// @notice Stores each price that is from a later signer set than the stored one, or from a
+    /// later round of the same set. An unlisted price that eight decimals do not suit is skipped.
+    /// @dev Reverts with PriceFeedNotFound if the data has only such prices, so that a misconfigured
     /// pusher fails instead of paying for nothing.
     function updatePriceFeeds(bytes[] calldata updateData) public payable override refunds {
         bool isKnown = updateData.length == 0;
@@ -110,6 +114,23 @@ contract PullFeed is AbstractPyth {
         if (!isKnown) revert PythErrors.PriceFeedNotFound();
     }
 
+    /// @notice Calls `updatePriceFeeds` if the price of one of `ids` is missing or older than its time.
+    /// @dev Reverts with PriceFeedNotFound if none of `ids` has a price afterwards. Otherwise a
+    /// pusher would keep paying for an ID that only the nodes know.
+    function updatePriceFeedsIfNecessary(bytes[] calldata updateData, bytes32[] calldata ids, uint64[] calldata times)
+        external payable override
+    {
+        if (ids.length != times.length) revert PythErrors.InvalidArgument();
+        uint256 i = 0;
+        while (i < ids.length && priceFeedExists(ids[i]) && _quotes[ids[i]].round >= times[i]) ++i;
+        if (i == ids.length) revert PythErrors.NoFreshUpdate();
+        updatePriceFeeds(updateData);
+        for (i = 0; i < ids.length; ++i) {
+            if (priceFeedExists(ids[i])) return;
+        }
+        revert PythErrors.PriceFeedNotFound();
+    }
+
     /// @notice Returns the first price of each ID whose round is from `min` to `max`. Stores nothing.
     function parsePriceFeedUpdates(bytes[] calldata updateData, bytes32[] calldata ids, uint64 min, uint64 max)
         external payable override returns (PythStructs.PriceFeed[] memory feeds)
@@ -119,7 +140,7 @@ contract PullFeed is AbstractPyth {
 
     /// @notice Like `parsePriceFeedUpdates`, but admits only the first multiple of `grid` from `min`.
     /// @dev A report does not name its predecessor, so any wider rule would let the sender choose.
-    /// A round belongs to one epoch at a time, but `follow` can move it to the next one.
+    /// A round belongs to one signer set at a time, but `follow` can move it to the next one.
     function parsePriceFeedUpdatesUnique(bytes[] calldata updateData, bytes32[] calldata ids, uint64 min, uint64 max)
         external payable override returns (PythStructs.PriceFeed[] memory feeds)
     {
@@ -152,6 +173,14 @@ contract PullFeed is AbstractPyth {
     function queryPriceFeed(bytes32 id) public view override returns (PythStructs.PriceFeed memory) {
         if (!priceFeedExists(id)) revert PythErrors.PriceFeedNotFound();
         return _describe(Update(id, _quotes[id]));
+    }
+
+    /// @notice Returns the ID and decimals under which a pair's prices are stored. The ID is zero if
+    /// the pair is not listed and another pair is listed under its name.
+    function getFeed(bytes32 pair) public view returns (bytes32 id, uint8 decimals, bool isListed) {
+        id = _listedIds[pair];
+        if (id != 0) return (id, _quotes[id].decimals, true);
+        return (_quotes[pair].isListed ? bytes32(0) : pair, UNLISTED_DECIMALS, false);
     }
 
     /// @notice Returns whether a price is stored.
@@ -187,11 +216,11 @@ contract PullFeed is AbstractPyth {
         revert NoAverages();
     }
 
-    /// @dev The epoch comes first so that outgoing keys cannot lock a feed by signing a future round.
+    /// @dev The period comes first so that outgoing keys cannot lock a feed by signing a future round.
     function _store(Update memory update) private {
         (Quote memory quote, Quote storage last) = (update.quote, _quotes[update.id]);
-        if (quote.epochStart < last.epochStart) return;
-        if (quote.epochStart == last.epochStart && quote.round <= last.round) return;
+        if (quote.periodStart < last.periodStart) return;
+        if (quote.periodStart == last.periodStart && quote.round <= last.round) return;
         _quotes[update.id] = quote;
         emit PriceFeedUpdate(update.id, quote.round, quote.price, quote.conf);
     }
@@ -216,15 +245,14 @@ contract PullFeed is AbstractPyth {
         if (isMinimal && count != ids.length) revert PythErrors.InvalidArgument();
     }
 
-    /// @dev Applies the rules of `PriceNetwork.update` to one report, and returns one update per band.
+    /// @dev Verifies one report, and returns one update per band.
     function _verify(bytes calldata data) private view returns (Update[] memory updates) {
         if (bytes4(data) != PriceNetwork.update.selector) revert PythErrors.InvalidUpdateData();
         (Epoch memory epoch, uint64 round, Price[] memory prices, Signed memory signed) =
             abi.decode(data[4:], (Epoch, uint64, Price[], Signed));
-        uint256 end = network.left(keccak256(abi.encode(epoch)));
-        // Signers choose the round, so only the block time stops retired keys from backdating it.
-        if (round < epoch.start || round >= end || block.timestamp >= end) revert PythErrors.InvalidUpdateDataSource();
-        // This also ensures that the round and the epoch's start fit in 48 bits.
+        (bool isTrusted, uint64 start) = _findPeriod(epoch, round);
+        if (!isTrusted) revert PythErrors.InvalidUpdateDataSource();
+        // This also ensures that the round and the period's start fit in 48 bits.
         if (round > block.timestamp + 1 hours) revert PythErrors.InvalidUpdateData();
         if (prices.length == 0 || prices.length % 3 != 0) revert PythErrors.InvalidUpdateData();
         bytes32 root = _getRoot(prices[0]);
@@ -235,30 +263,44 @@ contract PullFeed is AbstractPyth {
         updates = new Update[](prices.length / 3);
         for (uint256 i = 0; i < updates.length; ++i) {
             updates[i] = _convert(prices[3 * i], prices[3 * i + 1], prices[3 * i + 2]);
-            (updates[i].quote.round, updates[i].quote.epochStart) = (uint48(round), uint48(epoch.start));
+            (updates[i].quote.round, updates[i].quote.periodStart) = (uint48(round), uint48(start));
         }
+    }
+
+    /// @dev No signature covers `epoch.start`, so it counts only as part of a hash that `network` has.
+    function _findPeriod(Epoch memory epoch, uint64 round) private view returns (bool isTrusted, uint64 start) {
+        if (!IS_VERSION_2) return network.findPeriod(hashSignerSet(epoch), epoch.id, round);
+        uint256 end = network.left(keccak256(abi.encode(epoch)));
+        return (epoch.start <= round && round < end && block.timestamp < end, epoch.start);
     }
 
     /// @dev Rounds the price down and the confidence up. The caller sets the times.
     function _convert(Price memory mid, Price memory low, Price memory high)
         private view returns (Update memory update)
     {
-        update.id = _ids[keccak256(abi.encode(mid.pair, low.pair, high.pair))];
-        if (update.id == 0) {
-            if (_hasFeed[mid.pair]) revert PythErrors.InvalidUpdateData();
-            return update;
-        }
-        if (low.price == 0 || high.price == 0) revert PythErrors.InvalidUpdateData();
-        uint8 decimals = _quotes[update.id].decimals;
+        (bytes32 id, uint8 decimals, bool isListed) = getFeed(mid.pair);
         uint256 unit = 10 ** (18 - decimals);
+        uint256 price = mid.price / unit;
         // Each of the three is a median of its own, so the edges need not enclose the price.
-        (uint256 below, uint256 above) = (diff(mid.price, low.price), diff(mid.price, high.price));
-        uint256 width = below > above ? below : above;
-        if (width == 0) revert PythErrors.InvalidUpdateData();
-        (uint256 price, uint256 conf) = (mid.price / unit, (width - 1) / unit + 1);
-        if (price == 0 || price > uint64(type(int64).max)) revert PythErrors.InvalidUpdateData();
-        if (conf > type(uint64).max) revert PythErrors.InvalidUpdateData();
-        update.quote = Quote(int64(uint64(price)), uint64(conf), 0, 0, decimals, true);
+        uint256 width = _max(diff(mid.price, low.price), diff(mid.price, high.price));
+        uint256 conf = width == 0 ? 0 : (width - 1) / unit + 1;
+        bool isValid = _isBand(mid.pair, low.pair, high.pair) && low.price != 0 && high.price != 0
+            && price != 0 && price <= uint64(type(int64).max) && conf != 0 && conf <= type(uint64).max;
+        if (isListed && !isValid) revert PythErrors.InvalidUpdateData();
+        // Nobody chose an unlisted pair's decimals, so they may take at most 0.1% from its price,
+        // and must not fail the update of other pairs.
+        if (!isListed && (!isValid || (mid.price % unit) * 1000 > mid.price)) return update;
+        update.id = id;
+        update.quote = Quote(int64(uint64(price)), uint64(conf), 0, 0, decimals, isListed);
+    }
+
+    /// @dev Returns whether `low` and `high` are the name `pair` followed by LOW and HIGH.
+    function _isBand(bytes32 pair, bytes32 low, bytes32 high) private pure returns (bool) {
+        uint256 bits = 0;
+        while (pair << bits != 0) bits += 8;
+        // A longer name has no room for the whole suffix.
+        if (bits > 28 * 8) return false;
+        return low == (pair | bytes32("LOW") >> bits) && high == (pair | bytes32("HIGH") >> bits);
     }
 
     function _check(Epoch memory epoch, bytes32 what, Signed memory signed) private view {
@@ -273,6 +315,10 @@ contract PullFeed is AbstractPyth {
             if (signer != epoch.signers[i]) revert PythErrors.InvalidUpdateData();
         }
         if (count < epoch.minimumSigners) revert PythErrors.InvalidUpdateData();
+    }
+
+    function _max(uint256 a, uint256 b) private pure returns (uint256) {
+        return a > b ? a : b;
     }
 
     function _roundUp(uint256 time) private view returns (uint256) {

@@ -1,13 +1,15 @@
-// Compiles the contracts into node/gossip_price/evm/contracts.json. Run it with `make contracts`.
+// Compiles the contracts into node/gossip_price/evm/contracts.json, and writes the compiler's whole
+// input beside it for block explorers. Run it with `make contracts`.
 import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
 const solc = require("solc");
 const NAMES = ["PriceNetwork", "PriceNetworkWithHistory", "PriceFeed", "PullFeed", "Version1Reader"];
-const TARGET = new URL("../node/gossip_price/evm/contracts.json", import.meta.url);
+const TARGET = new URL("../node/gossip_price/evm/", import.meta.url);
 
 const read = (name) => readFileSync(new URL(name, import.meta.url), "utf8");
+const write = (name, value) => writeFileSync(new URL(name, TARGET), `${JSON.stringify(value, null, 1)}\n`);
 const input = {
   language: "Solidity",
   sources: Object.fromEntries(NAMES.map((name) => [`${name}.sol`, { content: read(`${name}.sol`) }])),
@@ -18,7 +20,11 @@ const input = {
     outputSelection: { "*": { "*": ["abi", "evm.bytecode.object", "metadata"] } },
   },
 };
-const find = (path) => ({ contents: path.startsWith("@") ? readFileSync(require.resolve(path), "utf8") : read(path) });
+const find = (path) => {
+  const content = path.startsWith("@") ? readFileSync(require.resolve(path), "utf8") : read(path);
+  input.sources[path] = { content };
+  return { contents: content };
+};
 const output = JSON.parse(solc.compile(JSON.stringify(input), { import: find }));
 // PullFeed's EMA getter reverts, which makes its caller in Pyth's SDK unreachable (warning 5740).
 const isExpected = (error) => error.errorCode === "5740" && error.sourceLocation.file.startsWith("@pythnetwork/");
@@ -34,4 +40,5 @@ const compiled = Object.fromEntries(
     return [name, { abi, bytecode: `0x${evm.bytecode.object}`, sources: Object.fromEntries(sources) }];
   }),
 );
-writeFileSync(TARGET, `${JSON.stringify(compiled, null, 1)}\n`);
+write("contracts.json", compiled);
+write("solc-input.json", input);

@@ -11,6 +11,7 @@ import pytest
 
 from chain.client import Anvil
 from chain.programs import start_anvil
+from chain.pull_feed import Deployment
 
 
 @pytest.fixture(scope="session")
@@ -19,3 +20,15 @@ def anvil() -> Iterator[Anvil]:
         output = subprocess.check_output(["node", "compile.js"], cwd=Path(__file__).parent)
         chain.compiled |= json.loads(output)
         yield chain
+
+
+@pytest.fixture(scope="module")
+def shared(anvil) -> Deployment:
+    return Deployment(anvil)
+
+
+@pytest.fixture
+def pull(anvil, shared) -> Iterator[Deployment]:
+    snapshot = anvil.request("evm_snapshot")
+    yield shared
+    anvil.request("evm_revert", snapshot)  # also restores the time

@@ -2,146 +2,40 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
 import pytest
-from eth_abi import decode, encode
+from eth_abi import encode
 
-from chain.client import Contract, RevertError
+from chain.client import RevertError
+from chain.pull_feed import (
+    BAND,
+    BTC,
+    ETH,
+    GRID_S,
+    INTERVAL_S,
+    LATEST,
+    ONE,
+    SOL,
+    TYPES,
+    UNIT,
+    Deployment,
+    alter,
+    list_names,
+    make_update,
+    reverts,
+    sign_anything,
+    split,
+)
 from gossip_price import crypto
 from gossip_price.cli.deploy_checks import PULL_FEEDS_MAX
-from gossip_price.evm.calldata import encode_follow, encode_update
 from gossip_price.evm.contracts import (
     get_code,
-    make_network_code,
     make_pull_feed_code,
-    read_contracts,
 )
 from gossip_price.evm.wallet import GAS_MARGIN
-from gossip_price.network.bands import name_edges
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
 from gossip_price.proofs.merkle import pad_pair
-from gossip_price.proofs.types import Report
 from support.evm.evm_chain import make_released_network_code
-from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network
-
-ONE, UNIT, INTERVAL_S, GRID_S = 10**18, 10**10, 10, 30
-ETH, BTC = make_pyth_feed("ETH-USD"), PythFeed("BTC-USD", 32 * b"\xe6", 2)
-#: The network signs this pair too, but the contract does not list it.
-SOL = make_pyth_feed("SOL-USD")
-BAND = (2_500 * ONE, 2_499 * ONE, 2_502 * ONE)
-TYPES = (
-    *("(bytes32,uint64,uint256,address[])", "uint64"),
-    *("(bytes32,uint256,bytes32[])[]", "(uint256,bytes32[2][])"),
-)
-LATEST = 2**64 - 1
-
-
-def list_names(*feeds) -> tuple[str, ...]:
-    return tuple(name for one in feeds for name in (one.pair, *name_edges(one.pair)))
-
-
-def make_update(network, index: int, band=BAND, names=()) -> bytes:
-    """Return the prices `names` of a report in which every pair has `band`."""
-    pairs, names = network.document.pairs, names or list_names(ETH)
-    values = {
-        name: value
-        for pair, edges in network.document.bands.items()
-        for name, value in zip((pair, *edges), band, strict=True)
-    }
-    signed = network.signed(index, prices=tuple(map(values.get, pairs)), observers=())
-    rows = {row.pair: row for row in network.rows(signed)}
-    signatures = dict(rows[names[0]].signatures)
-    return encode_update(network.document, [rows[name] for name in names], signatures)
-
-
-def split(update: bytes) -> dict:
-    parts = decode(TYPES, update[4:])
-    return dict(zip(("epoch", "round", "prices", "signed"), parts, strict=True))
-
-
-def alter(update: bytes, **parts) -> bytes:
-    return update[:4] + encode(TYPES, list((split(update) | parts).values()))
-
-
-def sign_anything(network, round_: int, band=BAND) -> bytes:
-    """Return an update that a quorum signed, even if honest members would not."""
-    leaves = [(pad_pair(name), value) for name, value in zip(list_names(ETH), band, strict=True)]
-    a, b, c = (crypto.keccak256(crypto.keccak256(name + one.to_bytes(32))) for name, one in leaves)
-    ab = crypto.keccak256(b"".join(sorted((a, b))))
-    report = Report(network.document.hash, round_, crypto.keccak256(b"".join(sorted((ab, c)))))
-    signatures = {
-        network.document.addresses[i]: network.sign(report, i).signature for i in range(3)
-    }
-    rows = network.rows(network.signed())
-    signed = split(encode_update(network.document, rows, signatures))["signed"]
-    proofs = ([b, c], [a, c], [ab])
-    prices = [(*leaf, proof) for leaf, proof in zip(leaves, proofs, strict=True)]
-    return alter(make_update(network, 0), round=round_, prices=prices, signed=signed)
-
-
-@contextmanager
-def reverts(error: str) -> Iterator[None]:
-    with pytest.raises(RevertError) as caught:
-        yield
-    assert caught.value.data == f"0x{crypto.keccak256(f'{error}()'.encode())[:4].hex()}"
-
-
-class Deployment:
-    """A PriceNetwork and a PullFeed. Round 0 is on the grid, and round 9 is in the past."""
-
-    def __init__(self, anvil, members=4, signed=(ETH, BTC, SOL), listed=(ETH, BTC)) -> None:
-        self.anvil, self.transact = anvil, anvil.transact
-        start = (anvil.get_time_s() // GRID_S - 4) * GRID_S
-        self.network = make_network(
-            members, interval=INTERVAL_S, pairs=list_names(*signed), start=start
-        )
-        self.address = self.transact(make_network_code(self.network.document)).address
-        address = self.transact(self.make_code(GRID_S, listed)).address
-        self.contract = Contract(anvil, address, read_contracts()["PullFeed"].abi)
-        self.own, self.pyth = self.contract.functions, anvil.attach("IPyth", address).functions
-
-    def make_code(self, grid_s: int, feeds, address: str = "") -> bytes:
-        network = bytes.fromhex((address or self.address)[2:])
-        return make_pull_feed_code(network, self.network.document, grid_s, feeds)
-
-    def update(self, *updates: bytes):
-        return self.anvil.send(self.pyth.updatePriceFeeds(updates))
-
-    def refuse(self, update: bytes, error: str = "InvalidUpdateData") -> None:
-        with reverts(error):
-            self.pyth.updatePriceFeeds([update]).call()
-        with reverts(error):
-            self.pyth.parsePriceFeedUpdates([update], [ETH.id], 0, LATEST).call()
-
-    def read(self, feed=ETH) -> tuple:
-        return self.pyth.getPriceUnsafe(feed.id).call()
-
-    def describe(self, index: int) -> tuple:
-        """Return what the contract makes of ETH-USD's BAND in a round."""
-        return 2_500 * 10**8, 2 * 10**8, -8, self.network.round(index)
-
-    def rotate(self, start_index: int):
-        second = self.network.follow(start_index=start_index, seed="new keys")
-        handover = dict(hand_over(self.network, second, range(3)))
-        call = encode_follow(self.network.document, second.document, handover)
-        self.transact(call, to=self.address)
-        return second
-
-
-@pytest.fixture(scope="module")
-def shared(anvil) -> Deployment:
-    return Deployment(anvil)
-
-
-@pytest.fixture
-def pull(anvil, shared) -> Iterator[Deployment]:
-    snapshot = anvil.request("evm_snapshot")
-    yield shared
-    anvil.request("evm_revert", snapshot)  # also restores the time
-
 
 # --- storing and reading ------------------------------------------------------------------------
 
@@ -152,7 +46,7 @@ def test_update_stores_each_listed_feed_once_and_never_goes_back(pull) -> None:
         with reverts("PriceFeedNotFound"):
             call(ETH.id).call()
     update, round_ = (
-        make_update(pull.network, 2, names=list_names(SOL, ETH, BTC)),
+        make_update(pull.network, 2, names=list_names(ETH, BTC)),
         pull.network.round(2),
     )
     topic = f"0x{crypto.keccak256(b'PriceFeedUpdate(bytes32,uint64,int64,uint64)').hex()}"
@@ -173,8 +67,6 @@ def test_update_stores_each_listed_feed_once_and_never_goes_back(pull) -> None:
     unlisted = make_update(pull.network, 5, names=list_names(SOL))
     pull.update(make_update(pull.network, 4), make_update(pull.network, 3), unlisted)
     assert pull.read() == pull.describe(4)
-    with reverts("PriceFeedNotFound"):
-        pull.pyth.updatePriceFeeds([unlisted]).call()
 
 
 def test_old_price_is_stale_and_needs_an_update(pull) -> None:
@@ -318,13 +210,12 @@ def test_invalid_signature_is_not_that_of_a_member_with_the_zero_address(pull) -
         pull.anvil.attach("IPyth", address).functions.updatePriceFeeds([update]).call()
 
 
-def test_another_network_or_epoch_is_refused(pull) -> None:
+def test_another_network_or_threshold_is_refused(pull) -> None:
     document, update = pull.network.document, make_update(pull.network, 1)
     other = make_network(
         4, interval=INTERVAL_S, pairs=document.pairs, start=document.start, seed="b"
     )
     pull.refuse(make_update(other, 1), "InvalidUpdateDataSource")
-    pull.refuse(make_update(pull.network.follow(start_index=1), 0), "InvalidUpdateDataSource")
     id_, start, _, signers = split(update)["epoch"]
     pull.refuse(alter(update, epoch=(id_, start, 1, signers)), "InvalidUpdateDataSource")
     # The same keys sign the same report under another network's domain.
@@ -395,6 +286,8 @@ def test_constructor_refuses_what_could_never_be_corrected(pull) -> None:
     ]:
         with reverts("InvalidArgument"):
             pull.anvil.call(pull.make_code(grid_s, feeds))
+    with reverts("InvalidArgument"):
+        pull.anvil.call(pull.make_code(1, [ETH]).replace(b"ETH-USDLOW", b"BTC-USDLOW"))
     pull.anvil.call(pull.make_code(1, [ETH._replace(decimals=18)]))
     old = pull.transact(make_released_network_code(pull.network.document)).address
     with pytest.raises(RevertError):
@@ -415,7 +308,7 @@ def test_parsing_returns_the_first_price_in_the_range_and_stores_on_request(pull
     assert parse(data, [ETH.id], at(3), at(3)).call()[0][1] == pull.describe(3)
     assert parse(data, [], 0, LATEST).call() == parse([], [], 0, 0).call() == ()
     for arguments in [
-        *((data, ids, 0, LATEST) for ids in ([SOL.id], [bytes(32)], [ETH.id, ETH.id])),
+        *((data, ids, 0, LATEST) for ids in ([pad_pair(BTC.pair)], [bytes(32)], [ETH.id, ETH.id])),
         *((data, [ETH.id], at(2) + 1, at(3) - 1), (data, [ETH.id], at(3), at(2))),
         ([], [ETH.id], 0, LATEST),
     ]:
@@ -485,7 +378,7 @@ def test_documented_consumer_stops_when_the_band_is_wide(pull) -> None:
 
 @pytest.mark.parametrize(
     ("members", "updated", "banded", "limit"),
-    [(4, 1, 1, 90_000), (4, 1, 32, 90_000), (10, 1, 1, 120_000), (4, 10, 32, 480_000)],
+    [(4, 1, 1, 90_000), (4, 1, 32, 95_000), (10, 1, 1, 120_000), (4, 10, 32, 480_000)],
 )
 def test_gas(anvil, members, updated, banded, limit) -> None:
     feeds = [make_pyth_feed(f"C{number}-USD") for number in range(banded)]
@@ -494,3 +387,17 @@ def test_gas(anvil, members, updated, banded, limit) -> None:
     used = [pull.update(make_update(pull.network, i, names=names)).gas for i in range(2)]
     print(f"{members} members, {updated} of {banded} feeds: first {used[0]:,}, then {used[1]:,}")
     assert max(used) <= limit
+
+
+def test_gas_of_an_unlisted_band(anvil) -> None:
+    pull = Deployment(anvil, signed=[ETH], listed=[])
+    first, later = (pull.update(make_update(pull.network, i)).gas for i in range(2))
+    print(f"4 members, 1 unlisted feed: first {first:,}, then {later:,}")
+    assert later <= 90_000
+
+
+def test_documented_batch_fits_a_transaction_of_geth() -> None:
+    feeds = [make_pyth_feed(f"C{number}-USD") for number in range(PULL_FEEDS_MAX)]
+    network = make_network(10, pairs=list_names(*feeds))
+    sizes = [len(make_update(network, 0, names=list_names(*feeds[:n]))) for n in (80, 100)]
+    assert sizes[0] + 1024 < 128 * 1024 < sizes[1]

@@ -13,7 +13,7 @@ from gossip_price.evm.contracts import make_network_code, read_contracts
 from gossip_price.network.epochs import EpochChain
 from gossip_price.proofs.merkle import pad_pair
 from support.api.api_node import ApiNode
-from support.evm.evm_chain import make_released_network_code
+from support.evm.evm_chain import use_release
 from support.evm.evm_rpc import serve
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PAIR, PRICE, make_network
@@ -32,7 +32,7 @@ class ProofOfAuthority:
         return result
 
 
-@pytest.mark.parametrize(("version", "is_legacy"), [(1, False), (2, True)])
+@pytest.mark.parametrize(("version", "is_legacy"), [(1, False), (2, True), (3, False)])
 async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_legacy: bool) -> None:
     first = make_network(4, start=int(time.time()) // 15 * 15 - 45)
     second = first.follow(start_index=1)
@@ -41,7 +41,9 @@ async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_le
     (tmp_path / "key").write_text(KEY.hex())
     fork = ("--hardfork", "berlin") if is_legacy else ()
     with start_anvil(*fork) as anvil, serve(ProofOfAuthority(anvil)) as chain:
-        code = (make_network_code if version == 2 else make_released_network_code)(first.document)
+        code = make_network_code(first.document)
+        if release := {1: "a0bdc29", 2: "8ddf1a7"}.get(version):
+            code = use_release(release, code)
         address = anvil.transact(code, gasPrice=10**10).address
         contract = Contract(anvil, address, read_contracts()["PriceNetwork"].abi)
         options = ["--chain", chain, "--key", str(tmp_path / "key")]
@@ -53,7 +55,7 @@ async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_le
             mined = await pusher.wait_for("mined")
             transaction = anvil.request("eth_getTransactionByHash", mined["transaction"])
             assert transaction["type"] == ("0x0" if is_legacy else "0x2")
-            is_dropped = not is_legacy
+            is_dropped = version == 1
             anvil.request("evm_setAutomine", not is_dropped)
             node.prove(second.signed(1, 2 * PRICE))
             await pusher.wait_for("sent")

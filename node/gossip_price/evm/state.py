@@ -1,6 +1,6 @@
 """Reads the state of a PriceNetwork contract with few `eth_call` requests.
 
-Version 2 has the view `getState`. For version 1, a call without a recipient runs the creation code
+Versions 2 and 3 have the view `getState`. For version 1, a call without a recipient runs the creation code
 of contracts/Version1Reader.sol, which returns the same data.
 """
 

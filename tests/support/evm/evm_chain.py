@@ -15,8 +15,12 @@ from eth.vm.forks.prague import PragueVM
 from eth_keys.datatypes import PrivateKey
 
 from gossip_price.crypto import keccak256
-from gossip_price.evm.calldata import encode_terms, join
-from gossip_price.evm.contracts import make_feed_code, make_network_code, read_contracts
+from gossip_price.evm.contracts import (
+    make_feed_code,
+    make_network_code,
+    read_contracts,
+    split_creation,
+)
 from gossip_price.network.document import Document
 
 SENDER_KEY = PrivateKey(32 * b"\1")
@@ -25,7 +29,7 @@ _GAS_MAX = 10_000_000
 _FUNDED_ACCOUNT = {"balance": 10**30, "nonce": 0, "code": b"", "storage": {}}
 #: The genesis timestamp, which is later than every round of the sample networks.
 GENESIS_TIME = 4_000_000_000
-_RELEASED = Path(__file__).resolve().parents[2] / "compat/releases/a0bdc29/contracts.json"
+_RELEASED = Path(__file__).resolve().parents[2] / "compat/releases"
 _ERRORS = {
     keccak256(f"{item['name']}({','.join(one['type'] for one in item['inputs'])})".encode())[:4]: (
         item["name"]
@@ -40,10 +44,16 @@ class RevertedError(Exception):
     """A call reverted. The message is the name of the contract's custom error, if it has one."""
 
 
+def use_release(release: str, creation: bytes) -> bytes:
+    """Return a deployment's transaction data with the code of that release in place of today's."""
+    name, arguments = split_creation(creation)
+    compiled = json.loads((_RELEASED / release / "contracts.json").read_text())
+    return bytes.fromhex(compiled[name]["bytecode"][2:]) + arguments
+
+
 def make_released_network_code(document: Document) -> bytes:
     """Return the transaction data that deploys the PriceNetwork of release a0bdc29."""
-    code = bytes.fromhex(json.loads(_RELEASED.read_text())["PriceNetwork"]["bytecode"][2:])
-    return code + join(int(document.network_id, 16), encode_terms(document))
+    return use_release("a0bdc29", make_network_code(document))
 
 
 class Chain:

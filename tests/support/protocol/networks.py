@@ -130,14 +130,14 @@ class SampleNetwork:
         ]
 
     def follow(
-        self, *, start_index: int, members: int | None = None, seed: str = ""
+        self, *, start_index: int, members: int | None = None, seed: str = "", pairs=()
     ) -> SampleNetwork:
         """Return the next epoch, which starts at round `start_index` of this one."""
         size = len(self.signing_secrets) if members is None else members
         return make_network(
             size,
             interval=self.document.interval,
-            pairs=self.document.pairs,
+            pairs=pairs or self.document.pairs,
             network_id=self.document.network_id,
             epoch=self.document.epoch + 1,
             previous="0x" + self.document.hash.hex(),

@@ -33,7 +33,7 @@ def test_one_call_reads_epochs_and_prices(version: int) -> None:
 
 def test_version_call_tells_the_versions_apart() -> None:
     chain = Chain()
-    assert int.from_bytes(chain.run(chain.deploy_network(NETWORK.document), VERSION_CALL)) == 2
+    assert int.from_bytes(chain.run(chain.deploy_network(NETWORK.document), VERSION_CALL)) == 3
     with pytest.raises(RevertedError):
         chain.run(chain.deploy_released_network(NETWORK.document), VERSION_CALL)
 

@@ -64,6 +64,17 @@ def set_priority(scope: Scope, get_priority_s: Callable[[], float]) -> None:
     scope[_SCOPE_KEY].get_priority_s = get_priority_s
 
 
+def park(scope: Scope) -> None:
+    """Move a request that is about to wait for seconds to separate slots, to leave room for others.
+
+    Raises ProblemError if too many are waiting.
+    """
+    pacing: Pacing = scope[_PACING_KEY]
+    if not pacing.parked.take(scope[_SCOPE_KEY]):
+        raise ProblemError(429, "too many requests are waiting; retry later", headers=_RETRY)
+    pacing.requests.release(scope[_SCOPE_KEY])
+
+
 def start_paced(
     scope: Scope,
     work: Callable[[], Awaitable[_T]],
@@ -130,7 +141,8 @@ class Pacing:
     def __init__(self, app: ASGIApp, pacer: Pacer, limits: Limits = DEFAULT_LIMITS) -> None:
         self._app = app
         self._pacer = pacer
-        self._requests = _Slots(REQUESTS_MAX, CLIENT_REQUESTS_MAX)
+        self.requests = _Slots(REQUESTS_MAX, CLIENT_REQUESTS_MAX)
+        self.parked = _Slots(REQUESTS_MAX, CLIENT_REQUESTS_MAX)
         self._streams = _Slots(limits.streams_max + _SPARE_STREAMS, limits.burst)
         self._expensive = _Slots(EXPENSIVE_MAX, CLIENT_EXPENSIVE_MAX)
         self._monitors = KeyedBuckets(LIGHT_SHARE, LIGHT_BURST_S, CLIENTS_MAX, pacer.now_s)
@@ -146,10 +158,10 @@ class Pacing:
                 request.has_responded = True
                 kind = dict(message.get("headers", ())).get(b"content-type", b"")
                 if kind.startswith(b"text/event-stream"):
-                    self._requests.release(request)
+                    self.requests.release(request)
             await send(message)
 
-        slots = self._streams if scope["path"] in _PRICE_STREAMS else self._requests
+        slots = self._streams if scope["path"] in _PRICE_STREAMS else self.requests
         if not is_monitoring and not slots.take(request):
             detail = "too many requests are in progress; retry later, with fewer at a time"
             detail += explain_ignored_proxy(scope)
@@ -162,6 +174,7 @@ class Pacing:
             await self.run(self._app(scope, receive, send_noting), request)
         finally:
             slots.release(request)
+            self.parked.release(request)
             self._expensive.release(request)
 
     @types.coroutine

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
-from itertools import chain
+from itertools import chain, pairwise
 from typing import Final, cast
 
 from starlette.requests import Request
@@ -18,6 +18,7 @@ from starlette.types import Scope
 
 from gossip_price.api.http.body_cache import BodyCache, Built
 from gossip_price.api.http.cacheable import CURRENT, FINAL, encode_body, make_body, respond
+from gossip_price.api.http.pacing import park
 from gossip_price.api.http.parameters import Parameters, format_pairs, get_feed_ids, get_unix_time
 from gossip_price.api.http.problems import ProblemError
 from gossip_price.api.http.streaming import Stream
@@ -40,6 +41,12 @@ from gossip_price.readmodel.archive.proven import SETTLED_MAX
 
 #: Maximum IDs in a request. They take half of the limit on the request line and headers.
 IDS_MAX: Final = CALL_PRICES_MAX
+#: How long `latest` waits for an epoch's first report. hermes-client times out after 5 s.
+EPOCH_WAIT_S: Final = 4.0
+#: An epoch that has no report at this age has an outage, so requests no longer wait.
+NEW_EPOCH_S: Final = 30
+#: How long a proxy that counts whole seconds may reuse a current response.
+_PROXY_REUSE_S: Final = 2
 _IGNORE: Final = "ignore_invalid_price_ids"
 #: The last two change nothing: a stream is ordered, and each round has a time of its own.
 _FLAGS: Final = ("parsed", _IGNORE, "allow_unordered", "benchmarks_only")
@@ -91,7 +98,25 @@ class _Hermes(PriceStream):
         return await self._respond_cached(request, build)
 
     async def get_latest(self, request: Request) -> Response:
-        wanted, is_lenient = self._read_format(request)
+        # Pacing pauses requests when a round starts, so an epoch may end in the middle of one.
+        epoch = self._proven.get_epoch()
+        try:
+            response = await self._respond_latest(request, epoch)
+            if not self._proven.has_ended(epoch):
+                return response
+        except ProblemError:
+            if not self._proven.has_ended(epoch):
+                raise
+        return await self._respond_latest(request, self._proven.get_epoch())
+
+    async def _respond_latest(self, request: Request, epoch: Document) -> Response:
+        wanted, is_lenient = self._read_current(request)
+        has_bands = [pair in epoch.bands for pair in wanted.pairs]
+        if self._is_starting(epoch) and (any(has_bands) if is_lenient else all(has_bands)):
+            park(request.scope)
+            await self._proven.wait_for_report(epoch, EPOCH_WAIT_S)
+        is_ending = self._proven.get_epoch(_PROXY_REUSE_S).epoch > epoch.epoch
+        caching = "no-store" if is_ending or self._is_starting(epoch) else CURRENT
 
         async def build() -> Built:
             prices, search = await self._find_latest(wanted)
@@ -102,7 +127,11 @@ class _Hermes(PriceStream):
                     raise _make_missing_error(missing, "no recent round of the active epoch has")
             return Built(await make_body((await wanted.encode(prices.values()),)))
 
-        return await self._respond_cached(request, build)
+        return await self._respond_cached(request, build, caching)
+
+    def _is_starting(self, epoch: Document) -> bool:
+        age_s = self._proven.wall_ms() // 1000 - epoch.start
+        return 0 <= age_s < NEW_EPOCH_S and not self._proven.has_report(epoch)
 
     async def get_at(self, request: Request) -> Response:
         time_s = get_unix_time(request)
@@ -110,6 +139,7 @@ class _Hermes(PriceStream):
         prices = []
         try:
             round_ = await self._find_round(time_s)
+            _refuse_removed(wanted.pairs, self._archive.get_documents(), round_)
             for feed in wanted.feeds:
                 found = await self._archive.find_in_round(feed.pair, round_)
                 if (price := _choose(feed, found)) is None:
@@ -139,7 +169,7 @@ class _Hermes(PriceStream):
         return round_
 
     def _read_request(self, request: Request) -> tuple[list[str] | None, PriceOptions]:
-        wanted, _ = self._read_format(request)
+        wanted, _ = self._read_current(request)
         return wanted.pairs, PriceOptions(has_calldata=False, is_brief=True, hermes=wanted)
 
     async def _send_current(
@@ -158,6 +188,14 @@ class _Hermes(PriceStream):
         await stream.write(event)
         return Subscriber(stream, options, position)
 
+    def _read_current(self, request: Request) -> tuple[UpdateFormat, bool]:
+        """Like `_read_format`, but the ID of a removed pair or band is invalid too."""
+        wanted, is_lenient = self._read_format(request)
+        if not is_lenient:
+            now_s = self._proven.wall_ms() // 1000
+            _refuse_removed(wanted.pairs, self._archive.get_documents(), now_s)
+        return wanted, is_lenient
+
     def _read_format(self, request: Request) -> tuple[UpdateFormat, bool]:
         """Return what a request asks for, and whether it ignores invalid IDs."""
         parameters = Parameters(request, ("encoding", *_FLAGS), ignores_others=True)
@@ -166,7 +204,7 @@ class _Hermes(PriceStream):
         ids, is_lenient = get_feed_ids(request, IDS_MAX), flags[_IGNORE] == "true"
         known = _index_feeds(tuple(self._archive.get_documents()), self._overrides)
         if not is_lenient and (unknown := [f"0x{id_.hex()}" for id_ in ids if id_ not in known]):
-            fix = "/hermes/v2/price_feeds lists the pairs that have a band"
+            fix = "they are unknown or were removed; /hermes/v2/price_feeds lists the current ones"
             raise ProblemError(404, f"Price ids not found: {format_pairs(unknown)}; {fix}")
         feeds = tuple(known[id_] for id_ in ids if id_ in known)
         return UpdateFormat(feeds, encoding, flags["parsed"] != "false"), is_lenient
@@ -194,11 +232,11 @@ class _Hermes(PriceStream):
         return prices, search
 
     async def _respond_cached(
-        self, request: Request, build: Callable[[], Awaitable[Built]]
+        self, request: Request, build: Callable[[], Awaitable[Built]], caching: str = CURRENT
     ) -> Response:
         query = request.scope["path"].encode() + b"?" + request.scope["query_string"]
         built = await self._cache.get(query, self._archive.get_version(), build)
-        return await respond(request, built.body)
+        return await respond(request, built.body, caching)
 
 
 @lru_cache(maxsize=4)
@@ -226,6 +264,18 @@ def _describe_feed(feed: PythFeed) -> dict[str, str]:
 
 def _choose(feed: PythFeed, prices: Iterable[FoundPrice]) -> FoundPrice | None:
     return next((price for price in prices if make_quote(feed, price)), None)
+
+
+def _refuse_removed(pairs: Iterable[str], documents: Sequence[Document], time_s: int) -> None:
+    """Raise ProblemError if a pair's last epoch with a band had ended by `time_s`."""
+    for pair in pairs:
+        for later, earlier in pairwise(reversed(documents)):
+            if pair in later.bands:
+                break
+            if pair in earlier.bands and later.start <= time_s:
+                what = f"the band of {pair}" if pair in later.pairs else pair
+                cause = f"{what} was removed in epoch {later.epoch}; omit its ID from the request"
+                raise ProblemError(404, f"Update data not found: {cause}")
 
 
 def _make_missing_error(pairs: Sequence[str], subject: str) -> ProblemError:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from bisect import insort
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from msgspec import structs
@@ -153,6 +154,7 @@ class ProvenPrices:
         self._dropped = _LOWEST
         self._subscribers: set[asyncio.Event] = set()
         self._watchers: list[asyncio.Event] = []
+        self._arrival = self.watch()
         #: When a report of the current round last became the newest, in Unix milliseconds.
         self.fresh_ms = 0
         self.is_closed = False
@@ -165,9 +167,25 @@ class ProvenPrices:
         self.follow_clock()
         return tuple(self._reports)
 
+    def get_epoch(self, ahead_s: int = 0) -> Document:
+        """Return the epoch that is active `ahead_s` seconds from now, or else the first."""
+        return self._get_chain().get_current(self.wall_ms() // 1000 + ahead_s)
+
     def has_ended(self, document: Document) -> bool:
         """Return whether a later epoch has started, so that contracts refuse this one's prices."""
-        return document.epoch < self._get_chain().get_current(self.wall_ms() // 1000).epoch
+        return document.epoch < self.get_epoch().epoch
+
+    def has_report(self, document: Document) -> bool:
+        """Return whether a report of this epoch or a later one is kept."""
+        return any(one.document.epoch >= document.epoch for one in self.reports)
+
+    async def wait_for_report(self, document: Document, timeout_s: float) -> None:
+        """Wait until `has_report` is true, the timeout passes or `close` is called."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                while not (self.has_report(document) or self.is_closed):
+                    self._arrival.clear()
+                    await self._arrival.wait()
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven, signed again, settled or stored."""
@@ -263,9 +281,9 @@ class ProvenPrices:
         return due, Position(number, ranks)
 
     def close(self) -> None:
-        """Wake all subscribers, so that their streams end."""
+        """Wake all subscribers and waiting requests, so that they end."""
         self.is_closed = True
-        for wakeup in self._subscribers:
+        for wakeup in (*self._subscribers, self._arrival):
             wakeup.set()
 
     def follow_clock(self) -> None:

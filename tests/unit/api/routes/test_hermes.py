@@ -8,9 +8,12 @@ import json
 
 import httpx
 import pytest
+from msgspec import structs
 
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api import make_app, make_hermes_routes
+from gossip_price.api.http import pacing
+from gossip_price.api.routes import hermes
 from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.evm.calldata import encode_update
 from gossip_price.network.epochs import EpochChain
@@ -105,16 +108,109 @@ async def test_a_price_that_the_contract_refuses_is_not_served(node, eth):
     assert len(update["binary"]["data"]) == 2
 
 
-async def test_latest_survives_a_restart_but_not_the_end_of_its_epoch(node):
+async def test_latest_survives_a_restart_but_not_the_end_of_its_epoch(node, monkeypatch):
+    monkeypatch.setattr(hermes, "EPOCH_WAIT_S", 0.01)
     node.settle(sign(2), stored=True)
     node.wall_ms += 1_000
     node.restart()
     assert read_times((await get(node, "latest", ETH)).json()) == {ETH: NETWORK.round(2)}
     node.wall_ms = NEXT.round(0) * 1000
     assert (await get(node, "latest", ETH)).status_code == 404
+    empty = await get(node, "latest", ETH, ignore_invalid_price_ids="true")
+    assert (empty.json()["parsed"], empty.headers["cache-control"]) == ([], "no-store")
     prove_next(node, 0)
     assert read_times((await get(node, "latest", ETH)).json()) == {ETH: NEXT.round(0)}
     assert (await get(node, "latest", BTC)).status_code == 404
+
+
+@pytest.fixture
+def parked(monkeypatch):
+    """A queue that gets an item when a request starts to wait. The wait does not time out."""
+    queue = asyncio.Queue()
+    monkeypatch.setattr(hermes, "EPOCH_WAIT_S", 3_600)
+    monkeypatch.setattr(hermes, "park", lambda scope: queue.put_nowait(pacing.park(scope)))
+    return queue
+
+
+async def test_latest_waits_for_a_new_epoch_and_leaves_room_for_others(node, parked, monkeypatch):
+    monkeypatch.setattr(pacing, "REQUESTS_MAX", 2)
+    strict = f"{UPDATES}/latest?ids[]={ETH}"
+    lenient = f"{strict}&ids[]={BTC}&ignore_invalid_price_ids=true"
+    node.prove(sign(2))
+    node.wall_ms = NEXT.round(0) * 1000 - 1
+    async with asyncio.timeout(30), connect(make_app(make_hermes_routes(node.archive))) as client:
+        last = await client.get(strict)
+        assert (last.status_code, last.headers["cache-control"]) == (200, "no-store")
+        node.wall_ms += 1
+        waiting = [asyncio.create_task(client.get(url)) for url in (strict, lenient)]
+        for _ in waiting:
+            await parked.get()
+        node.prove(sign(3))  # A late report of the ended epoch does not end the wait.
+        assert (await client.get("/hermes/v2/price_feeds")).status_code == 200
+        assert (await client.get(strict)).status_code == 429
+        prove_next(node, 0)
+        for response in await asyncio.gather(*waiting):
+            assert read_times(response.json()) == {ETH: NEXT.round(0)}
+            assert response.headers["cache-control"] == "max-age=1"
+
+
+@pytest.mark.parametrize("lenient", ["true", "false"])
+async def test_latest_waits_if_the_epoch_ends_during_the_request(node, parked, lenient):
+    node.prove(sign(3))
+    find_newest = node.proven.find_newest
+
+    async def find_late(pairs):
+        node.wall_ms = NEXT.round(0) * 1000
+        return await find_newest(pairs)
+
+    node.proven.find_newest = find_late
+    async with asyncio.timeout(30):
+        waiting = asyncio.create_task(get(node, "latest", ETH, ignore_invalid_price_ids=lenient))
+        await parked.get()
+        prove_next(node, 0)
+        assert read_times((await waiting).json()) == {ETH: NEXT.round(0)}
+
+
+async def test_latest_does_not_wait_for_a_removed_band_an_outage_or_a_shutdown(node, parked):
+    node.wall_ms = NEXT.round(0) * 1000
+    async with asyncio.timeout(30):
+        assert (await get(node, "latest", ETH, BTC)).status_code == 404
+        assert (await get(node, "latest", BTC, ignore_invalid_price_ids="true")).status_code == 200
+        waiting = asyncio.create_task(get(node, "latest", ETH))
+        await parked.get()
+        node.wall_ms += hermes.NEW_EPOCH_S * 1000
+        assert (await get(node, "latest", ETH)).status_code == 404
+        node.proven.close()
+        assert (await waiting).status_code == 404
+
+
+@pytest.mark.parametrize(
+    ("pairs", "removed"), [(NEXT.document.pairs, "the band of BTC-USD"), (PAIRS[3:], "BTC-USD")]
+)
+async def test_a_removal_is_named_and_earlier_prices_remain(node, pairs, removed):
+    node.chain = EpochChain([NETWORK.document, structs.replace(NEXT.document, pairs=pairs)])
+    node.prove(sign(3))
+    node.wall_ms = NEXT.round(0) * 1000
+    for route in ("latest", "stream", NETWORK.round(3) + 1):
+        response = await get(node, route, ETH, BTC)
+        assert response.status_code == 404
+        assert f"not found: {removed} was removed in epoch 2" in response.json()["detail"]
+    assert read_times((await get(node, NETWORK.round(3), BTC)).json()) == {BTC: NETWORK.round(3)}
+
+
+async def test_a_stream_opened_in_a_new_epoch_starts_with_its_first_round(node):
+    node.prove(sign(3))
+    node.wall_ms = NEXT.round(0) * 1000
+    async with (
+        asyncio.timeout(30),
+        node.serve() as url,
+        httpx.AsyncClient(base_url=url, trust_env=False) as client,
+        client.stream("GET", f"{UPDATES}/stream", params={"ids[]": ETH}) as response,
+    ):
+        await client.get("/hermes/v2/price_feeds")  # Lets the stream finish its first search.
+        prove_next(node, 0)
+        first = await anext(line async for line in response.aiter_lines() if "data" in line)
+        assert read_times(json.loads(first.removeprefix("data: "))) == {ETH: NEXT.round(0)}
 
 
 async def test_a_time_has_exactly_the_first_round_from_then_on(node):

@@ -60,6 +60,7 @@ async def test_dashboard_follows_real_network_through_failures(
     # The headline shows a verified price before it settles.
     await expect(page.locator("#price-facts")).to_contain_text("proven, not yet settled")
     await expect(page.locator("#newest-verdict")).to_contain_text("current price with its band")
+    await expect(page.locator("#pyth-id")).to_have_text(f"0x{b'ETH-USD'.hex():0<64}")
 
     # A stored price arrives without a reload, and the browser verifies it.
     await asyncio.to_thread(network.wait_for_event, "stored")

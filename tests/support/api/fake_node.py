@@ -328,6 +328,13 @@ class FakeNode:
                 self._stream(), headers=headers, media_type="text/event-stream"
             )
 
+        async def feeds(_request: Request) -> Response:
+            # The query matches part of a name, so it also finds other pairs.
+            ids = {f"CB{PAIR}": "cd" * 32, PAIR: "ab" * 32}
+            return JSONResponse(
+                [{"id": ids[pair], "attributes": {"pair": pair, "decimals": "6"}} for pair in ids]
+            )
+
         return [
             Route("/api/v1/prices", prices),
             Route("/api/v1/prices/latest", latest),
@@ -336,6 +343,7 @@ class FakeNode:
             Route("/api/v1/sources", sources),
             Route("/api/v1/epochs", epochs),
             Route("/api/v1/events", events),
+            Route("/hermes/v2/price_feeds", feeds),
             *self.history.make_routes(),
         ]
 
@@ -388,7 +396,7 @@ class FakeNode:
             "jumpRatio": 0.1,
             "disagreement": self.disagreement,
             "pairs": list(omit_edges(self.pairs)),
-            "bands": list(find_bands(self.pairs)),
+            "bands": list(find_bands(self.pairs) | self.document.bands),
             "members": [
                 self._describe_member(index, now) | {"cannotSign": self.cannot_sign.get(index)}
                 for index in range(count)

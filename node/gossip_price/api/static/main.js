@@ -30,6 +30,7 @@ import {
   verifyAll,
   verifyChanged,
 } from "./prices.js";
+import { drawFeed, refreshFeed } from "./pyth.js";
 import { drawSources } from "./sources.js";
 import { refreshEpochs } from "./trust.js";
 import { readView, writeView } from "./view.js";
@@ -84,6 +85,7 @@ function draw() {
   drawHeadline(state);
   drawRounds(state);
   drawSources(state);
+  drawFeed(state);
   drawMatrix(state);
   drawMembers(state);
   drawPrices(state, shownCount);
@@ -128,10 +130,13 @@ async function refreshNetwork() {
   const isNewEpoch = state.network !== null && state.network.epoch.hash !== network.epoch.hash;
   state.network = network;
   selectPair();
-  if (isNewEpoch && network.role !== "bootstrap") attempt("epochs", loadEpochs);
+  if (!isNewEpoch || network.role === "bootstrap") return;
+  attempt("epochs", loadEpochs);
+  attempt("feed", loadFeed);
 }
 
 const loadEpochs = () => refreshEpochs(state);
+const loadFeed = () => refreshFeed(state);
 const loadLatest = () => refreshLatest(state);
 
 async function refreshQuotes() {
@@ -232,6 +237,7 @@ function refreshAll() {
   attempt("rounds", refreshRounds);
   attempt("sources", refreshSources);
   attempt("prices", refreshPrices);
+  attempt("feed", loadFeed);
 }
 
 /**

@@ -3269,6 +3269,21 @@ spec:
                           sources.
                         pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
                         maxLength: 25
+                    retiredPairs:
+                      type: array
+                      description: Removed pairs whose frozen feeds the pusher no longer reports. List
+                        a pair once no consumer reads its feed.
+                      maxItems: 1024
+                      items:
+                        type: string
+                        description: A pair name such as ETH-USD, spelled the same for all members and
+                          sources.
+                        pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
+                        maxLength: 25
+                    handoversOnly:
+                      type: boolean
+                      description: Whether to send only handovers and no prices, which is all that a `PullFeed`
+                        needs. `deviation` and `heartbeat` then have no effect. Off by default.
                     deviation:
                       type: string
                       description: A price is updated when it differs from the contract's by this percentage.
@@ -3433,6 +3448,9 @@ spec:
                   - rule: '!has(self.largeMoveMaxFee) || double(self.largeMoveMaxFee.find(''[0-9.]+''))
                       > double(self.maxFee.find(''[0-9.]+''))'
                     message: largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei
+                  - rule: '!has(self.handoversOnly) || !self.handoversOnly || !(has(self.standby) || has(self.largeMoveMaxFee)
+                      || (has(self.pairs) && size(self.pairs) > 0))'
+                    message: a pusher with handoversOnly sends no prices; remove pairs, standby and largeMoveMaxFee
                 x-kubernetes-validations:
                 - rule: self.all(a, self.all(b, a.name == b.name || !has(a.walletSecret) || !has(b.walletSecret)
                     || a.walletSecret.name != b.walletSecret.name || a.walletSecret.key != b.walletSecret.key
@@ -3720,12 +3738,30 @@ spec:
                   pythFeeds:
                     type: array
                     description: '`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a
-                      pair with a band has 8 decimals, and its name as its feed ID.'
+                      pair with a band has 8 decimals, and its name as its feed ID. An entry has no effect
+                      until its pair has a band.'
                     maxItems: 1024
                     items:
                       type: string
                       maxLength: 120
                       description: An entry of `pythFeeds`.
+                  pythGrid:
+                    x-kubernetes-int-or-string: true
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: The `--grid` of your `PullFeed`, from 1s to 24h. The Hermes routes round
+                      a requested time up to a multiple of it. By default, they do not round.
+                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    minimum: 1
+                    maximum: 86400
+                    minLength: 1
+                    maxLength: 21
+                    x-kubernetes-validations:
+                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
+                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                      message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
+                        whole seconds
               readReplicas:
                 type: object
                 description: Listeners without a signing key, to which `ingress` and `httpRoute` point

@@ -134,7 +134,7 @@ def _check_bounds(spec: NetworkSpec) -> list[Problem]:
 
 
 def check_bands(spec: NetworkSpec) -> list[Problem]:
-    """Return the errors in the names of bands, of edges used as pairs, and of Pyth feeds."""
+    """Return the errors in the names of bands, and of edges used as pairs."""
     banded, derived = dict.fromkeys(spec.banded_pairs), spec.price.derived
     found = {
         "spec.pairs": find_band_problems(spec.listed_pairs, banded, "set band: true in a manifest"),
@@ -142,12 +142,9 @@ def check_bands(spec: NetworkSpec) -> list[Problem]:
     }
     for index, pusher in enumerate(spec.pushers):
         found[f"spec.pushers[{index}].pairs"] = find_named_edges(pusher.pairs, banded)
-    if spec.api is not None and spec.document_ref is None:
-        found["spec.api.pythFeeds"] = (
-            f"{feed.pair} has no band, which a Pyth feed needs; set band: true, or remove the entry"
-            for feed in parse_pyth_feeds(spec.api.pyth_feeds or ())
-            if feed.pair not in banded
-        )
+    if spec.api is not None:
+        feeds = parse_pyth_feeds(spec.api.pyth_feeds or ())
+        found["spec.api.pythFeeds"] = find_named_edges((feed.pair for feed in feeds), banded)
     return [Problem(path, None, one, is_sentence=True) for path in found for one in found[path]]
 
 

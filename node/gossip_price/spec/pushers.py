@@ -12,7 +12,15 @@ from collections.abc import Mapping, Sequence
 from itertools import combinations
 from typing import Annotated, Any, Final, Self
 
-from pydantic import AfterValidator, BeforeValidator, Field, StrictInt, StrictStr, model_validator
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    StrictBool,
+    StrictInt,
+    StrictStr,
+    model_validator,
+)
 
 from gossip_price.markets.source_mapping import SecretKey
 from gossip_price.parsing.fields import Interval, Listed, Name, Pair, Part, Text
@@ -58,6 +66,9 @@ SHARED_WALLET_REMEDY: Final = (
 ONE_WALLET_MESSAGE: Final = "set exactly one of walletSecret and wallet"
 LARGE_FEE_MESSAGE: Final = "largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei"
 LARGE_MOVE_MESSAGE: Final = "largeMove has no effect without largeMoveMaxFee; set both"
+HANDOVERS_MESSAGE: Final = (
+    "a pusher with handoversOnly sends no prices; remove pairs, standby and largeMoveMaxFee"
+)
 
 
 def strip_gwei(fee: str) -> str:
@@ -90,6 +101,7 @@ def _check_reference(value: object) -> object:
 
 
 _Reference = Annotated[SecretKey, BeforeValidator(_check_reference)]
+_Pairs = Annotated[tuple[Pair, ...], Listed, Field(max_length=PUSHED_PAIRS_MAX)]
 _SHORT: Final[Any] = Field(json_schema_extra={"maxLength": 100})
 
 
@@ -148,8 +160,19 @@ class PusherPart(PodPart):
         description="Existing ServiceAccount for this pusher's pod, for example one with an IAM"
         " role that may use the signer. Defaults to the ServiceAccount that all pushers share.",
     )
-    pairs: Annotated[tuple[Pair, ...], Listed, Field(max_length=PUSHED_PAIRS_MAX)] = Field(
+    pairs: _Pairs = Field(
         default=(), description="Pairs to update. Defaults to all pairs of the network."
+    )
+    # Defaults would be added to every pusher, and an operator without these fields rejects them.
+    retired_pairs: _Pairs | None = Field(
+        default=None,
+        description="Removed pairs whose frozen feeds the pusher no longer reports. List a pair"
+        " once no consumer reads its feed.",
+    )
+    handovers_only: StrictBool | None = Field(
+        default=None,
+        description="Whether to send only handovers and no prices, which is all that a `PullFeed`"
+        " needs. `deviation` and `heartbeat` then have no effect. Off by default.",
     )
     deviation: Annotated[str, _require_format("deviation"), _SHORT] = Field(
         default="0.5%",
@@ -205,6 +228,12 @@ class PusherPart(PodPart):
                 raise make_hidden_error(LARGE_MOVE_MESSAGE, is_sentence=True)
         elif float(strip_gwei(self.large_move_max_fee)) <= float(strip_gwei(self.max_fee)):
             raise make_hidden_error(LARGE_FEE_MESSAGE, is_sentence=True)
+        return self
+
+    @model_validator(mode="after")
+    def _check_handovers_only(self) -> Self:
+        if self.handovers_only and (self.pairs or self.standby or self.large_move_max_fee):
+            raise make_hidden_error(HANDOVERS_MESSAGE, is_sentence=True)
         return self
 
     @property

@@ -14,7 +14,7 @@ from gossip_price.parsing.api_limits import (
     TRUSTED_PROXIES_MAX,
     check_trusted_proxy,
 )
-from gossip_price.parsing.fields import Listed, Name, Part, Text
+from gossip_price.parsing.fields import Interval, Listed, Name, Part, Text
 from gossip_price.parsing.problems import Problem
 from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 from gossip_price.spec.pod_values import EgressRule
@@ -68,7 +68,13 @@ class ApiPart(Part):
     pyth_feeds: Annotated[PythFeeds, Listed] | None = Field(
         default=None,
         description="`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a pair with"
-        " a band has 8 decimals, and its name as its feed ID.",
+        " a band has 8 decimals, and its name as its feed ID. An entry has no effect until its pair"
+        " has a band.",
+    )
+    pyth_grid: Interval | None = Field(
+        default=None,
+        description="The `--grid` of your `PullFeed`, from 1s to 24h. The Hermes routes round a"
+        " requested time up to a multiple of it. By default, they do not round.",
     )
 
 
@@ -102,6 +108,7 @@ def make_api_variables(api: ApiPart | None) -> dict[str, str]:
         "GP_RATELIMIT": api.rate_limit,
         "GP_MAXSTREAMS": api.max_streams,
         "GP_PYTH_FEEDS": ",".join(api.pyth_feeds or ()),
+        "GP_PYTH_GRID": api.pyth_grid,
     }
     return {name: str(value) for name, value in values.items() if value}
 

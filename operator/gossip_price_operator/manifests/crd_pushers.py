@@ -7,6 +7,7 @@ from typing import Final
 from gossip_price.spec.keys import KEY_FORMATS
 from gossip_price.spec.pushers import (
     FORMATS,
+    HANDOVERS_MESSAGE,
     LARGE_FEE_MESSAGE,
     LARGE_MOVE_MESSAGE,
     ONE_WALLET_MESSAGE,
@@ -45,6 +46,11 @@ PUSHER_RULES: Final[dict[str, list[Schema]]] = {
             "rule": "!has(self.largeMoveMaxFee) ||"
             " double(self.largeMoveMaxFee.find('[0-9.]+')) > double(self.maxFee.find('[0-9.]+'))",
             "message": LARGE_FEE_MESSAGE,
+        },
+        {
+            "rule": "!has(self.handoversOnly) || !self.handoversOnly || !(has(self.standby) ||"
+            " has(self.largeMoveMaxFee) || (has(self.pairs) && size(self.pairs) > 0))",
+            "message": HANDOVERS_MESSAGE,
         },
     ],
     "pushers[].name": [

@@ -247,6 +247,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
             "retention must be more than compactAfter; check whether the two values are swapped",
         )
     ],
+    "api.pythGrid": [_DURATION_RULE],
     "history.compactAfter": [_make_age_rule(COMPACT_AFTER_MIN_S, "6h")],
     "history.retention": [_make_age_rule(RETENTION_MIN_S, "365d")],
     "inheritedMetadata.labels": _METADATA_RULES,

@@ -15,6 +15,7 @@ from gossip_price.network.document import NetworkFile
 from gossip_price.spec.parse import list_new_settings
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price.spec.pods import PodPart
+from gossip_price.spec.serving import list_api_settings
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
 from gossip_price_operator.cluster.causes import classify
@@ -46,7 +47,7 @@ class _Check:
     image: str
     image_field: str
     settings: Sequence[str]
-    version: str = SETTINGS_VERSION
+    version: str
 
 
 def is_image_check(live: Manifest) -> bool:
@@ -113,25 +114,35 @@ async def ensure_image_checks(ctx: Context) -> None:
 def _list_checks(ctx: Context) -> Iterator[_Check]:
     inputs = ctx.inputs
     if settings := list_new_settings(inputs.spec) + ["bands"] * ctx.has_bands:
-        version = SETTINGS_VERSION
-        for later, endings in LATER_SETTINGS.items():
-            if newer := [path for path in settings if path.endswith(endings)]:
-                settings, version = newer, later
-                break
         yield _Check(
-            None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", settings, version
+            None,
+            inputs.spec.nodes,
+            inputs.node_image,
+            "spec.nodes.image",
+            *_select_newest(settings),
         )
     if (replicas := inputs.spec.read_replicas) is not None:
         image = replicas.image or inputs.node_image
-        yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", [REPLICAS_FIELD])
+        newest = _select_newest([REPLICAS_FIELD, *list_api_settings(inputs.spec.api)])
+        yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", *newest)
     for part in inputs.spec.pushers:
         settings = ["largeMoveMaxFee"] * (part.large_move_max_fee is not None)
+        settings += ["handoversOnly"] * bool(part.handovers_only)
+        settings += ["retiredPairs"] * bool(part.retired_pairs)
         # A pusher that names its pairs pushes no edges, whatever its version.
         if not part.pairs and (ctx.has_bands or inputs.spec.banded_pairs):
             settings.append("bands")
         if settings:
             image = part.image or inputs.defaults.node_image
-            yield _Check(part.name, part, image, "this pusher's image", settings)
+            yield _Check(part.name, part, image, "this pusher's image", *_select_newest(settings))
+
+
+def _select_newest(settings: Sequence[str]) -> tuple[Sequence[str], str]:
+    """Return the settings that need the newest version, and that version."""
+    for version, endings in LATER_SETTINGS.items():
+        if newer := [path for path in settings if path.endswith(endings)]:
+            return newer, version
+    return settings, SETTINGS_VERSION
 
 
 def _is_too_old(job: Manifest) -> bool:

@@ -95,6 +95,9 @@ class Pushers:
     async def _update(self, part: PusherPart, access: PusherAccess) -> Blocker | None:
         wait = self.image_waits.get(part.name)
         if wait is not None and wait.is_stalled:
+            if part.handovers_only or part.retired_pairs:
+                # A fallback would pay for prices, or drop a fee limit that the image may support.
+                return Blocker(wait.reason, wait.message)
             # Without these options, the pusher still works and never pays more.
             part = part.model_copy(update={"large_move_max_fee": None, "large_move": None})
         *_, deployment = manifests = render_pusher(self.inputs, part, access)

@@ -24,7 +24,9 @@ from gossip_price_operator.resources.pods import (
 #: The first version with `list_new_settings` and a pusher's fee limit for large moves.
 SETTINGS_VERSION: Final = "0.2.0"
 #: Later versions, newest first, and how the paths of the settings that they added end.
-LATER_SETTINGS: Final = {"0.3.0": ("].sources", "nodes.evidenceSize")}
+LATER_SETTINGS: Final = {
+    "0.3.0": ("].sources", "nodes.evidenceSize", "api.pythGrid", "handoversOnly", "retiredPairs")
+}
 #: The exit code of an older image, including one that lacks `--min-version`.
 _USAGE_ERROR: Final = 2
 

@@ -136,8 +136,9 @@ def _make_options(inputs: Inputs, part: PusherPart) -> list[str]:
         ("contract", part.contract),
         *(("node", f"http://{name}.{inputs.namespace}.svc:{HTTP_PORT}") for name in services),
         *(("pair", pair) for pair in sorted(set(part.pairs))),
-        ("deviation", part.deviation),
-        ("heartbeat", part.heartbeat),
+        ("retired-pairs", ",".join(sorted(set(part.retired_pairs or ()))) or None),
+        ("deviation", None if part.handovers_only else part.deviation),
+        ("heartbeat", None if part.handovers_only else part.heartbeat),
         ("standby", part.standby),
         ("every", part.poll_interval),
         ("fee-max", strip_gwei(part.max_fee)),
@@ -146,4 +147,5 @@ def _make_options(inputs: Inputs, part: PusherPart) -> list[str]:
         ("metrics", HTTP_PORT),
         ("log-format", "json"),
     ]
-    return [f"--{name}={value}" for name, value in options if value is not None]
+    flags = ["--handovers-only"] if part.handovers_only else []
+    return flags + [f"--{name}={value}" for name, value in options if value is not None]

@@ -52,7 +52,7 @@ def describe_pushers(
     entries, states = [], {}
     for pusher in pushers:
         state = _assess(pusher)
-        if pusher.withheld is not None:
+        if pusher.withheld is not None and pusher.withheld not in state.message:
             reason = WARNED if state.truth is Truth.TRUE else state.reason
             state = replace(state, reason=reason, message=f"{state.message}; {pusher.withheld}")
         state = replace(state, message=shorten(make_printable(state.message), MESSAGE_LENGTH_MAX))

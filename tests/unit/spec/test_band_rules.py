@@ -62,8 +62,8 @@ def test_sources_are_not_asked_to_cover_edges():
             {"price": {"derived": {"USDHIGH-ETH": ["ETH-USDHIGH"]}}},
             "spec.price.derived: ETH-USDHIGH is an edge",
         ),
-        ({"api": {"pythFeeds": ["ETH-USDT:6"]}}, "spec.api.pythFeeds: ETH-USDT has no band"),
-        ({"pairs": ["ETH-USD"], "api": {"pythFeeds": ["ETH-USD"]}}, "ETH-USD has no band"),
+        ({"api": {"pythFeeds": ["ETH-USDLOW:6"]}}, "spec.api.pythFeeds: ETH-USDLOW is an edge"),
+        ({"api": {"pythGrid": "0s"}}, "spec.api.pythGrid"),
         (
             {"pushers": [make_pusher(pairs=["ETH-USD", "ETH-USDLOW"])]},
             "spec.pushers[0].pairs: ETH-USDLOW is an edge",
@@ -77,8 +77,11 @@ def test_refuses(spec, expected):
     assert expected in str(problem)
 
 
-def test_pyth_feeds_of_a_supplied_file_are_not_checked():
-    spec = parse(documentRef={"name": "shared"}, api={"pythFeeds": ["BTC-USD:6"]})
+@pytest.mark.parametrize(
+    "given", [{"documentRef": {"name": "shared"}}, {"pairs": [ETH]}, {"pairs": ["BTC-USD"]}]
+)
+def test_pyth_feeds_may_name_a_future_pair_or_band(given):
+    spec = parse(**given, api={"pythFeeds": ["BTC-USD:6"]})
     assert spec.api.pyth_feeds == ("BTC-USD:6",)
 
 

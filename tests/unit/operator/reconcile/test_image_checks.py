@@ -232,3 +232,40 @@ async def test_pusher_runs_without_options_that_its_image_rejects(before: str, a
     ready = cluster.conditions["PushersReady"]
     assert ready["reason"] == ("Ready" if after == NEW else "ReadyWithWarnings")
     assert (f"{OLD} does not support largeMoveMaxFee; remedy" in ready["message"]) is (after == OLD)
+
+
+@pytest.mark.parametrize(
+    ("field", "value", "option"),
+    [
+        ("handoversOnly", True, "--handovers-only"),
+        ("retiredPairs", ["SOL-USD", "BTC-USD"], "--retired-pairs=BTC-USD,SOL-USD"),
+    ],
+)
+async def test_pusher_of_version_0_2_0_is_left_unchanged(
+    field: str, value: object, option: str
+) -> None:
+    cluster = await start(NEW, {"pushers": [make_pusher(image=OLD)]})
+    cluster.old_version = "0.2.0"
+    await change(cluster, pushers=[make_pusher(image=OLD) | {field: value}])
+    assert list_restarts(cluster) == []
+    ready = cluster.conditions["PushersReady"]
+    assert (ready["status"], ready["reason"]) == ("False", "SettingsUnsupported")
+    assert ready["message"].count(f"does not support {field};") == 1
+    await change(cluster, pushers=[make_pusher(image=NEW) | {field: value}])
+    (container,) = cluster.server.objects[k.POD, f"{PUSHER}-pod"]["spec"]["containers"]
+    assert option in container["args"]
+
+
+@pytest.mark.parametrize(("nodes", "replicas"), [(OLD, NEW), (NEW, OLD)])
+async def test_pyth_grid_is_withheld_from_version_0_2_0(nodes: str, replicas: str) -> None:
+    cluster = make_cluster(nodes, {"readReplicas": {"count": 1, "image": replicas}})
+    cluster.old_version = "0.2.0"
+    await cluster.start()
+    await change(cluster, 6, api={"pythGrid": "1m"})
+    for key, image in (
+        ((k.DEPLOYMENT, "eth-node-0"), nodes),
+        ((k.STATEFUL_SET, "eth-replicas"), replicas),
+    ):
+        (container,) = cluster.server.objects[key]["spec"]["template"]["spec"]["containers"]
+        assert ({"name": "GP_PYTH_GRID", "value": "60"} in container["env"]) is (image == NEW)
+    assert "does not support spec.api.pythGrid;" in json.dumps(cluster.conditions)

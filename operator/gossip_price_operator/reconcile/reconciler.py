@@ -14,7 +14,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
@@ -22,7 +22,7 @@ from typing import Any, Final
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.spec.parse import SpecError, parse_network
-from gossip_price.spec.parts import PriceNetwork
+from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Memory, Writer, get_key
 from gossip_price_operator.cluster.gather import (
@@ -110,7 +110,7 @@ from gossip_price_operator.resources.node import make_node
 from gossip_price_operator.resources.postgres import make_managed_database
 from gossip_price_operator.resources.replicas import list_replica_pods
 from gossip_price_operator.status.backup import read_backup_times
-from gossip_price_operator.status.events import make_events
+from gossip_price_operator.status.events import make_consumer_events, make_events
 from gossip_price_operator.status.pusher import PUSHERS_READY
 from gossip_price_operator.status.replica import REPLICAS_READY
 from gossip_price_operator.status.route import ROUTE_READY
@@ -212,6 +212,11 @@ class Reconciler:
         ctx.image_waits = find_image_waits(ctx)
         observed = find_drift(ctx, observe(ctx), deployments)
         plan = make_plan(desired, observed, int(self._wall_s()))
+        if ctx.file is not None and plan.file is not None:
+            # Warn before the epoch is recorded, so that a crash cannot lose the warning.
+            now = int(self._wall_s())
+            events = make_consumer_events(resource, network.spec, ctx.file, plan.file, now)
+            await self._create_events(events, network.spec, logging.WARNING)
         if ctx.may_write and plan.file is not None:
             # Remember the network file's content from before this reconciliation's writes.
             mounted = ctx.gathered.get(k.CONFIG_MAP, names.network_file(ctx.inputs.name))
@@ -509,20 +514,33 @@ class Reconciler:
         if status == before:
             return status
         metadata = resource["metadata"]
-        network = f"{metadata['namespace']}/{metadata['name']}"
         identity = {key: metadata[key] for key in ("name", "namespace", "uid")}
         head = {"apiVersion": resource["apiVersion"], "kind": resource["kind"]}
         warnings = view.observed.database_warnings
-        for event in make_events({**resource, **head}, before, status, warnings):
-            if view.spec is not None:
-                event["metadata"] = inherit(view.spec, event["metadata"])
-            try:
-                await self._kube.create(event)
-                log.info("%s", event["message"], extra={"network": network})
-            except KubeError as error:  # the event may already exist; write the status regardless
-                log.debug("cannot create event: %s", error, extra={"network": network})
+        events = make_events({**resource, **head}, before, status, warnings)
+        await self._create_events(events, view.spec)
         await self._kube.apply({**head, "metadata": identity, "status": status}, "status")
         return status
+
+    async def _create_events(
+        self,
+        events: Iterable[Manifest],
+        spec: NetworkSpec | None,
+        warning_level: int = logging.INFO,
+    ) -> None:
+        """Create and log the events that do not exist yet. A failure stops nothing."""
+        for event in events:
+            detail = {"network": "{namespace}/{name}".format_map(event["involvedObject"])}
+            if spec is not None:
+                event["metadata"] = inherit(spec, event["metadata"])
+            try:
+                await self._kube.create(event)
+            except ConflictError:
+                continue
+            except KubeError as error:
+                log.debug("cannot create event: %s", error, extra=detail)
+            level = warning_level if event["type"] == "Warning" else logging.INFO
+            log.log(level, "%s", event["message"], extra=detail)
 
 
 def _make_failure_blocker(error: Exception) -> Blocker:

@@ -9,8 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any, Final
 
+from gossip_price.network.document import NetworkFile
+from gossip_price.spec.consumer_impact import describe_impact
 from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
@@ -19,7 +22,9 @@ from gossip_price.spec.parse import (
     parse_network,
     review_sources,
 )
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import format_time
 from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
@@ -77,6 +82,32 @@ def make_events(
     """Return the Event objects for the change from status `before` to status `after`."""
     events = _find_events(resource, before, after, database_warnings)
     return [_make_event(resource, event) for event in events]
+
+
+def make_consumer_events(
+    resource: Manifest, spec: NetworkSpec, recorded: NetworkFile, planned: NetworkFile, now: int
+) -> Iterator[Manifest]:
+    """Yield the Events that say what a new spec, or a newly supplied epoch, does to consumers.
+
+    A spec is reported at once, even if its epoch must wait or the network is paused.
+    """
+    observed = (resource.get("status") or {}).get("observedGeneration")
+    if spec.document_ref is not None:
+        links = pairwise(one for one in planned.epochs if one.epoch >= recorded.epochs[-1].epoch)
+        changes = [(before, after.pairs, after.interval) for before, after in links]
+    elif observed != resource["metadata"]["generation"]:
+        changes = [(recorded.epochs[-1], spec.pairs, spec.price.interval)]
+    else:
+        return
+    for before, pairs, interval_s in changes:
+        warnings, notes = describe_impact(before, pairs, interval_s)
+        for message in (*warnings, *notes):
+            is_warning = message in warnings
+            reason = "ConsumersAffected" if is_warning else "ConsumerNote"
+            since = f"{before.epoch} {message}"
+            yield _make_event(
+                resource, _EventData(reason, message, since, format_time(now), is_warning)
+            )
 
 
 def _find_events(

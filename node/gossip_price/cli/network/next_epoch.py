@@ -36,6 +36,7 @@ from gossip_price.network.protocols import (
 )
 from gossip_price.parsing.durations import format_duration
 from gossip_price.parsing.redaction import show_url
+from gossip_price.spec.consumer_impact import describe_impact
 
 _BAND_RISK: Final = "a member of version 0.1.0 takes a band for markets, and may sign a wrong one"
 
@@ -146,6 +147,9 @@ def _change(options: argparse.Namespace) -> int:
     removed = [pair for pair in target.origin.listed_pairs if pair not in target.document.pair_set]
     if options.pairs is not None and removed:
         warn([f"--pairs removes {format_pairs(removed)}; --add-pair keeps the current pairs"])
+    impact = describe_impact(target.origin, target.document.pairs, target.document.interval)
+    warn(impact.warnings)
+    warn(impact.notes, "note")
     known = set(list_risks(network, target.origin))
     risks = list_risks(replace(network, peers=peers), target.document)
     warn(risk for risk in risks if risk not in known)

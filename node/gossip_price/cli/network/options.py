@@ -50,11 +50,11 @@ def report_error(error: Exception) -> int:
     return 2
 
 
-def warn(warnings: Iterable[str]) -> None:
+def warn(warnings: Iterable[str], label: str = "warning") -> None:
     """Print warnings to stderr, after any output so far."""
     sys.stdout.flush()
     for warning in warnings:
-        print(f"gossip-price network: warning: {warning}", file=sys.stderr)
+        print(f"gossip-price network: {label}: {warning}", file=sys.stderr)
 
 
 def _is_inline(text: str) -> bool:

@@ -28,6 +28,7 @@ from gossip_price.cli.network.review import (
 from gossip_price.network.document import Document, DocumentError, Member, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.parsing.durations import format_duration
+from gossip_price.spec.consumer_impact import describe_impact
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -77,12 +78,17 @@ def run(options: argparse.Namespace) -> int:
     if options.fingerprint not in (None, fingerprint.replace("-", "")):
         problems.append("--fingerprint: the file has another fingerprint, so the copies differ")
     changes: list[tuple[str, str]] = []
+    notes: list[str] = []
     if known is not None:
         if problem := _find_break(file, known):
             problems.append(f"{options.file} does not extend {options.extends}: {problem}")
         else:
             changes += _describe_extension(file, known, options.extends, now_s)
             warnings += _list_late(file.epochs[len(known.epochs) :], now_s)
+            for before, after in pairwise(file.epochs[len(known.epochs) - 1 :]):
+                impact = describe_impact(before, after.pairs, after.interval)
+                warnings += impact.warnings
+                notes += impact.notes
     if options.json:
         result = {
             "networkId": newest.network_id,
@@ -99,6 +105,7 @@ def run(options: argparse.Namespace) -> int:
         for name, value in (*lines, *changes):
             print(f"{name:<15} {value}")
     warn(warnings)
+    warn(notes, "note")
     for problem in problems:
         print(f"gossip-price network: {problem}", file=sys.stderr)
     return 1 if problems else 0

@@ -320,8 +320,8 @@ def test_prints_a_diff_and_keeps_a_raised_threshold(
         "+ pair BTC-USD",
         "+ pair SOL-USD",
     ]
-    assert warnings.endswith(" --pairs removes ETH-USD; --add-pair keeps the current pairs\n")
-    assert warnings.count("\n") == 1
+    assert " --pairs removes ETH-USD; --add-pair keeps the current pairs\n" in warnings
+    assert warnings.count("\n") == 2
 
 
 @pytest.mark.parametrize("proven", [[], ["--proven"]])
@@ -430,3 +430,16 @@ def test_concurrent_command_is_refused(file: Path, capsys: pytest.CaptureFixture
     finally:
         os.close(descriptor)
     assert "another command is changing a file" in capsys.readouterr().err
+
+
+def test_proposer_and_reviewers_see_the_impact_on_consumers(file, capsys):
+    known = file.with_name("known.json")
+    known.write_bytes(file.read_bytes())
+    change = ["next", str(file), "--pairs=SOL-USD", "--add-band=SOL-USD", "--all-upgraded"]
+    show = ["show", str(file), f"--extends={known}"]
+    for arguments in ([*change, "--dry-run"], [*change, "--proven"], show, [*show, "--json"]):
+        assert run(["network", *arguments]) == 0
+        output, errors = capsys.readouterr()
+        assert errors.count("warning: removing ETH-USD: ") == 1
+        assert errors.count("note: adding the band of SOL-USD: ") == 1
+        assert ("PriceFeed" in output) is ("--json" in arguments)

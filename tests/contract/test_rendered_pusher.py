@@ -52,3 +52,9 @@ def test_values_at_the_limits_are_accepted() -> None:
     for pushers in ACCEPTED:
         for entry in pushers[:2]:
             assert parse(entry).contract == entry["contract"]
+
+
+def test_handover_only_pusher_gets_no_price_options() -> None:
+    retired = ["BTC-USD", "SOL-USD"]
+    options = parse(make_pusher(handoversOnly=True, retiredPairs=retired, deviation="1%"))
+    assert (options.handovers_only, options.retired_pairs, options.deviation) == (True, retired, 50)

@@ -27,6 +27,7 @@ _FIELDS: Final = {
     "--large-move-fee-max": "largeMoveMaxFee",
     "--node": "the network policies",
     "--pair": "the field pairs",
+    "--pairs": "the field pairs",
     "--retired-pairs": "retiredPairs",
 }
 _OPTION: Final = re.compile(r"--[a-z][-a-z]*")

@@ -50,6 +50,10 @@ REJECTED: Final = [
     _with("higher than maxFee", maxFee="20 gwei", largeMoveMaxFee="9.5gwei"),
     _with("set both", largeMove="5%"),
     *(_with("such as 5%", largeMoveMaxFee="500gwei", largeMove=bad) for bad in ("0.00%", "5")),
+    _with("sends no prices", handoversOnly=True, pairs=["ETH-USD"]),
+    _with("sends no prices", handoversOnly=True, standby="1m"),
+    _with("sends no prices", handoversOnly=True, largeMoveMaxFee="500gwei"),
+    _with("retiredPairs[0]", retiredPairs=["--dry-run"]),
     _with("deviation", deviation=1),
     _with("chainId", chainId=0),
     _with("pairs[0]", pairs=["--dry-run"]),
@@ -71,6 +75,8 @@ ACCEPTED: Final = [
     [make_pusher("nodes-" + "a" * 24, deviation="0%", maxFee="0.000000001gwei", standby=86_400)],
     [make_pusher(deviation="100%", maxFee="20 gwei", heartbeat="24h", pairs=["A1-B1", "A1-B1"])],
     [make_pusher(maxFee="9 gwei", largeMoveMaxFee="10.5 gwei", largeMove="0.01%")],
+    [make_pusher(handoversOnly=True, pairs=[], retiredPairs=["A1-B1"])],
+    [make_pusher(handoversOnly=False, pairs=["A1-B1"], retiredPairs=["A1-B1"])],
     [make_pusher(contract=CONTRACT.replace("F", "f", 1))],  # only the operator checks the checksum
     [make_pusher(f"p{number}") for number in range(16)],
 ]

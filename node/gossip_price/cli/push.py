@@ -16,7 +16,7 @@ from typing import Final
 from gossip_price.adapters.node_api import parse_url
 from gossip_price.adapters.signer.remote import SignerSetupError, check_address
 from gossip_price.cli.parsers import parse_duration_option
-from gossip_price.cli.shared_options import add_pairs_option, add_scheme
+from gossip_price.cli.shared_options import _parse_pairs, add_pairs_option, add_scheme
 from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_signer_address
 from gossip_price.cli.status import DEFAULT_URL
 from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
@@ -40,6 +40,9 @@ log = logging.getLogger(__name__)
 SUCCESS: Final = 0
 FAILED: Final = 1
 USAGE_ERROR: Final = 2
+
+_DEVIATION_BP: Final = 50
+_HEARTBEAT_S: Final = 3600
 
 #: Failures of the chain, its endpoint or the wallet.
 REMOTE_ERRORS: Final = (
@@ -169,16 +172,30 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     add_pairs_option(parser, "to update", "all pairs of the network")
     parser.add_argument(
+        "--retired-pairs",
+        action="extend",
+        type=_parse_pairs,
+        default=[],
+        metavar="PAIR,…",
+        help="comma-separated pairs whose frozen feeds are not reported after the network removes"
+        " them; they are updated until then (repeatable; default: none)",
+    )
+    parser.add_argument(
+        "--handovers-only",
+        action="store_true",
+        help="send every handover and no price, which is all that a PullFeed needs",
+    )
+    parser.add_argument(
         "--deviation",
         type=parse_percent,
-        default=50,
+        default=_DEVIATION_BP,
         metavar="PERCENT",
         help="update a price when it differs from the contract's by this percentage (default: 0.5)",
     )
     parser.add_argument(
         "--heartbeat",
         type=parse_duration_option,
-        default=3600,
+        default=_HEARTBEAT_S,
         metavar="DURATION",
         help="update a price when it is this much newer than the contract's (default: 1h)",
     )
@@ -247,7 +264,15 @@ def run(options: argparse.Namespace) -> int:
             print(f"gossip-price push: {error}", file=sys.stderr)
             return choose_exit_code(error)
         stack.callback(close_wallet, chain, wallet)
-        pusher = Pusher(chain, options.contract, wallet, policy, nodes=nodes, pairs=options.pairs)
+        pusher = Pusher(
+            chain,
+            options.contract,
+            wallet,
+            policy,
+            nodes=nodes,
+            pairs=options.pairs,
+            retired_pairs=options.retired_pairs,
+        )
         stack.callback(pusher.close)
         if options.dry_run:
             return _dry_run(pusher)
@@ -291,8 +316,18 @@ def check_nodes(nodes: list[str]) -> None:
 
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
-    """Raise ValueError if the options for large moves contradict the others."""
+    """Raise ValueError if the options contradict each other."""
     large_bp, fee_max = options.large_move, options.large_move_fee_max
+    price_options = {
+        "--pairs": options.pairs,
+        "--deviation": options.deviation != _DEVIATION_BP,
+        "--heartbeat": options.heartbeat != _HEARTBEAT_S,
+        "--standby": options.standby,
+        "--large-move": large_bp is not None,
+        "--large-move-fee-max": fee_max,
+    }
+    if options.handovers_only and (given := [name for name, one in price_options.items() if one]):
+        raise ValueError(f"--handovers-only: sends no prices; remove {', '.join(given)}")
     if large_bp is not None and fee_max is None:
         raise ValueError("--large-move: has no effect without --large-move-fee-max; set both")
     if large_bp == 0:
@@ -302,7 +337,12 @@ def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
             f"--large-move-fee-max: expected more than --fee-max ({options.fee_max / GWEI:g} gwei)"
         )
     return UpdatePolicy(
-        options.deviation, options.heartbeat, options.standby, large_bp or LARGE_MOVE_BP, fee_max
+        options.deviation,
+        options.heartbeat,
+        options.standby,
+        large_bp or LARGE_MOVE_BP,
+        fee_max,
+        options.handovers_only,
     )
 
 

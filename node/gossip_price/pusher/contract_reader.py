@@ -1,4 +1,4 @@
-"""Reads a PriceNetwork contract of either version through an RPC endpoint."""
+"""Reads a PriceNetwork contract of any version through an RPC endpoint."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ class UpdatePolicy:
     An update is due when the price has moved by `deviation_bp` basis points or is `heartbeat_s`
     seconds newer than the contract's. It is sent after it has been due for `standby_s` seconds.
     A move that also reaches `large_move_bp` may pay up to `large_move_fee_max` wei per gas if the
-    wallet's own limit is too low.
+    wallet's own limit is too low. With `handovers_only`, no price is ever due.
     """
 
     deviation_bp: int
@@ -39,6 +39,7 @@ class UpdatePolicy:
     standby_s: int = 0
     large_move_bp: int = LARGE_MOVE_BP
     large_move_fee_max: int | None = None
+    handovers_only: bool = False
 
     def is_large(self, old: Answer, price: int) -> bool:
         """Return whether `price` is a large move from the contract's. A first price is not."""
@@ -61,13 +62,14 @@ class Update(NamedTuple):
 class Situation:
     """One poll's inputs. `now_s` is the later of the wall clock `wall_s` and the block time.
 
-    `pairs` are those that the user selected, if any.
+    `pairs` are those that the user selected, except retired pairs and those with a frozen feed.
     """
 
     lineage: Lineage
     state: ContractState
     version: int
     prices: Mapping[tuple[bytes, str], Price]
+    wanted: Wanted
     pairs: Sequence[str]
     now_s: float
     wall_s: float
@@ -78,10 +80,14 @@ def rank(answer: Answer) -> tuple[int, int]:
     return answer.epoch_start, answer.round
 
 
-def select_wanted(lineage: Lineage, pairs: Sequence[str], now_s: float) -> Wanted:
+def select_wanted(
+    lineage: Lineage, pairs: Sequence[str], policy: UpdatePolicy, now_s: float
+) -> Wanted:
     """Return the active and imminent epochs, and those of their pairs that the user selected."""
     live = [one for one, end in lineage.list_ends() if end > now_s] or [lineage.documents[-1]]
     documents = [live[0], *(one for one in live[1:TERMS_MAX] if one.start <= now_s + AHEAD_MAX_S)]
+    if policy.handovers_only:
+        return Wanted((), tuple(documents))
     known = {pair for document in documents for pair in document.listed_pairs}
     return Wanted(tuple(sorted(known.intersection(pairs or known))), tuple(documents))
 
@@ -106,9 +112,8 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
     """Return the due updates, oldest on-chain price first, and add any problems to `status`."""
     lineage, state, now_s = situation.lineage, situation.state, situation.now_s
     _check_epochs(lineage, now_s, status)
-    wanted = select_wanted(lineage, situation.pairs, now_s)
-    ends = dict(lineage.list_ends())
-    if ends[wanted.documents[0]] <= now_s:
+    wanted, ends = situation.wanted, dict(lineage.list_ends())
+    if policy.handovers_only or ends[wanted.documents[0]] <= now_s:
         return []
     _check_prices(situation, wanted.documents[0], status)
     # The pusher ends an epoch when its successor starts, even though version 1 does not.
@@ -135,8 +140,7 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
 
 def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
     """Return whether a large move is signed by an active epoch that the contract does not know."""
-    lineage = situation.lineage
-    wanted = select_wanted(lineage, situation.pairs, situation.now_s)
+    lineage, wanted = situation.lineage, situation.wanted
     active = wanted.documents[0]
     return active.epoch > lineage.documents[lineage.position].epoch and any(
         policy.is_large(situation.state.answers[pair], price.price)
@@ -184,7 +188,7 @@ def _check_prices(situation: Situation, active: Document, status: Status) -> Non
     age_max = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
     start = active.start if situation.version > 1 else 0
     missing, future, ages = [], [], {}
-    for pair in (pair for pair in situation.pairs or active.listed_pairs if pair in known):
+    for pair in (pair for pair in situation.wanted.pairs if pair in known):
         price, old = situation.prices.get((active.hash, pair)), state.answers[pair]
         if price is not None:
             if wall_s - price.report.round > age_max:

@@ -112,6 +112,8 @@ class NodeReader:
     async def _refresh_prices(self, node: NodeSource) -> None:
         if pairs := self._wanted.pairs:
             await node.refresh_prices(pairs, partial(self._accept, node))
+        elif self._wanted.documents:
+            node.prices_error = node.unproven = ""  # no later request would clear them
 
     def _accept(self, node: NodeSource, raws: Sequence[msgspec.Raw]) -> None:
         """Verify and keep the prices that are newer than the known ones."""

@@ -34,6 +34,10 @@ class _Prices(msgspec.Struct, frozen=True):
     prices: tuple[msgspec.Raw, ...]
 
 
+class _Epochs(msgspec.Struct, frozen=True):
+    partial: bool = False
+
+
 class NodeSource:
     """One node. `name` is its URL without the parts that could be credentials.
 
@@ -45,6 +49,8 @@ class NodeSource:
         self._api = NodeApi(url, partial(client.send, stream=True), _TIMEOUT_S, _BYTES_MAX)
         self.name, self._mono_s = self._api.origin, mono_s
         self.epochs: NodeEpochs | None = None
+        #: Whether the node says that it lacks its oldest epochs.
+        self.is_partial = False
         self.epochs_error: str | None = None
         self.prices_error: str | None = None
         #: Why a price in the latest response that had a newer one failed verification.
@@ -64,6 +70,7 @@ class NodeSource:
             body = await self._get("epochs", {})
             if body != self._epochs_body or self.epochs is None:
                 self.epochs, self._epochs_body = NodeEpochs(read_epochs(body)), body
+                self.is_partial = _is_partial(body)
             self.epochs_error = ""
         except NODE_ERRORS as error:
             self.epochs_error = self.explain(error)
@@ -143,6 +150,13 @@ class NodeSource:
         except NodeDisconnectError:
             body, _ = await self._api.request(path, query)
         return body
+
+
+def _is_partial(body: bytes) -> bool:
+    try:
+        return msgspec.json.decode(body, type=_Epochs).partial
+    except msgspec.MsgspecError:
+        return False
 
 
 def _read_prices(body: bytes) -> Sequence[msgspec.Raw]:

@@ -48,6 +48,7 @@ from gossip_price.pusher.due import (
 )
 from gossip_price.pusher.lineage import Lineage, LineageTracker
 from gossip_price.pusher.node_reader import NodeReader, Wanted
+from gossip_price.pusher.removed_pairs import RemovedPairs
 from gossip_price.pusher.sender import UPDATE_GAS, Sender
 from gossip_price.pusher.status import ProblemError, Status, StatusLog, list_names
 
@@ -76,7 +77,8 @@ class Pusher:
     """Keeps the prices in one PriceNetwork contract up to date.
 
     `nodes` are the base URLs of the nodes' HTTP APIs. If `pairs` is empty, all pairs of the active
-    epoch are updated. Other threads may read the public attributes, which polls replace whole.
+    epoch are updated. A removed pair with a stored price is reported unless it is in
+    `retired_pairs`. Other threads may read the public attributes, which polls replace whole.
     """
 
     def __init__(
@@ -88,6 +90,7 @@ class Pusher:
         *,
         nodes: Sequence[str],
         pairs: Sequence[str] = (),
+        retired_pairs: Sequence[str] = (),
         client: httpx.AsyncClient | None = None,
         mono_s: Callable[[], float] = time.monotonic,
         wall_s: Callable[[], float] = time.time,
@@ -108,6 +111,7 @@ class Pusher:
             mono_s=mono_s,
         )
         self._wanted = Wanted()
+        self._removed = RemovedPairs(pairs, retired_pairs)
         self._has_large_move = False
         self._head: Head | None = None
         self._head_at = self._chain_checked_at = float("-inf")
@@ -116,7 +120,7 @@ class Pusher:
         self._idle_state: ContractState | None = None
         self._is_unfunded = False
         self.status = Status({"starting": _STARTING})
-        #: The contract's price of each served pair, and the wallet's balance, as last read.
+        #: The stored price of each served or frozen pair, and the wallet's balance, as last read.
         self.on_chain: Mapping[str, Answer] = {}
         self.balance: int | None = None
         #: The failure of the RPC endpoint that ended the last poll, if any.
@@ -190,6 +194,8 @@ class Pusher:
                 f"; a large move is waiting: set {_LARGE_OPTION} to pay more only for such moves"
             )
         self._check_nodes(status)
+        is_partial = any(node.is_partial for node in self.reader.nodes)
+        self._removed.check(self.on_chain, status, is_partial=is_partial)
         if self.contract.version == 1:
             status.add(
                 "contract_outdated",
@@ -223,20 +229,18 @@ class Pusher:
         if lineage is None:
             self._idle_state = state
             return None
-        wanted = select_wanted(lineage, self.pairs, now_s)
-        if wanted != self._wanted:
-            self._wanted = wanted
+        if self._select(lineage, now_s):
             state = self._read_state(head.number)
-        self.reader.refresh_prices(wanted)
+        self.reader.refresh_prices(self._wanted)
         ranks = {pair: rank(answer) for pair, answer in state.answers.items()}
         ranks[HANDOVER] = lineage.documents[lineage.position].epoch, 0
         self._attempts.observe(ranks)
         hidden = self.sender.find_hidden(ranks, head, status)
         delivered = {pair: one.step.answer for pair, one in hidden.items() if one.step.answer}
         state = state._replace(answers={**state.answers, **delivered})
-        self.on_chain = {
-            pair: state.answers[pair] for pair in wanted.documents[0].pairs if pair in state.answers
-        }
+        active = self._wanted.documents[0].pair_set
+        served = {pair: state.answers[pair] for pair in self._wanted.pairs if pair in active}
+        self.on_chain = served | self._removed.find_frozen(state.answers)
         situation = self._make_situation(lineage, state, now_s)
         updates = find_due(situation, self._policy, status)
         steps = {update.price.pair: make_step(update) for update in updates}
@@ -260,7 +264,7 @@ class Pusher:
         lineage = self._trace(state, status)
         if lineage is None:
             return True
-        if lineage.handover or select_wanted(lineage, self.pairs, now_s) != self._wanted:
+        if lineage.handover or self._select(lineage, now_s):
             return False
         self.reader.refresh_prices(self._wanted)
         found = Status()
@@ -270,9 +274,16 @@ class Pusher:
         self._check_readiness(head, status)
         return True
 
+    def _select(self, lineage: Lineage, now_s: float) -> bool:
+        """Choose the epochs and pairs to read, and return whether they have changed."""
+        before, self._wanted = self._wanted, select_wanted(lineage, self.pairs, self._policy, now_s)
+        return self._removed.learn(lineage, self._wanted.documents[0]) or self._wanted != before
+
     def _make_situation(self, lineage: Lineage, state: ContractState, now_s: float) -> Situation:
         version, prices = self.contract.version or 1, self.reader.prices
-        return Situation(lineage, state, version, prices, self.pairs, now_s, self.wall_s())
+        excused = self._removed.retired.union(self._removed.find_frozen(state.answers))
+        pairs = [pair for pair in self.pairs if pair not in excused]
+        return Situation(lineage, state, version, prices, self._wanted, pairs, now_s, self.wall_s())
 
     def _read_head(self) -> Head | None:
         now = self._mono_s()
@@ -294,7 +305,7 @@ class Pusher:
 
     def _read_state(self, block: Block) -> ContractState:
         terms = [hash_terms(document) for document in self._wanted.documents]
-        return self.contract.read(terms, self._wanted.pairs, block)
+        return self.contract.read(terms, self._wanted.pairs + self._removed.names, block)
 
     def _trace(self, state: ContractState, status: Status) -> Lineage | None:
         """Return the lineage of the contract's epoch, or report why it is unknown."""

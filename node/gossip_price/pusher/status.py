@@ -34,7 +34,7 @@ PROBLEMS: Final = {
     "hung": "hung",
     "internal_error": "internal_error",
 }
-#: Reasons for attention while every pair is still served.
+#: Reasons for attention while every pair of the network is still served.
 WARNINGS: Final = {
     "contract_outdated": "contract_outdated",
     "node_failing": "node_failing",
@@ -42,6 +42,9 @@ WARNINGS: Final = {
     "never_pushed": "",
     "chain_ahead": "chain_ahead",
     "low_balance": "low_balance",
+    "pair_removed": "pair_removed",
+    "retired_pair_active": "retired_pair_active",
+    "epochs_missing": "epochs_missing",
 }
 #: How often a lasting problem or warning is logged again.
 _REPEAT_S: Final = 3600

@@ -1,4 +1,4 @@
-"""A fast model of both versions of PriceNetwork. It checks neither signatures nor proofs."""
+"""A fast model of all versions of PriceNetwork. It checks neither signatures nor proofs."""
 
 from __future__ import annotations
 

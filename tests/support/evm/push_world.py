@@ -36,7 +36,8 @@ class PushWorld:
     """The host of a node's URL selects its behaviour.
 
     `node` is honest, `released` fails a request if one pair has no price, `down` refuses
-    connections, and `byzantine` passes each response through `tamper`.
+    connections, `recent` lists only two epochs, and `byzantine` passes each response through
+    `tamper`.
     """
 
     def __init__(self, pairs: tuple[str, ...] = (PAIR,), version: int = 2, **terms: Any) -> None:
@@ -67,6 +68,7 @@ class PushWorld:
         *,
         nodes: Sequence[str] = ("node",),
         pairs: Sequence[str] = (),
+        retired: Sequence[str] = (),
         contract: str = CONTRACT,
         chain_id: int | None = None,
         **policy: int,
@@ -82,6 +84,7 @@ class PushWorld:
             UpdatePolicy(**{"deviation_bp": 50, "heartbeat_s": 600, **policy}),
             nodes=[f"http://{host}" for host in nodes],
             pairs=pairs,
+            retired_pairs=retired,
             client=httpx.AsyncClient(transport=httpx.MockTransport(self.respond)),
             mono_s=lambda: self.now,
             wall_s=lambda: self.now + self.ahead_s,
@@ -141,6 +144,8 @@ class PushWorld:
 
     def _answer(self, url: httpx.URL, *, is_released: bool) -> tuple[int, object]:
         if url.path.endswith("/epochs"):
+            if url.host == "recent" and len(self.epochs) > 2:
+                return 200, make_epochs(dict(list(self.epochs.items())[-2:])) | {"partial": True}
             return 200, make_epochs(self.epochs)
         pairs = url.params["pair"].split(",")
         known = {pair for document in self.epochs for pair in document.pairs}

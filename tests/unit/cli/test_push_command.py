@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -109,6 +110,12 @@ def test_failing_endpoint_fails_a_dry_run_without_leaking_its_key(
         ("--chain URL --large-move-fee-max 100", "more than --fee-max (100 gwei)"),
         ("--chain URL --large-move-fee-max 500 --large-move 0", "above 0"),
         ("--chain URL --large-move 5", "no effect without --large-move-fee-max"),
+        ("--chain URL --retired-pairs ETH-USD,", "expected pairs such as"),
+        (
+            "--chain URL --handovers-only --pair ETH-USD --deviation 0 --heartbeat 2h --standby 1m"
+            " --large-move 5 --large-move-fee-max 500",
+            "remove --pairs, --deviation, --heartbeat, --standby, --large-move, --large-move-fee",
+        ),
         ("--chain URL --contract URL", "expected an address"),
         ("--chain URL --key URL", "--key: No such file"),
         ("--chain-file URL", "--chain-file: No such file"),
@@ -122,6 +129,16 @@ def test_bad_option_is_a_usage_error_that_quotes_no_url(
 ) -> None:
     code, output = dry_run(*options.replace("URL", endpoint.url).split())
     assert (code, message in output) == (2, True), output
+
+
+def test_handovers_only_and_retired_pairs_reach_the_pusher(
+    dry_run: Push, endpoint: Endpoint, monkeypatch
+) -> None:
+    endpoint.status, endpoint.body = 401, ""
+    monkeypatch.setattr(push, "Pusher", spy := Mock(wraps=push.Pusher))
+    dry_run("--chain", endpoint.url, "--handovers-only", "--retired-pairs", "btc-usd,SOL-USD")
+    assert spy.call_args.args[3].handovers_only
+    assert spy.call_args.kwargs["retired_pairs"] == ["BTC-USD", "SOL-USD"]
 
 
 def test_request_is_repeated_once_after_a_disconnect(endpoint: Endpoint) -> None:

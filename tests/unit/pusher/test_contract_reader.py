@@ -31,10 +31,10 @@ class Calls:
             return {"error": {"code": -32000, "message": "execution reverted"}}
 
 
-@pytest.mark.parametrize(("version", "needs_recipient"), [(1, False), (1, True), (2, True)])
-def test_reads_both_versions(version: int, needs_recipient: bool) -> None:
+@pytest.mark.parametrize(("version", "needs_recipient"), [(1, False), (1, True), (3, True)])
+def test_reads_the_oldest_and_newest_version(version: int, needs_recipient: bool) -> None:
     calls = Calls(needs_recipient=needs_recipient)
-    deploy = calls.chain.deploy_network if version == 2 else calls.chain.deploy_released_network
+    deploy = calls.chain.deploy_network if version == 3 else calls.chain.deploy_released_network
     address, rows = deploy(NETWORK.document), NETWORK.rows(NETWORK.signed())
     calls.chain.send(address, encode_update(NETWORK.document, rows, dict(rows[0].signatures)))
     reader = ContractReader(Rpc(calls), address)

@@ -45,6 +45,19 @@ groups:
         }} old.{{ else }}A contract''s price is older than the pusher''s maximum age.{{ end }}'
       description: Check the pusher's log for an unreachable endpoint or the reason no update was sent.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceContractOld.md
+  - alert: GossipPriceContractFrozen
+    expr: max by (job) (gossip_price_push_warning{reason="pair_removed"}) == 1 or NaN * max without (alertname,
+      alertstate, severity, network_job) (ALERTS{alertname="GossipPriceContractFrozen",alertstate="firing"})
+      and on (job) gossip_price_push_problem == 1 or NaN * max without (alertname, alertstate, severity,
+      network_job) (ALERTS{alertname="GossipPriceContractFrozen",alertstate="firing"}) and on (job) ALERTS{alertname="GossipPricePusherAbsent"}
+    for: 5m
+    labels:
+      severity: critical
+      network_job: '{{ reReplaceAll "^(.+)-pusher.*" "$1" $labels.job }}'
+    annotations:
+      summary: The feed of a removed pair is frozen at its last price.
+      description: The pusher's log names the pair. Restore it, or move its consumers and retire it.
+      runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceContractFrozen.md
   - alert: GossipPricePusherFailing
     expr: max by (job) (gossip_price_push_problem{reason!~"no_prices|nodes_unavailable|stale_prices"})
       == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPricePusherFailing",alertstate="firing"})

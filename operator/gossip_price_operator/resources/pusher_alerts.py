@@ -44,6 +44,16 @@ PUSHER_ALERTS: Final = add_hold(
         holds=(_while_unknown("price_age_seconds", "$by, pair"),),
     ),
     Alert(
+        "GossipPriceContractFrozen",
+        "A contract still returns the last price of a pair that the network has removed.",
+        'max by ($by) (gossip_price_push_warning{$m,reason="pair_removed"}) == 1',
+        "5m",
+        "critical",
+        "The feed of a removed pair is frozen at its last price.",
+        "The pusher's log names the pair. Restore it, or move its consumers and retire it.",
+        holds=(_WHILE_PROBLEM,),
+    ),
+    Alert(
         "GossipPricePusherFailing",
         "The pusher has a problem of its own that keeps it from serving one or more pairs.",
         # Not grouped by reason, because a change of reason would restart the `for` duration.

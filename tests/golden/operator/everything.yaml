@@ -4721,6 +4721,20 @@ spec:
           end }}'
         description: Check the pusher's log for an unreachable endpoint or the reason no update was sent.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceContractOld.md
+    - alert: GossipPriceContractFrozen
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_warning{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base",reason="pair_removed"})
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceContractFrozen",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"}
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceContractFrozen",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePusherAbsent"}
+      for: 5m
+      labels:
+        severity: critical
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: The feed of a removed pair is frozen at its last price.
+        description: The pusher's log names the pair. Restore it, or move its consumers and retire it.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceContractFrozen.md
     - alert: GossipPricePusherFailing
       expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base",reason!~"no_prices|nodes_unavailable|stale_prices"})
         == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePusherFailing",alertstate="firing"})

@@ -54,6 +54,7 @@ _LAG: Final = ("maintenance_lag_seconds", "a", 'task="compaction"')
 _OLD_NODE: Final = ("maintenance_blocked", "a", 'reason="old_node"')
 _BACKUP_DUE: Final = ("operator_backup_overdue_timestamp_seconds", "a", 'network="prices/eth"')
 _STALE: Final = ("push_problem", "a", 'reason="stale_prices"')
+_REMOVED: Final = ("push_warning", "a", 'reason="pair_removed"')
 _NO_RPC: Final = ("push_problem", "a", 'reason="rpc_unavailable"')
 _PRESENT: Final = ("member_present", "a", X)
 _CONNECTED: Final = ("member_connected", "a", X)
@@ -629,6 +630,12 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             },
             10,
         ),
+    ),
+    "GossipPriceContractFrozen": (
+        Case("a removed pair", {_REMOVED: "1x10"}, 6, _NETWORK),
+        Case("retired", {_REMOVED: "1x6 0 0"}, 8),
+        Case("another warning", {("push_warning", "a", 'reason="unproven"'): "1x10"}, 6),
+        Case("worse: restarted, no chain", {_REMOVED: "1x6 0 0", _NO_RPC: "0x6 1 1"}, 8, _NETWORK),
     ),
     "GossipPricePusherFailing": (
         Case("never started", {("push_problem", "a", 'reason="starting"'): "1+0x10"}, 6, _NETWORK),

@@ -49,14 +49,14 @@ class Command:
 
 
 @asynccontextmanager
-async def start_pusher(*options: str) -> AsyncIterator[Command]:
+async def start_pusher(*options: str, timeout_s: int = 90) -> AsyncIterator[Command]:
     command = (sys.executable, "-m", "gossip_price", "push", "--log-format", "json", *options)
     process = await asyncio.create_subprocess_exec(
         *command, stdout=subprocess.PIPE, env=make_environment()
     )
     pusher = Command(process.stdout)
     try:
-        async with asyncio.timeout(90):
+        async with asyncio.timeout(timeout_s):
             yield pusher
     finally:
         print(*pusher.events, sep="\n")

@@ -66,6 +66,7 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
     with LiveNetwork(*options, port=port) as network, start_anvil() as chain:
         chain.compiled, url = anvil.compiled, f"http://127.0.0.1:{port + 1}"
         shared = ["--chain", chain.url, "--key", str(tmp_path / "key"), "--url", url]
+        shared += ["--record", str(tmp_path / "record.json")]
         network.wait_for_stored(1)
         assert run(["deploy", *shared, "--network", str(file), "--pull-feed", "ETH-USD"]) == 0
         output, errors = capsys.readouterr()
@@ -78,8 +79,8 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
         assert run(["network", "next", str(file), *change]) == 0
         first, second = read_network(file).epochs
         assert set(second.addresses) < set(first.addresses)
-        only_handovers = "--deviation", "1000000", "--heartbeat", "3650d", "--every", "1s"
-        asyncio.run(follow(*shared, "--contract", addresses["PriceNetwork"], *only_handovers))
+        only_handovers = "--handovers-only", "--every", "1s"
+        asyncio.run(follow(*shared, *only_handovers))
         pull(chain, addresses["PullFeed"], url, second.start - 1)
         with pytest.raises(RevertError) as caught:
             chain.attach("IPyth", addresses["PullFeed"]).functions.updatePriceFeeds(retired).call()

@@ -26,7 +26,7 @@ from chain.pull_feed import (
     split,
 )
 from gossip_price import crypto
-from gossip_price.cli.deploy_checks import PULL_FEEDS_MAX
+from gossip_price.cli.deploy_plan import PULL_FEEDS_MAX
 from gossip_price.evm.contracts import (
     get_code,
     make_pull_feed_code,

@@ -28,6 +28,7 @@ COMMANDS: Final = {
     "backup": "save the keys, epochs and database of a network on Kubernetes to one archive",
     "restore": "restore a network on Kubernetes from a backup",
     "deploy": "deploy the price contracts to an EVM chain",
+    "check-deployment": "check the code, network and signers of deployed contracts",
     "push": "submit a network's prices to a contract on an EVM chain",
     "simulate": "run fault scenarios in a deterministic network simulator",
     "feed": "serve simulated prices in the format of Coinbase's API",
@@ -47,6 +48,7 @@ EXTRAS: Final = {
     "migrate": ("node",),
     "compact": ("node",),
     "deploy": ("node", "push"),
+    "check-deployment": ("node", "push"),
     "push": ("node", "push"),
     "simulate": ("local",),
     "feed": ("node",),
@@ -126,7 +128,7 @@ def make_parser() -> tuple[Parser, dict[str, argparse.ArgumentParser]]:
 
 def load_command(name: str, parser: argparse.ArgumentParser) -> None:
     """Import a command and add its options to its parser. Raises ModuleNotFoundError."""
-    command: Command = importlib.import_module(f"gossip_price.cli.{name}")
+    command: Command = importlib.import_module(f"gossip_price.cli.{name.replace('-', '_')}")
     command.configure(parser)
     parser.set_defaults(run=command.run)
 

@@ -6,45 +6,49 @@ import argparse
 import json
 import sys
 import time
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
 from gossip_price.adapters.network_file import read_network
-from gossip_price.cli.deploy_checks import (
-    check_options,
-    find_trusted,
-    list_interval_warnings,
-    list_price_warnings,
-)
-from gossip_price.cli.parsers import parse_duration_option
-from gossip_price.cli.push import (
+from gossip_price.cli.chain_options import (
     FAILED,
     REMOTE_ERRORS,
     SUCCESS,
+    add_nodes,
     add_wallet,
     choose_exit_code,
     close_wallet,
     format_error,
     open_wallet,
 )
-from gossip_price.cli.shared_options import add_scheme
-from gossip_price.evm.contracts import make_feed_code, make_network_code, make_pull_feed_code
-from gossip_price.evm.decimals import DECIMALS_MAX
+from gossip_price.cli.deploy_checks import (
+    check_options,
+    check_with_nodes,
+    find_trusted,
+    list_interval_warnings,
+    warn,
+)
+from gossip_price.cli.deploy_plan import Plan, make_plan, parse_feed
+from gossip_price.cli.output_file import open_output
+from gossip_price.cli.parsers import parse_duration_option
+from gossip_price.evm.contracts import (
+    SOLC_INPUT,
+    make_feed_code,
+    make_network_code,
+    make_pull_feed_code,
+)
 from gossip_price.evm.fees import ETHER
+from gossip_price.evm.record import Deployed, Record, describe_creation
 from gossip_price.evm.rpc import Rpc, normalize_address
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
-from gossip_price.network.document import DocumentError
+from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
-from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
+from gossip_price.parsing.pyth_feeds import make_pyth_feed
 from gossip_price.ports import SignerError
 from gossip_price.pusher.status import ProblemError
 
-#: Default decimals of a feed. As at Chainlink, a price in ether has 18 and any other has 8.
-DECIMALS: Final = 8
-_DECIMALS_BY_QUOTE: Final = {"ETH": 18, "WETH": 18}
 _DEADLINE_S: Final = 600
 #: After this long, a failure of the endpoint ends the wait.
 _FAILING_S: Final = 30
@@ -62,6 +66,21 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="network file; the contract initially trusts its active epoch",
     )
     parser.add_argument(
+        "-f",
+        "--file",
+        type=Path,
+        metavar="FILE",
+        help="PriceNetwork manifest; deploy a feed for each of its pairs, and a PullFeed for its"
+        " bands (default: none)",
+    )
+    parser.add_argument(
+        "--record",
+        type=Path,
+        metavar="FILE",
+        help="record the deployment in this JSON file; if it exists, deploy only the feeds that it"
+        " lacks (default: no record)",
+    )
+    parser.add_argument(
         "--feed",
         action="append",
         default=[],
@@ -75,27 +94,18 @@ def configure(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="PAIR[:DECIMALS][=ID]",
-        help="also deploy a Pyth-compatible PullFeed that lists this pair, which needs a band"
-        " (repeatable; default: 8 decimals, and the pair's name as the ID)",
+        help="also deploy a Pyth-compatible PullFeed that lists this pair, which needs a band now"
+        " or later (repeatable; default: 8 decimals, and the pair's name as the ID)",
     )
     parser.add_argument(
         "--grid",
         type=parse_duration_option,
         metavar="DURATION",
         help="PullFeed accepts only rounds at multiples of this as unique prices (default: the"
-        " network's interval)",
+        " manifest's api.pythGrid, or the network's interval)",
     )
-    parser.add_argument(
-        "--url",
-        "--node",
-        action="append",
-        type=add_scheme,
-        dest="nodes",
-        default=[],
-        metavar="URL",
-        help="HTTP URL of a node, whose prices show whether each feed's decimals suit it"
-        " (repeatable; default: print the lowest price that the decimals suit)",
-    )
+    purpose = "that shows whether the network file is current and the decimals suit the prices"
+    add_nodes(parser, purpose, "check neither")
     network = parser.add_mutually_exclusive_group()
     network.add_argument(
         "--contract",
@@ -120,58 +130,83 @@ def run(options: argparse.Namespace) -> int:
         chain = EpochChain(read_network(options.network).epochs)
         # Trust the active epoch rather than the newest: a future epoch has no prices yet, and the
         # contract can adopt it later through a handover.
-        document = chain.get_active(int(time.time())) or chain.documents[0]
-        pulled = check_options(options, document)
+        ahead = chain.list_ahead(int(time.time()))
+        recorded = check_options(options)
+        plan = make_plan(options, ahead, recorded)
         provider, wallet = open_wallet(options)
     except (OSError, DocumentError, KeyFormatError, ValueError, SignerError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return choose_exit_code(error)
-    grid_s, trusted, network = options.grid or document.interval, document, ""
+    document = trusted = ahead[0]
+    network = ""
+
+    def create(code: bytes, name: str) -> str:
+        recorded.append(created := _deploy(wallet, code, name))
+        # Saving after each contract lets the same command continue after a failure.
+        if options.record is not None:
+            with open_output(str(options.record.absolute()), force=True) as file:
+                file.write(Record(chain_id, network or created.address, recorded).encode())
+        return created.address
+
     try:
-        ahead = [one for one in chain.documents if one.epoch >= document.epoch]
-        warnings = list_interval_warnings(ahead, grid_s) if pulled else ()
-        for warning in (*warnings, *list_price_warnings(options, pulled, document)):
-            print(f"warning: {warning}", file=sys.stderr)
+        for warning in list_interval_warnings(ahead, plan.grid_s) if plan.pulled else ():
+            warn(warning)
+        is_confirmed = check_with_nodes(options.nodes, plan, document)
+        chain_id = wallet.check_chain()
         if options.contract is not None:
-            wallet.check_chain()
             network = normalize_address(options.contract)
-            trusted = find_trusted(Rpc(provider), network, chain, needs_revocation=bool(pulled))
+            trusted = find_trusted(
+                Rpc(provider), network, chain, needs_revocation=bool(plan.pulled)
+            )
         else:
-            code = make_network_code(document, keeps_history=options.history)
-            network = _deploy(wallet, code, "PriceNetwork")
+            network = create(
+                make_network_code(document, keeps_history=options.history), "PriceNetwork"
+            )
         address = bytes.fromhex(network[2:])
-        for pair, decimals in options.feed:
-            _deploy(wallet, make_feed_code(address, pair, decimals), pair)
+        for pair, decimals in plan.feeds:
+            create(make_feed_code(address, pair, decimals), pair)
             print(f"  {decimals} decimals", file=sys.stderr)
-        if pulled:
-            _deploy(wallet, make_pull_feed_code(address, document, grid_s, pulled), "PullFeed")
-            _describe(pulled)
+        if plan.pulled:
+            create(make_pull_feed_code(address, document, plan.grid_s, plan.pulled), "PullFeed")
+            _describe(plan)
     except (ProblemError, *REMOTE_ERRORS) as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
-        if network and options.contract is None:
+        if options.record is not None and recorded:
+            print("repeat the command to continue, or start a new --record file", file=sys.stderr)
+        elif network and options.contract is None:
             print(f"to deploy the remaining feeds, use --contract {network}", file=sys.stderr)
         return FAILED
     finally:
         close_wallet(provider, wallet)
-    print(f"the contract trusts epoch {trusted.epoch} (0x{trusted.hash.hex()})", file=sys.stderr)
-    if trusted.epoch < document.epoch:
-        advice = "run `gossip-price push` to submit the handover"
-        print(f"warning: the active epoch is {document.epoch}; {advice}", file=sys.stderr)
+    if options.contract is None or plan.feeds or plan.pulled:
+        print(f"to verify the source on a block explorer, upload {SOLC_INPUT}", file=sys.stderr)
+    else:
+        print("the record already has every requested feed", file=sys.stderr)
+    _describe_trust(trusted, document, is_confirmed=is_confirmed)
     return SUCCESS
 
 
-def _describe(feeds: Sequence[PythFeed]) -> None:
-    """Print each feed's ID, and the setting that makes the nodes serve the same feeds."""
-    for pair, id_, decimals in feeds:
+def _describe_trust(trusted: Document, active: Document, *, is_confirmed: bool) -> None:
+    print(f"the contract trusts epoch {trusted.epoch} (0x{trusted.hash.hex()})", file=sys.stderr)
+    if trusted.epoch < active.epoch:
+        warn(f"the active epoch is {active.epoch}; run `gossip-price push` to submit the handover")
+    elif not is_confirmed:
+        warn("no node confirmed that epoch; run `gossip-price check-deployment` with --url")
+
+
+def _describe(plan: Plan) -> None:
+    """Print each feed's ID, and the settings that make the nodes agree with the PullFeed."""
+    for pair, id_, decimals in plan.pulled:
         print(f"  {pair}: ID 0x{id_.hex()}, {decimals} decimals", file=sys.stderr)
-    changed = [one for one in feeds if one != make_pyth_feed(one.pair)]
-    if entries := [f"{pair}:{decimals}=0x{id_.hex()}" for pair, id_, decimals in changed]:
+    if entries := [str(one) for one in plan.pulled if one != make_pyth_feed(one.pair)]:
         print(f"  the nodes need GP_PYTH_FEEDS={','.join(entries)}", file=sys.stderr)
         print(f"  or spec.api.pythFeeds: {json.dumps(entries)}", file=sys.stderr)
+    settings = f"GP_PYTH_GRID={plan.grid_s}s or spec.api.pythGrid: {plan.grid_s}s"
+    print(f"  for delayed orders, give the nodes {settings}", file=sys.stderr)
 
 
-def _deploy(wallet: Wallet, code: bytes, name: str) -> str:
-    """Deploy one contract, then print and return its address.
+def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
+    """Deploy one contract, and print its address.
 
     Raises OSError if the transaction fails or is not mined in time.
     """
@@ -181,7 +216,7 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> str:
         raise OSError(f"cannot deploy {name}: transaction 0x{mined.hash.hex()} failed")
     print(f"{name} {mined.address}", flush=True)
     print(f"  {mined.gas:,} gas, {mined.cost / ETHER:.6f} ether", file=sys.stderr)
-    return mined.address
+    return describe_creation(code, mined.address, mined.hash)
 
 
 def _wait(wallet: Wallet, sent: PendingTransaction) -> MinedTransaction:
@@ -199,15 +234,3 @@ def _wait(wallet: Wallet, sent: PendingTransaction) -> MinedTransaction:
             raise OSError(f"the RPC endpoint failed ({failure}); check whether {name} was mined")
         time.sleep(_POLL_INTERVAL_S)
     raise OSError(f"{name} not mined within {_DEADLINE_S} s; retry with a higher --fee-max")
-
-
-def parse_feed(text: str) -> tuple[str, int]:
-    """Parse `PAIR[:DECIMALS]` into the pair and its decimals. Raises ArgumentTypeError."""
-    pair, _, decimals = text.upper().partition(":")
-    if decimals and not (
-        decimals.isascii() and decimals.isdecimal() and int(decimals) <= DECIMALS_MAX
-    ):
-        raise argparse.ArgumentTypeError(
-            f"invalid feed {text!r}: decimals must be from 0 to 18, as in ETH-USD:8"
-        )
-    return pair, int(decimals or _DECIMALS_BY_QUOTE.get(pair.rpartition("-")[2], DECIMALS))

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import argparse
+import os
+import sys
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
-from typing import Final
 
 from gossip_price.adapters.sources.fetch import make_client
-from gossip_price.cli.push import check_contract, check_nodes
+from gossip_price.cli.chain_options import check_contract, check_nodes, use_record
+from gossip_price.cli.deploy_plan import Plan
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.decimals import (
     DECIMALS_MAX,
@@ -18,51 +21,62 @@ from gossip_price.evm.decimals import (
     find_loss,
     find_pull_fault,
 )
+from gossip_price.evm.record import Deployed
 from gossip_price.evm.rpc import Rpc
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.parsing.durations import format_duration
-from gossip_price.parsing.pyth_feeds import PythFeed, parse_pyth_feeds
 from gossip_price.pusher.contract_reader import ContractReader
 from gossip_price.pusher.node_reader import NodeReader, Wanted
 from gossip_price.pusher.status import list_names
-
-#: Pyth's price pusher exits after this long without a new price.
-_PUSHER_TIMEOUT_S: Final = 30
-#: A PullFeed with this many feeds fits the limit of 2^24 gas on a transaction.
-PULL_FEEDS_MAX: Final = 180
+from gossip_price.spec.consumer_impact import PYTH_PUSHER_TIMEOUT_S
 
 
-def check_options(options: argparse.Namespace, document: Document) -> tuple[PythFeed, ...]:
-    """Return the feeds of --pull-feed. Raises ValueError if any option is invalid."""
-    for pair, _ in options.feed:
-        if pair not in document.listed_pairs:
-            cause = "no pusher updates the edge" if pair in document.pair_set else "unknown pair"
-            known = ", ".join(document.listed_pairs)
-            raise ValueError(f"--feed: {cause} {pair!r}; use one of {known}")
-    try:
-        pulled = parse_pyth_feeds(text.upper().replace("=0X", "=") for text in options.pull_feed)
-    except ValueError as error:
-        raise ValueError(f"--pull-feed: expected {error}") from None
-    if len(pulled) > PULL_FEEDS_MAX:
-        raise ValueError(
-            f"--pull-feed: expected at most {PULL_FEEDS_MAX} feeds; deploy the others in a second"
-            " PullFeed, with --contract"
-        )
-    for pair, _, _ in pulled:
-        if pair not in document.bands:
-            fix = "set `band: true` on it, and wait until that epoch starts"
-            if pair not in document.listed_pairs and document.bands:
-                fix = f"use one of {list_names(document.bands)}"
-            raise ValueError(f"--pull-feed: {pair} has no band in the active epoch; {fix}")
-    if options.grid is not None and not (options.grid and pulled):
-        raise ValueError("--grid: expected at least 1s, together with --pull-feed")
+def check_options(options: argparse.Namespace) -> list[Deployed]:
+    """Return the contracts that --record already has. Raises OSError or ValueError."""
+    check_nodes(options.nodes)
     if options.contract is not None:
         check_contract(options.contract)
-        if not (options.feed or pulled):
-            raise ValueError("--contract: nothing to deploy; add --feed or --pull-feed")
-    check_nodes(options.nodes)
-    return pulled
+        if not (options.feed or options.pull_feed or options.file):
+            raise ValueError("--contract: nothing to deploy; add --feed, --pull-feed or -f")
+    if options.record is None:
+        return []
+    if not os.access(options.record.resolve().parent, os.W_OK | os.X_OK):
+        raise ValueError("--record: its directory is missing or read-only; name another file")
+    if not options.record.exists():
+        return []
+    recorded = use_record(options).contracts
+    if options.history and not any(one.name == "PriceNetworkWithHistory" for one in recorded):
+        raise ValueError("--history: the record has no such contract; name a new --record file")
+    return recorded
+
+
+def check_with_nodes(urls: Sequence[str], plan: Plan, document: Document) -> bool:
+    """Warn about the plan's decimals, and return whether a node confirms the active epoch.
+
+    Raises OSError if a node is past that epoch.
+    """
+    with closing(NodeReader(urls, make_client(), time.time, time.monotonic)) as reader:
+        reader.refresh_epochs()
+        pairs = {pair for pair, _ in plan.feeds} | {one.pair for one in plan.pulled}
+        reader.refresh_prices(Wanted(tuple(sorted(pairs & document.pair_set)), (document,)))
+    views = {node.name: node.epochs.by_hash for node in reader.nodes if node.epochs}
+    for name, known in views.items():
+        own = [one for one in known.values() if one.network_id == document.network_id]
+        active = max((one.epoch for one in own if one.start <= time.time()), default=0)
+        if active > document.epoch:
+            raise OSError(
+                f"--network: epoch {document.epoch} has ended, because {name} is in epoch {active};"
+                " get the current network file from a member or from the network's ConfigMap"
+            )
+    for warning in _list_price_warnings(reader, plan, document):
+        warn(warning)
+    return any(document.hash in known for known in views.values())
+
+
+def warn(text: str) -> None:
+    """Print a warning."""
+    print(f"warning: {text}", file=sys.stderr)
 
 
 def find_trusted(rpc: Rpc, address: str, chain: EpochChain, *, needs_revocation: bool) -> Document:
@@ -74,6 +88,11 @@ def find_trusted(rpc: Rpc, address: str, chain: EpochChain, *, needs_revocation:
     newest = reader.read((), (), "latest").newest
     if needs_revocation and reader.version == 1:
         raise OSError("--contract: version 1 does not revoke keys; omit it to deploy a new one")
+    if needs_revocation and reader.version == 2:
+        warn(
+            "with a PriceNetwork of version 2, every new epoch interrupts pull updates; omit"
+            " --contract to deploy version 3"
+        )
     for document in chain.documents:
         if hash_terms(document) == newest:
             return document
@@ -92,34 +111,34 @@ def list_interval_warnings(documents: Iterable[Document], grid_s: int) -> Iterat
                 f"the interval of {interval} does not divide the grid of {format_duration(grid_s)},"
                 f" so some times have no unique price; set --grid to a multiple of {interval}"
             )
-        if 2 * interval_s > _PUSHER_TIMEOUT_S:
+        if 2 * interval_s > PYTH_PUSHER_TIMEOUT_S:
             yield (
-                f"Pyth's pusher exits after {_PUSHER_TIMEOUT_S}s without a new price, and the"
-                f" interval is {interval}; at most {_PUSHER_TIMEOUT_S // 2}s outlasts a lost round"
+                f"Pyth's pusher exits after {PYTH_PUSHER_TIMEOUT_S}s without a new price, and the"
+                f" interval is {interval}; at most {PYTH_PUSHER_TIMEOUT_S // 2}s outlasts a lost"
+                " round"
             )
 
 
-def list_price_warnings(
-    options: argparse.Namespace, pulled: Sequence[PythFeed], document: Document
-) -> Iterator[str]:
-    """Yield a warning for each feed whose decimals may not suit its price."""
+def _list_price_warnings(reader: NodeReader, plan: Plan, document: Document) -> Iterator[str]:
+    """Yield the warnings about decimals. Pairs with the same warning share one."""
     # Each entry has a pair, its decimals, the check of a price, and advice if there is no price.
     checks: list[tuple[str, int, Callable[[str, int, int], str | None], str]] = [
-        (pair, decimals, find_loss, describe_range(pair, decimals))
-        for pair, decimals in options.feed
+        (pair, decimals, find_loss, describe_range(decimals))
+        for pair, decimals in plan.feeds
         if decimals < DECIMALS_MAX
     ]
-    for pair, _, decimals in pulled:
+    for pair, _, decimals in plan.pulled:
         checks.append((pair, decimals, find_pull_fault, describe_pull_range(decimals)))
-    if not checks:
-        return
-    with closing(NodeReader(options.nodes, make_client(), time.time, time.monotonic)) as reader:
-        reader.refresh_prices(Wanted(tuple({one[0]: None for one in checks}), (document,)))
     no_price = f"no proven price in epoch {document.epoch}"
     causes = [f"{one.name}: {one.prices_error or one.unproven or no_price}" for one in reader.nodes]
     prices, cause = reader.prices, "; ".join(causes) or "no --url is given"
+    pairs_by_warning: dict[str, list[str]] = defaultdict(list)
     for pair, decimals, find_fault, advice in checks:
-        if (price := prices.get((document.hash, pair))) is None:
-            yield f"{pair}: cannot check the price ({cause}); {advice}"
+        if find_fault is find_pull_fault and pair not in document.bands:
+            pairs_by_warning[f"listed in advance, without a band so far; {advice}"].append(pair)
+        elif (price := prices.get((document.hash, pair))) is None:
+            pairs_by_warning[f"cannot check the price ({cause}); {advice}"].append(pair)
         elif fault := find_fault(pair, decimals, price.price):
-            yield f"{pair}: {fault}"
+            pairs_by_warning[fault].append(pair)
+    for warning, pairs in pairs_by_warning.items():
+        yield f"{list_names(pairs)}: {warning}"

@@ -4,177 +4,58 @@ from __future__ import annotations
 
 import argparse
 import logging
-import re
 import signal
 import sys
 from contextlib import ExitStack, suppress
 from decimal import Decimal, DecimalException
 from functools import partial
-from pathlib import Path
 from typing import Final
 
-from gossip_price.adapters.node_api import parse_url
-from gossip_price.adapters.signer.remote import SignerSetupError, check_address
+from gossip_price.cli.chain_options import (
+    FAILED,
+    SUCCESS,
+    USAGE_ERROR,
+    add_contract,
+    add_nodes,
+    add_wallet,
+    check_contract,
+    check_nodes,
+    choose_exit_code,
+    close_wallet,
+    open_wallet,
+    parse_gwei,
+    parse_integer,
+    use_record,
+)
 from gossip_price.cli.parsers import parse_duration_option
-from gossip_price.cli.shared_options import _parse_pairs, add_pairs_option, add_scheme
-from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_signer_address
+from gossip_price.cli.shared_options import add_pairs_option, parse_pairs
 from gossip_price.cli.status import DEFAULT_URL
-from gossip_price.evm.fees import ETHER, GWEI, FeeLimitError
-from gossip_price.evm.provider import BoundedProvider
-from gossip_price.evm.rpc_errors import RpcError
-from gossip_price.evm.signing import TransactionSigner
-from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
-from gossip_price.network.keys import KeyFormatError, parse_secret
+from gossip_price.evm.fees import ETHER, GWEI
+from gossip_price.network.keys import KeyFormatError
 from gossip_price.parsing.redaction import redact_url
 from gossip_price.ports import SignerError
 from gossip_price.pusher.due import LARGE_MOVE_BP, UpdatePolicy
 from gossip_price.pusher.loop import PushLoop
 from gossip_price.pusher.poll import IDLE_S, Pusher
 from gossip_price.pusher.server import serve_status
-from gossip_price.pusher.status import ProblemError
 from gossip_price.system.log_format import configure_logs
-from gossip_price.system.user_files import UserFileError, read_secret
 
 log = logging.getLogger(__name__)
 
-SUCCESS: Final = 0
-FAILED: Final = 1
-USAGE_ERROR: Final = 2
-
 _DEVIATION_BP: Final = 50
 _HEARTBEAT_S: Final = 3600
-
-#: Failures of the chain, its endpoint or the wallet.
-REMOTE_ERRORS: Final = (
-    RpcError,
-    FeeLimitError,
-    NonceTakenError,
-    WrongChainError,
-    SignerError,
-    OSError,
-)
-
-
-def add_wallet(parser: argparse.ArgumentParser) -> None:
-    """Add the options for the chain's RPC endpoint, the paying wallet and the fee limit."""
-    chain = parser.add_mutually_exclusive_group(required=True)
-    chain.add_argument("--chain", metavar="URL", help="JSON-RPC URL of the chain")
-    chain.add_argument(
-        "--chain-file",
-        type=Path,
-        metavar="FILE",
-        help="file with that URL, which keeps an API key out of the process list",
-    )
-    parser.add_argument(
-        "--chain-id",
-        type=partial(_parse_integer, "chain ID", 1, 2**63),
-        metavar="N",
-        help="send nothing unless the chain has this ID (default: the first chain seen)",
-    )
-    key = parser.add_mutually_exclusive_group(required=True)
-    key.add_argument(
-        "--key",
-        type=Path,
-        metavar="FILE",
-        help="file with the paying wallet's private key: 64 hex digits, as written by"
-        " `gossip-price keys new`",
-    )
-    key.add_argument(
-        "--signer",
-        type=parse_signer,
-        metavar="URI",
-        help=f"location of the paying wallet's key: {SIGNER_FORMS}",
-    )
-    parser.add_argument(
-        "--signer-address",
-        type=parse_signer_address,
-        metavar="ADDRESS",
-        help="refuse to start unless the wallet has this address (default: any address)",
-    )
-    parser.add_argument(
-        "--fee-max",
-        type=parse_gwei,
-        default=parse_gwei("100"),
-        metavar="GWEI",
-        help="maximum fee per gas, in gwei (default: 100)",
-    )
-
-
-def open_wallet(options: argparse.Namespace) -> tuple[BoundedProvider, Wallet]:
-    """Create the chain client and the wallet, and set `options.chain` from --chain-file.
-
-    Raises OSError, KeyFormatError, ValueError or SignerError.
-    """
-    option = "--chain" if options.chain_file is None else "--chain-file"
-    if options.chain_file is not None:
-        options.chain = _read_option(option, options.chain_file)
-    try:
-        chain = BoundedProvider(options.chain.strip())
-    except ValueError as error:
-        raise ValueError(f"{option}: {error}") from None
-    try:
-        signer = _open_signer(options)
-    except BaseException:
-        chain.close()
-        raise
-    return chain, Wallet(chain, signer, options.fee_max, chain_id=options.chain_id)
-
-
-def close_wallet(chain: BoundedProvider, wallet: Wallet) -> None:
-    """Close the connections that `open_wallet` opened."""
-    wallet.signer.close()
-    chain.close()
-
-
-def choose_exit_code(error: Exception) -> int:
-    """Return the exit code for an error at startup. Only an unavailable signer may recover."""
-    is_transient = isinstance(error, SignerError) and not isinstance(error, SignerSetupError)
-    return FAILED if is_transient else USAGE_ERROR
-
-
-def _open_signer(options: argparse.Namespace) -> TransactionSigner:
-    if options.signer is not None:
-        return TransactionSigner.open(options.signer, options.signer_address)
-    try:
-        key = parse_secret(_read_option("--key", options.key).lower())
-    except KeyFormatError as error:
-        raise KeyFormatError(f"--key {options.key}: {error}") from None
-    signer = TransactionSigner(key)
-    check_address(f"--key {options.key}", signer.address, options.signer_address)
-    return signer
-
-
-def _read_option(option: str, path: Path) -> str:
-    try:
-        return read_secret(path)
-    except UserFileError as error:
-        if re.search(r":/|[@?]|[0-9a-fA-F]{32}", str(path)) or option == "--chain-file":
-            # The user may have given the secret itself instead of a file name.
-            raise OSError(f"{option}: {error.reason}") from None
-        raise
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
     add_wallet(parser)
-    parser.add_argument(
-        "--contract", required=True, metavar="ADDRESS", help="address of the PriceNetwork contract"
-    )
-    parser.add_argument(
-        "--url",
-        "--node",
-        action="append",
-        type=add_scheme,
-        dest="nodes",
-        metavar="URL",
-        help="HTTP URL of a node to read prices from; one working node is enough (repeatable;"
-        f" default: {DEFAULT_URL})",
-    )
+    add_contract(parser, "the PriceNetwork contract")
+    add_nodes(parser, "to read prices from; one working node is enough", DEFAULT_URL)
     add_pairs_option(parser, "to update", "all pairs of the network")
     parser.add_argument(
         "--retired-pairs",
         action="extend",
-        type=_parse_pairs,
+        type=parse_pairs,
         default=[],
         metavar="PAIR,…",
         help="comma-separated pairs whose frozen feeds are not reported after the network removes"
@@ -231,7 +112,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--metrics",
-        type=partial(_parse_integer, "port", 0, 65535),
+        type=partial(parse_integer, "port", 0, 65535),
         metavar="PORT",
         help="serve /metrics, /status, /livez and /readyz on this port (default: disabled)",
     )
@@ -256,6 +137,8 @@ def run(options: argparse.Namespace) -> int:
     nodes = options.nodes or [DEFAULT_URL]
     with ExitStack() as stack:
         try:
+            if options.record is not None:
+                use_record(options)
             check_contract(options.contract)
             check_nodes(nodes)
             policy = _make_policy(options)
@@ -298,21 +181,6 @@ def _interrupt(*_: object) -> None:
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, lambda *_: None)
     raise KeyboardInterrupt
-
-
-def check_contract(contract: str) -> None:
-    """Raise ValueError unless --contract is an address. It is not quoted: it may be a secret."""
-    if not re.fullmatch(r"(0[xX])?[0-9a-fA-F]{40}", contract):
-        raise ValueError("--contract: expected an address: 0x and 40 hex digits")
-
-
-def check_nodes(nodes: list[str]) -> None:
-    """Raise ValueError, without quoting it, if a value of --url is not an HTTP URL."""
-    for node in nodes:
-        try:
-            parse_url(node)
-        except ValueError as error:
-            raise ValueError(f"--url: {error}") from None
 
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
@@ -363,21 +231,6 @@ def _dry_run(pusher: Pusher) -> int:
     return FAILED if problems else SUCCESS
 
 
-def format_error(error: Exception, chain: str) -> str:
-    """Format an error for the user, redacting any credentials from the RPC URL `chain`."""
-    message = redact_url(str(error), chain)
-    is_expected = isinstance(error, (ProblemError, *REMOTE_ERRORS))
-    return message if is_expected and message else f"{type(error).__name__}: {message}"
-
-
-def _parse_integer(name: str, least: int, most: int, text: str) -> int:
-    if not (re.fullmatch(r"[0-9]{1,20}", text) and least <= int(text) <= most):
-        raise argparse.ArgumentTypeError(
-            f"invalid {name}: expected a number from {least} to {most}"
-        )
-    return int(text)
-
-
 def parse_percent(text: str) -> int:
     """Convert a percentage such as `0.5` or `0.5%` to basis points. Raises ArgumentTypeError."""
     try:
@@ -390,16 +243,3 @@ def parse_percent(text: str) -> int:
             " decimals, such as 0.5 or 1.25"
         )
     return int(points)
-
-
-def parse_gwei(text: str) -> int:
-    """Convert a positive amount in gwei to wei. Raises ArgumentTypeError."""
-    try:
-        wei = Decimal(text) * GWEI
-    except DecimalException:
-        wei = Decimal(0)
-    if not wei.is_finite() or wei < 1:
-        raise argparse.ArgumentTypeError(
-            f"invalid fee {text!r}: expected a positive number of gwei, such as 20 or 0.05"
-        )
-    return int(wei)

@@ -18,7 +18,7 @@ def add_pairs_option(parser: argparse.ArgumentParser, purpose: str, default: str
         "--pairs",
         "--pair",
         action="extend",
-        type=_parse_pairs,
+        type=parse_pairs,
         default=[],
         metavar="PAIR,…",
         help=f"comma-separated pairs {purpose} (repeatable; default: {default})",
@@ -62,7 +62,8 @@ def read_database_url(option: str | None) -> str:
     return url
 
 
-def _parse_pairs(text: str) -> list[str]:
+def parse_pairs(text: str) -> list[str]:
+    """Parse comma-separated pairs. Raises ArgumentTypeError."""
     pairs = [pair.strip().upper() for pair in text.split(",")]
     if not all(map(PAIR_PATTERN.fullmatch, pairs)):
         raise argparse.ArgumentTypeError(f"got {text!r}, expected pairs such as ETH-USD,BTC-USD")

@@ -14,11 +14,12 @@ from gossip_price.proofs.merkle import pad_pair
 from gossip_price.proofs.proof import Price
 from gossip_price.proofs.types import StoredRow
 
-_EPOCH: Final = "(bytes32,uint64,uint256,address[])"
+EPOCH_TYPE: Final = "(bytes32,uint64,uint256,address[])"
+FEED_TYPE: Final = "(bytes32,bytes32,bytes32,bytes32,uint8)"
 _PRICES: Final = "(bytes32,uint256,bytes32[])[]"
 _SIGNED: Final = "(uint256,bytes32[2][])"
-_UPDATE: Final = keccak256(f"update({_EPOCH},uint64,{_PRICES},{_SIGNED})".encode())[:4]
-_FOLLOW: Final = keccak256(f"follow({_EPOCH},{_EPOCH},{_SIGNED})".encode())[:4]
+_UPDATE: Final = keccak256(f"update({EPOCH_TYPE},uint64,{_PRICES},{_SIGNED})".encode())[:4]
+_FOLLOW: Final = keccak256(f"follow({EPOCH_TYPE},{EPOCH_TYPE},{_SIGNED})".encode())[:4]
 
 Signatures = Mapping[bytes, bytes]
 """Maps a signer's 20-byte address to its 65-byte signature."""

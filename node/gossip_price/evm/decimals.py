@@ -37,12 +37,12 @@ def find_loss(pair: str, decimals: int, price: int, option: str = "--feed") -> s
     )
 
 
-def describe_range(pair: str, decimals: int) -> str:
+def describe_range(decimals: int) -> str:
     """Describe the prices that `decimals` suit, for a pair whose price is unknown."""
     lowest = format_price(_ANSWER_MIN * _get_unit(decimals))
     return (
         f"{decimals} decimals suit a price of at least {lowest}, and a lower one needs more, as in"
-        f" --feed {pair}:{DECIMALS_MAX}"
+        f" --feed PAIR:{DECIMALS_MAX}"
     )
 
 

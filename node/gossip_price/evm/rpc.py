@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
@@ -84,6 +84,21 @@ class Rpc:
         """Return a transaction's receipt, or None if it is not mined."""
         return self._request("eth_getTransactionReceipt", _parse_receipt, f"0x{hash_.hex()}")
 
+    def read_input(self, hash_: bytes) -> bytes:
+        """Return the data of a mined transaction."""
+        method = "eth_getTransactionByHash"
+        return self._request(method, lambda found: _parse_bytes(found["input"]), f"0x{hash_.hex()}")
+
+    def read_code(self, address: str) -> bytes:
+        """Return the code at an address, which is empty if there is no contract."""
+        return self._request("eth_getCode", _parse_bytes, address, "latest")
+
+    def find_first_event(self, address: str, topics: Sequence[bytes]) -> bytes | None:
+        """Return the transaction in which a contract first emitted one of these events."""
+        wanted = [[f"0x{topic.hex()}" for topic in topics]]
+        query = {"address": address, "topics": wanted, "fromBlock": "0x0", "toBlock": "latest"}
+        return self._request("eth_getLogs", _parse_first_transaction, query)
+
     def call(self, to: str | None, data: bytes, block: Block) -> bytes:
         """Return the output of a call. Without `to`, `data` is creation code."""
         return self._request("eth_call", _parse_bytes, _make_call(to, data), _format_block(block))
@@ -149,6 +164,10 @@ def _parse_optional(value: Any) -> int | None:
 
 def _parse_bytes(value: Any) -> bytes:
     return bytes.fromhex(value.removeprefix("0x"))
+
+
+def _parse_first_transaction(logs: Any) -> bytes | None:
+    return _parse_bytes(logs[0]["transactionHash"]) if logs else None
 
 
 def _parse_head(block: Any) -> Head:

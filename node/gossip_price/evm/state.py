@@ -1,7 +1,7 @@
 """Reads the state of a PriceNetwork contract with few `eth_call` requests.
 
-Versions 2 and 3 have the view `getState`. For version 1, a call without a recipient runs the creation code
-of contracts/Version1Reader.sol, which returns the same data.
+Versions 2 and 3 have the view `getState`. For version 1, a call without a recipient runs the
+creation code of contracts/Version1Reader.sol, which returns the same data.
 """
 
 from __future__ import annotations

@@ -24,6 +24,10 @@ class PythFeed(NamedTuple):
     id: bytes
     decimals: int
 
+    def __str__(self) -> str:
+        """Return the entry that `parse_pyth_feeds` reads."""
+        return f"{self.pair}:{self.decimals}=0x{self.id.hex()}"
+
 
 def make_pyth_feed(pair: str) -> PythFeed:
     """Return a pair's default feed, whose ID is its name as in Solidity's `bytes32("ETH-USD")`."""

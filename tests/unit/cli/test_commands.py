@@ -61,7 +61,10 @@ runpy.run_module(package, run_name="__main__")
 @pytest.mark.parametrize(
     ("package", "module", "word"),
     [
-        *(("gossip_price", f"gossip_price.cli.{name}", name) for name in COMMANDS),
+        *(
+            ("gossip_price", f"gossip_price.cli.{name.replace('-', '_')}", name)
+            for name in COMMANDS
+        ),
         ("gossip_price_operator", "gossip_price_operator.process.app", ""),
     ],
 )

@@ -117,7 +117,7 @@ def test_each_concept_has_one_spelling(parsers):
     for command, action in list_options(parsers):
         name, where = action.option_strings[0], (command, action.option_strings)
         if re.match(r"PAIRS?\b(?!\[)", action.metavar or ""):
-            assert re.fullmatch("--pairs|--(add|remove)-(pair|band)", name), where
+            assert re.fullmatch("--(retired-)?pairs|--(add|remove)-(pair|band)", name), where
             assert action.metavar.startswith("PAIR,…"), where
         if re.search("HTTP (address|URL)", action.help):
             assert name == "--url", where

@@ -8,11 +8,11 @@ from pathlib import Path
 import httpx
 import pytest
 
-from gossip_price.cli import deploy, deploy_checks, run
+from gossip_price.cli import deploy, deploy_checks, deploy_plan, run
 from gossip_price.crypto import get_address
 from gossip_price.evm.decimals import find_loss, find_pull_fault
 from gossip_price.formats.price_json import make_price
-from gossip_price.network.bands import name_edges
+from gossip_price.network.bands import add_edges, name_edges
 from support.evm.evm_rpc import RpcChain, RpcError, decode_transaction, serve
 from support.protocol.networks import PAIR, make_network
 
@@ -142,7 +142,7 @@ def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
         (f"--pull-feed {name_edges(PAIR).low}", f"in the active epoch; use one of {PAIR}\n"),
         (f"--feed {name_edges(PAIR).low}", "no pusher updates the edge"),
         pytest.param(
-            " ".join(f"--pull-feed C{i}-USD" for i in range(deploy_checks.PULL_FEEDS_MAX + 1)),
+            " ".join(f"--pull-feed C{i}-USD:8" for i in range(deploy_plan.PULL_FEEDS_MAX + 1)),
             "at most 180 feeds",
             id="too many",
         ),
@@ -223,3 +223,11 @@ def test_unsuitable_existing_contract_costs_nothing(run_deploy, capsys) -> None:
         assert run_deploy(chain, "--contract", address, "--pull-feed", PAIR, networks=[BANDED]) == 1
         assert error in capsys.readouterr().err
     assert not chain.limits
+
+
+def test_pairs_with_the_same_warning_share_it(run_deploy, capsys) -> None:
+    pairs = [f"C{number}-USD" for number in range(10)]
+    network = make_network(4, start=0, pairs=add_edges(pairs, pairs))
+    options = [f"--{kind}={pair}" for pair in pairs for kind in ("feed", "pull-feed")]
+    run_deploy(RefusingChain(), *options, networks=[network])
+    assert capsys.readouterr().err.count("warning: ") == 2

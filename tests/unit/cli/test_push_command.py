@@ -14,6 +14,8 @@ from unittest.mock import Mock
 import pytest
 
 from gossip_price.cli import push, run
+from gossip_price.evm import rpc_errors
+from gossip_price.evm.provider import BoundedProvider
 
 KEY = "zqxjKey-withoutDigs"
 Push = Callable[..., tuple[int, str]]
@@ -143,8 +145,8 @@ def test_handovers_only_and_retired_pairs_reach_the_pusher(
 
 def test_request_is_repeated_once_after_a_disconnect(endpoint: Endpoint) -> None:
     endpoint.status, endpoint.body, endpoint.disconnects = 200, '{"result": "0x1"}', 3
-    with closing(push.BoundedProvider(endpoint.url)) as provider:
-        with pytest.raises(push.RpcError):
+    with closing(BoundedProvider(endpoint.url)) as provider:
+        with pytest.raises(rpc_errors.RpcError):
             provider.make_request("eth_chainId", [])
         assert provider.make_request("eth_chainId", []) == {"result": "0x1"}
 
@@ -157,7 +159,7 @@ def test_sigterm_ends_a_hung_request(tmp_path: Path, endpoint: Endpoint, monkeyp
         finished.append(True)
 
     monkeypatch.setattr(push, "configure_logs", lambda *_: None)
-    monkeypatch.setattr(push.BoundedProvider, "_post", hang)
+    monkeypatch.setattr(BoundedProvider, "_post", hang)
     (tmp_path / "key").write_text("01" * 32)
     options = ["--key", str(tmp_path / "key"), "--contract", "0x" + "12" * 20]
     handlers = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGINT)}

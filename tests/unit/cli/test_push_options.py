@@ -6,7 +6,8 @@ import argparse
 
 import pytest
 
-from gossip_price.cli.push import parse_gwei, parse_percent
+from gossip_price.cli.chain_options import parse_gwei
+from gossip_price.cli.push import parse_percent
 
 
 def test_values_convert_to_basis_points_and_wei() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from gossip_price.cli.deploy import parse_feed
+from gossip_price.cli.deploy_plan import parse_feed
 from support.evm.deployed import NETWORK, Deployed
 from support.evm.evm_chain import RevertedError
 from support.protocol.networks import PAIR

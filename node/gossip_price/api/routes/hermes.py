@@ -110,7 +110,9 @@ class _Hermes(PriceStream):
         return await self._respond_latest(request, self._proven.get_epoch())
 
     async def _respond_latest(self, request: Request, epoch: Document) -> Response:
-        wanted, is_lenient = self._read_current(request)
+        wanted, is_lenient = self._read_format(request)
+        if not is_lenient:
+            _refuse_removed(wanted.pairs, self._archive.get_documents(), epoch.start)
         has_bands = [pair in epoch.bands for pair in wanted.pairs]
         if self._is_starting(epoch) and (any(has_bands) if is_lenient else all(has_bands)):
             park(request.scope)
@@ -169,7 +171,7 @@ class _Hermes(PriceStream):
         return round_
 
     def _read_request(self, request: Request) -> tuple[list[str] | None, PriceOptions]:
-        wanted, _ = self._read_current(request)
+        wanted, _ = self._read_format(request)
         return wanted.pairs, PriceOptions(has_calldata=False, is_brief=True, hermes=wanted)
 
     async def _send_current(
@@ -187,14 +189,6 @@ class _Hermes(PriceStream):
         event, position = await self._share(scope, (wanted,), search)
         await stream.write(event)
         return Subscriber(stream, options, position)
-
-    def _read_current(self, request: Request) -> tuple[UpdateFormat, bool]:
-        """Like `_read_format`, but the ID of a removed pair or band is invalid too."""
-        wanted, is_lenient = self._read_format(request)
-        if not is_lenient:
-            now_s = self._proven.wall_ms() // 1000
-            _refuse_removed(wanted.pairs, self._archive.get_documents(), now_s)
-        return wanted, is_lenient
 
     def _read_format(self, request: Request) -> tuple[UpdateFormat, bool]:
         """Return what a request asks for, and whether it ignores invalid IDs."""

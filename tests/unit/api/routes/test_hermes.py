@@ -191,21 +191,21 @@ async def test_a_removal_is_named_and_earlier_prices_remain(node, pairs, removed
     node.chain = EpochChain([NETWORK.document, structs.replace(NEXT.document, pairs=pairs)])
     node.prove(sign(3))
     node.wall_ms = NEXT.round(0) * 1000
-    for route in ("latest", "stream", NETWORK.round(3) + 1):
+    for route in ("latest", NETWORK.round(3) + 1):
         response = await get(node, route, ETH, BTC)
         assert response.status_code == 404
         assert f"not found: {removed} was removed in epoch 2" in response.json()["detail"]
     assert read_times((await get(node, NETWORK.round(3), BTC)).json()) == {BTC: NETWORK.round(3)}
 
 
-async def test_a_stream_opened_in_a_new_epoch_starts_with_its_first_round(node):
+async def test_a_stream_opened_in_a_new_epoch_serves_the_remaining_feeds(node):
     node.prove(sign(3))
     node.wall_ms = NEXT.round(0) * 1000
     async with (
         asyncio.timeout(30),
         node.serve() as url,
         httpx.AsyncClient(base_url=url, trust_env=False) as client,
-        client.stream("GET", f"{UPDATES}/stream", params={"ids[]": ETH}) as response,
+        client.stream("GET", f"{UPDATES}/stream", params={"ids[]": [ETH, BTC]}) as response,
     ):
         await client.get("/hermes/v2/price_feeds")  # Lets the stream finish its first search.
         prove_next(node, 0)

@@ -1,0 +1,199 @@
+"""`gossip-price check-deployment`: check contracts against an epoch that the user trusts."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import sys
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from functools import partial
+from typing import Annotated, Final
+
+import msgspec
+
+from gossip_price.adapters.node_api import NodeApi
+from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, make_client
+from gossip_price.cli.chain_options import (
+    FAILED,
+    SUCCESS,
+    USAGE_ERROR,
+    add_chain,
+    add_contract,
+    add_nodes,
+    check_contract,
+    check_nodes,
+    open_chain,
+    use_record,
+)
+from gossip_price.cli.verify.result import UncheckableError
+from gossip_price.cli.verify.trust import (
+    add_trust_options,
+    collect_epochs,
+    read_trust,
+    require_trust,
+)
+from gossip_price.evm.inspection import MismatchError, identify, read_view, trace_epochs
+from gossip_price.evm.record import Deployed, Record
+from gossip_price.evm.rpc import Rpc, normalize_address
+from gossip_price.evm.rpc_errors import RpcError
+from gossip_price.formats.json_values import read_hex
+from gossip_price.formats.price_json import read_epochs
+from gossip_price.legacy.trust import Epochs
+from gossip_price.network.document import PAIR_PATTERN, Document
+from gossip_price.network.epochs import EpochChain
+from gossip_price.network.keys import format_address
+from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
+from gossip_price.pusher.node_source import NODE_ERRORS
+from gossip_price.pusher.status import list_names
+
+_TIMEOUT_S: Final = 10
+
+
+class _Attributes(msgspec.Struct):
+    pair: Annotated[str, msgspec.Meta(pattern=rf"^{PAIR_PATTERN.pattern}\Z")]
+    decimals: int
+
+
+class _HermesFeed(msgspec.Struct):
+    id: str
+    attributes: _Attributes
+
+
+def configure(parser: argparse.ArgumentParser) -> None:
+    """Add the command's options."""
+    add_chain(parser)
+    add_contract(parser, "a PriceFeed, PullFeed or PriceNetwork")
+    add_trust_options(parser)
+    add_nodes(parser, "that supplies epochs and the feed IDs that it serves", "none")
+    parser.epilog = (
+        "Needs --trust or --network, but no wallet. Exit codes: 0 if every check passed, 1 if one"
+        " failed, 2 if the deployment could not be checked."
+    )
+
+
+def run(options: argparse.Namespace) -> int:
+    """Print what the contracts are and whom they trust, and return the exit code."""
+    try:
+        record = options.record and use_record(options)
+        check_contract(options.contract)
+        check_nodes(options.nodes)
+        chain, served = _read_network(options)
+        with closing(open_chain(options)) as provider:
+            rpc = Rpc(provider)
+            if options.chain_id not in (None, chain_id := rpc.read_chain_id()):
+                raise ValueError(f"--chain: it serves chain {chain_id}, not {options.chain_id}")
+            network, *feeds = _identify_all(rpc, normalize_address(options.contract), record)
+            newest = trace_epochs(rpc, network, chain.documents)
+            active = chain.get_current(int(time.time()))
+            _describe(rpc, network, feeds, newest, active)
+            faults = [*_compare_epochs(newest, active), *_compare_feeds(feeds, served)]
+    except MismatchError as error:
+        faults = [f"{error}; do not rely on this deployment"]
+    except (OSError, ValueError, RpcError, UncheckableError) as error:
+        print(f"gossip-price check-deployment: {error}", file=sys.stderr)
+        return USAGE_ERROR
+    for fault in faults:
+        print(f"FAILED: {fault}")
+    if not faults:
+        print("OK: the code, the network and the signers match the trusted epochs")
+    return FAILED if faults else SUCCESS
+
+
+def _read_network(options: argparse.Namespace) -> tuple[EpochChain, set[PythFeed]]:
+    """Return the trusted epochs, and the feeds that the nodes serve."""
+    trust = read_trust(options)
+    if trust.hashes is None:
+        raise ValueError("pass --trust HASH with a hash from the members, or --network FILE")
+    epochs, served = asyncio.run(_ask_nodes(options.nodes))
+    book = trust.open_book(epochs)
+    require_trust(book, trust.hashes, "--url or --epochs")
+    if not (trusted := sorted(book.list_trusted(), key=lambda one: one.epoch)):
+        raise ValueError("there are no epoch documents; pass --url or --epochs")
+    for document in book.list_documents():
+        # A later epoch that cannot be trusted may still have retired the contract's keys.
+        if document.epoch > trusted[-1].epoch and document.start <= time.time():
+            book.find(document.hash)
+    return EpochChain(trusted), served
+
+
+async def _ask_nodes(urls: Sequence[str]) -> tuple[Epochs, set[PythFeed]]:
+    epochs: Epochs = {}
+    served = set()
+    async with make_client() as client:
+        for url in urls:
+            node = NodeApi(url, partial(client.send, stream=True), _TIMEOUT_S, BODY_BYTES_MAX)
+            try:
+                body, _ = await node.request("epochs", {})
+                collect_epochs(epochs, dict(read_epochs(body).items()))
+                if not any(isinstance(one, Document) and one.bands for one in epochs):
+                    continue
+                body, _ = await node.request("/hermes/v2/price_feeds", {})
+                for feed in msgspec.json.decode(body, type=list[_HermesFeed], strict=False):
+                    pair, decimals = feed.attributes.pair, feed.attributes.decimals
+                    served.add(PythFeed(pair, read_hex(feed.id, 32), decimals))
+            except (*NODE_ERRORS, msgspec.MsgspecError) as error:
+                raise OSError(f"--url {node.origin}: {node.describe(error)}") from None
+    return epochs, served
+
+
+def _identify_all(rpc: Rpc, address: str, record: Record | None) -> list[Deployed]:
+    """Return the PriceNetwork, then its feeds at `address` and in the record."""
+    found = {}
+    for claimed in record.contracts if record else ():
+        transaction = read_hex(claimed.transaction, 32) if claimed.transaction else None
+        actual = identify(rpc, normalize_address(claimed.address), transaction)
+        if actual != claimed:
+            raise MismatchError(f"{actual.address}: it differs from its entry in the record")
+        found[actual.address] = actual
+    found[address] = found.get(address) or identify(rpc, address, None)
+    if record is None:
+        address = found[address].network or address
+    network = found.pop(address, None) or identify(rpc, address, None)
+    for feed in found.values():
+        if feed.network != address or feed.network_id not in (None, network.network_id):
+            raise MismatchError(f"{feed.address}: it is not a feed of the network at {address}")
+    return [network, *found.values()]
+
+
+def _describe(
+    rpc: Rpc, network: Deployed, feeds: Sequence[Deployed], newest: Document, active: Document
+) -> None:
+    version = int.from_bytes(read_view(rpc, network.address, "version()"))
+    print(f"{network.name} {network.address}: version {version}, network {network.network_id}")
+    print(f"  epoch {newest.epoch}, in which {newest.minimum_signers} of these must sign:")
+    for address in newest.addresses:
+        print(f"  {format_address(address)}")
+    for feed in feeds:
+        if feed.pair is None:
+            print(f"{feed.name} {feed.address}: grid of {feed.grid} s")
+        else:
+            state = "" if feed.pair in active.pair_set else " (not in the active epoch)"
+            print(f"{feed.name} {feed.address}: {feed.pair}, {feed.decimals} decimals{state}")
+        for one in feed.feeds or ():
+            state = "" if one.pair in active.bands else " (no band in the active epoch)"
+            print(f"  {one.pair}: ID {one.id}, {one.decimals} decimals{state}")
+
+
+def _compare_epochs(newest: Document, active: Document) -> Iterator[str]:
+    if newest.epoch < active.epoch:
+        yield (
+            f"epoch {active.epoch} is active, but the contract still trusts epoch {newest.epoch};"
+            " run `gossip-price push` to submit the handover"
+        )
+
+
+def _compare_feeds(feeds: Sequence[Deployed], served: set[PythFeed]) -> Iterator[str]:
+    """Yield a fault if the nodes serve an ID or decimals that none of the PullFeeds has."""
+    listings = [{one.pair: one for one in feed.pyth_feeds} for feed in feeds if feed.grid]
+    unknown = [
+        str(one)
+        for one in sorted(served)
+        if all(listed.get(one.pair, make_pyth_feed(one.pair)) != one for listed in listings)
+    ]
+    if listings and unknown:
+        yield (
+            f"the nodes serve {list_names(unknown)}, but the PullFeed has another ID or other"
+            " decimals; correct GP_PYTH_FEEDS, or deploy a PullFeed with that listing"
+        )

@@ -1,7 +1,8 @@
-"""Random seeds, the recursion limit and test order for every suite."""
+"""Random seeds, the recursion limit, garbage collection and test order for every suite."""
 
 from __future__ import annotations
 
+import gc
 import random
 import sys
 from typing import Final
@@ -11,6 +12,8 @@ import pytest
 from support.project.property_settings import PROFILE, load_profile
 
 load_profile()
+# With thousands of tests and modules in memory, the default threshold costs a seventh of the CPU.
+gc.set_threshold(50_000)
 
 _WAITING: Final = frozenset(
     {"test_live_network", "test_live_epochs", "test_real_network", "test_contract_walk"}

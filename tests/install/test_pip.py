@@ -95,6 +95,7 @@ def test_wheel_with_all_extras_stores_a_price(wheel, bare, tmp_path):
     assert "GPO_NODE_IMAGE" in installed.run("gossip-price-operator", code=2)
 
 
+@pytest.mark.long
 def test_git_url_with_the_suggested_extras_stores_a_price(git_url, bare, tmp_path):
     installed = VirtualEnvironment(tmp_path, f"gossip-price @ {git_url}")
     installed.install_missing_extra("gossip-price", "status", "--help")

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import base64
+from functools import partial
 from typing import Any
-
-import pytest
 
 from support.kube.kube_api import Api, Object, eventually
 from support.kube.kube_cluster import Cluster, format_write
@@ -15,32 +14,27 @@ from support.kube.kube_networks import make_network, wait_condition, wait_ready
 from support.kube.kube_operator import Operator
 
 
-@pytest.mark.parametrize(
-    "what",
-    [
-        "services/eth-nodes",
-        "services/eth-bootstrap",
-        "poddisruptionbudgets/eth-nodes",
-        "configmaps/eth-network",
-        "deployments/eth-node-2",
-        "statefulsets/eth-bootstrap",
-    ],
-)
-async def test_deleted_object_is_recreated(
-    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator, what: str
+async def test_deleted_objects_are_recreated(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
-    plural, name = what.split("/")
-    await api.create("pricenetworks", make_network())
-    await wait_ready(cluster, api)
-    gone = (await api.get(plural, name))["metadata"]["uid"]
-    await api.delete(plural, name)
-
-    async def is_back() -> bool:
+    async def is_back(plural: str, name: str, gone: str) -> bool:
         found = await api.find(plural, name)
         return found is not None and found["metadata"]["uid"] != gone
 
-    await eventually(f"{plural} {name} is back", is_back)
+    await api.create("pricenetworks", make_network())
     await wait_ready(cluster, api)
+    for plural, name in [
+        ("services", "eth-nodes"),
+        ("services", "eth-bootstrap"),
+        ("poddisruptionbudgets", "eth-nodes"),
+        ("configmaps", "eth-network"),
+        ("deployments", "eth-node-2"),
+        ("statefulsets", "eth-bootstrap"),
+    ]:
+        gone = (await api.get(plural, name))["metadata"]["uid"]
+        await api.delete(plural, name)
+        await eventually(f"{plural} {name} is back", partial(is_back, plural, name, gone))
+        await wait_ready(cluster, api)
 
 
 async def test_manual_edits_are_reverted(

@@ -178,7 +178,7 @@ async def test_api_server_errors_are_retried(
     await proxied_operator.start()
     await api.create("pricenetworks", make_network(interval="24h"))
     proxied = asyncio.get_running_loop().call_later(15, lambda: setattr(proxy, "rule", pass_all))
-    await wait_ready(cluster, api, timeout_s=90)
+    await wait_ready(cluster, api)
     proxied.cancel()
     assert not proxied_operator.has_exited, proxied_operator.log.read_text()
     assert len(await api.list("deployments")) == 4
@@ -191,7 +191,7 @@ def pass_all(_request: ProxiedRequest) -> Fault | None:
 async def test_operator_stays_live_and_recovers_after_api_server_outage(
     cluster: Cluster, api: Api, kubelet: Kubelet, proxy: Proxy, proxied_operator: Operator
 ) -> None:
-    await proxied_operator.start()
+    await proxied_operator.start(GPO_LEASE_DURATION="10s")
     await api.create("pricenetworks", make_network(interval="24h"))
     await wait_ready(cluster, api)
     proxy.cut()

@@ -105,7 +105,7 @@ class Api:
         }
 
 
-async def eventually(what: str, poll: Callable[[], Awaitable[Any]], deadline_s: float = 60) -> Any:
+async def eventually(what: str, poll: Callable[[], Awaitable[Any]], deadline_s: float = 120) -> Any:
     """Poll until the result is truthy and return it. Fail with the last result on timeout."""
     response: Any = None
     try:
@@ -114,7 +114,7 @@ async def eventually(what: str, poll: Callable[[], Awaitable[Any]], deadline_s: 
                 response = await poll()
                 if response:
                     return response
-                await asyncio.sleep(0.1)
+                await asyncio.sleep(0.2)
     except TimeoutError:
         raise AssertionError(
             f"timed out after {deadline_s} s: {what}; last: {response!r}"

@@ -112,9 +112,11 @@ class Kubelet:
 
     async def run(self) -> None:
         while True:
+            started = time.monotonic()
             if not self.is_paused:
                 await self.step()
-            await asyncio.sleep(_STEP_S)
+            # On a busy host, polling must leave the CPU to the operator.
+            await asyncio.sleep(min(1, _STEP_S + 2 * (time.monotonic() - started)))
 
     async def aclose(self) -> None:
         await asyncio.gather(*(node.server.aclose() for node in self.nodes.values()))

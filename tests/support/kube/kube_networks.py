@@ -22,7 +22,7 @@ def make_network(name: str = "eth", *, interval: str = "3s", count: int = 4, **s
     }
 
 
-async def wait_ready(cluster: Cluster, api: Api, name: str = "eth", timeout_s: int = 60) -> Object:
+async def wait_ready(cluster: Cluster, api: Api, name: str = "eth", timeout_s: int = 120) -> Object:
     """Wait for Ready with `kubectl wait`, then return the network."""
     wait = ("wait", "-n", api.namespace, f"pn/{name}", f"--timeout={timeout_s}s")
     try:

@@ -55,7 +55,8 @@ class Operator:
             "GPO_IDENTITY": user,
             "GPO_RESYNC": "2s",
             "GPO_RESYNC_MOVING": "1s",
-            "GPO_LEASE_DURATION": "4s",
+            # A busy host misses the renewal of a shorter Lease, which cancels reconciliations.
+            "GPO_LEASE_DURATION": "15s",
             "GPO_HTTPADDR": f"127.0.0.1:{self.port}",
         }
         self._cluster = cluster

@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-evidence bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-evidence bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain test-contracts check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -148,6 +148,11 @@ test-chain: .venv/.ready ## test the feeds, the pusher and on-chain sources on a
 	@cd tests/chain && npm ci --silent --ignore-scripts
 	@exec .venv/bin/python -m pytest tests/chain $(ARGS)
 
+test-contracts: build/slither/.ready ## fuzz the contracts' invariants with Foundry, and run Slither (needs Node.js)
+	@scripts/check-prerequisites js >/dev/null
+	@cd tests/foundry && npm ci --silent --ignore-scripts
+	@exec build/slither/bin/python scripts/check_contracts.py $(ARGS)
+
 # The newest ccxt is used on purpose: the check exists to find entries that it has gained.
 check-symbols: .venv/.ready ## compare the presets' symbols with those of the newest ccxt
 	@.venv/bin/python -m pip install --quiet --disable-pip-version-check --upgrade --no-deps --no-compile --target build/ccxt ccxt
@@ -171,3 +176,8 @@ clean: ## remove .venv and caches, but not data/, which holds your network's key
 # Updated whenever the dependencies or the setup scripts change.
 .venv/.ready: pyproject.toml constraints.txt scripts/check-prerequisites scripts/make-venv
 	@scripts/make-venv
+
+build/slither/.ready: tests/foundry/slither-requirements.txt constraints.txt | .venv/.ready
+	@.venv/bin/python -m venv --clear --without-pip $(@D)
+	@.venv/bin/python -m pip --python $(@D)/bin/python install --quiet --disable-pip-version-check --no-deps --no-compile -c constraints.txt -r $<
+	@touch $@

@@ -41,6 +41,7 @@ jobs:
         with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
       - run: make test-js
       - run: make test-chain
+      - run: make test-contracts
       - run: make contracts
       - run: git diff --exit-code
 

@@ -140,14 +140,33 @@ def test_repeating_the_command_deploys_only_what_is_missing(user, monkeypatch) -
     assert read_record()["contracts"][:-1] == before["contracts"]
 
 
+def test_second_pull_feed_keeps_the_ids_of_the_first(user) -> None:
+    sol = SOL._replace(id=32 * b"\1")
+    assert user.deploy("--pull-feed", str(sol)) == 0
+    assert (user.deploy("--pull-feed", "DOT-USD:8"), user.output) == (0, "")
+    assert user.deploy("--pull-feed", "ETH-USD:9") == 0
+    assert str(sol) in user.errors
+    _name, second = user.output.split()
+    user.refuse("", f"the nodes serve {ETH}, but {second} has")
+
+
+def test_check_without_a_node_says_what_it_omits(user, capsys) -> None:
+    assert user.deploy() == 0
+    files = "--record", "record.json", "--network", "network.json"
+    assert run(["check-deployment", "--chain", user.anvil.url, *files]) == 0
+    assert "NOT CHECKED: whether the epochs are current" in capsys.readouterr().out
+
+
 def test_unsuitable_record_costs_nothing_and_is_kept(user) -> None:
     assert user.deploy() == 0
     record = read_record()
+    lost = record["contracts"][1] | {"address": user.anvil.account}
     for text, options, error in [
         ('{"epochs": []}', (), "expected a file from `deploy --record`"),
         (json.dumps(record | {"chainId": 1}), (), "serves chain 31337, not 1"),
         (json.dumps(record), ("--contract", 40 * "1"), "name another file"),
         (json.dumps(record), ("--history",), "the record has no such contract"),
+        (json.dumps(record | {"contracts": [lost]}), (), "the chain has no contract"),
         ("", ("--record", "missing/record.json"), "directory is missing"),
     ]:
         Path("record.json").write_text(text)
@@ -171,7 +190,7 @@ def test_record_is_not_believed(user) -> None:
     record = read_record()
     network, feed, *_ = record["contracts"]
     for contracts, reason in [
-        ([network, feed | {"decimals": 9}], "differs from its entry"),
+        ([network, feed | {"decimals": 9}], "`decimals` differs from the record"),
         ([network, feed | {"address": other[1]["address"]}], "did not create it directly"),
         ([network, other[1]], "not a feed of the network"),
     ]:
@@ -179,6 +198,9 @@ def test_record_is_not_believed(user) -> None:
         user.refuse("", reason)
     Path("record.json").write_text(json.dumps(record | {"chainId": 1}))
     assert user.check() == 2
+    brief = {name: network[name].lower() for name in ("name", "address", "transaction")}
+    Path("record.json").write_text(json.dumps(record | {"contracts": [brief]}))
+    assert user.check() == 0
 
 
 @pytest.mark.parametrize(
@@ -267,6 +289,8 @@ def test_contracts_of_version_2_can_be_checked(user, anvil, keeps_history) -> No
     ):
         assert user.check(create(code)) == 0
         assert "version 2" in user.output
+    assert user.check(create(make_pull_feed_code(address, FIRST.document, 1, [BTC]))) == 0
+    assert "ETH-USD: not listed, NOT SERVED" in user.output
     assert user.deploy("--contract", network) == 0
     assert "omit --contract to deploy version 3" in user.errors
     assert user.check() == 0

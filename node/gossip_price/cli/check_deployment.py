@@ -92,8 +92,11 @@ def run(options: argparse.Namespace) -> int:
     except MismatchError as error:
         faults = [f"{error}; do not rely on this deployment"]
     except (OSError, ValueError, RpcError, UncheckableError) as error:
-        print(f"gossip-price check-deployment: {error}", file=sys.stderr)
+        option = "--chain: " if isinstance(error, RpcError) else ""
+        print(f"gossip-price check-deployment: {option}{error}", file=sys.stderr)
         return USAGE_ERROR
+    if not options.nodes:
+        print("NOT CHECKED: whether the epochs are current, and the nodes' feed IDs; pass --url")
     for fault in faults:
         print(f"FAILED: {fault}")
     if not faults:
@@ -144,8 +147,10 @@ def _identify_all(rpc: Rpc, address: str, record: Record | None) -> list[Deploye
     for claimed in record.contracts if record else ():
         transaction = read_hex(claimed.transaction, 32) if claimed.transaction else None
         actual = identify(rpc, normalize_address(claimed.address), transaction)
-        if actual != claimed:
-            raise MismatchError(f"{actual.address}: it differs from its entry in the record")
+        fields = msgspec.to_builtins(actual)
+        for name, value in msgspec.to_builtins(claimed).items():
+            if str(value).lower() != str(fields.get(name)).lower():
+                raise MismatchError(f"{actual.address}: `{name}` differs from the record")
         found[actual.address] = actual
     found[address] = found.get(address) or identify(rpc, address, None)
     if record is None:
@@ -168,6 +173,10 @@ def _describe(
     for feed in feeds:
         if feed.pair is None:
             print(f"{feed.name} {feed.address}: grid of {feed.grid} s")
+            if unlisted := sorted(active.bands.keys() - {one.pair for one in feed.pyth_feeds}):
+                is_served = read_view(rpc, feed.address, "getFeed(bytes32)", bytes(32))
+                state = "default ID and decimals" if is_served else "NOT SERVED by this version"
+                print(f"  {list_names(unlisted)}: not listed, {state}")
         else:
             state = "" if feed.pair in active.pair_set else " (not in the active epoch)"
             print(f"{feed.name} {feed.address}: {feed.pair}, {feed.decimals} decimals{state}")
@@ -185,15 +194,17 @@ def _compare_epochs(newest: Document, active: Document) -> Iterator[str]:
 
 
 def _compare_feeds(feeds: Sequence[Deployed], served: set[PythFeed]) -> Iterator[str]:
-    """Yield a fault if the nodes serve an ID or decimals that none of the PullFeeds has."""
-    listings = [{one.pair: one for one in feed.pyth_feeds} for feed in feeds if feed.grid]
-    unknown = [
-        str(one)
-        for one in sorted(served)
-        if all(listed.get(one.pair, make_pyth_feed(one.pair)) != one for listed in listings)
-    ]
-    if listings and unknown:
-        yield (
-            f"the nodes serve {list_names(unknown)}, but the PullFeed has another ID or other"
-            " decimals; correct GP_PYTH_FEEDS, or deploy a PullFeed with that listing"
-        )
+    """Yield a fault for each PullFeed that uses another ID or other decimals than the nodes."""
+    # Many listings may be spread over several contracts.
+    anywhere = {one for feed in feeds for one in feed.pyth_feeds}
+    for feed in (feed for feed in feeds if feed.name == "PullFeed"):
+        listed = {one.pair: one for one in feed.pyth_feeds}
+        if different := [
+            str(one)
+            for one in sorted(served)
+            if one != listed.get(one.pair, one if one in anywhere else make_pyth_feed(one.pair))
+        ]:
+            yield (
+                f"the nodes serve {list_names(different)}, but {feed.address} has another ID or"
+                " other decimals; correct GP_PYTH_FEEDS, or deploy a PullFeed with that listing"
+            )

@@ -23,6 +23,7 @@ from gossip_price.cli.chain_options import (
 )
 from gossip_price.cli.deploy_checks import (
     check_options,
+    check_recorded,
     check_with_nodes,
     find_trusted,
     list_interval_warnings,
@@ -153,6 +154,7 @@ def run(options: argparse.Namespace) -> int:
             warn(warning)
         is_confirmed = check_with_nodes(options.nodes, plan, document)
         chain_id = wallet.check_chain()
+        check_recorded(Rpc(provider), recorded)
         if options.contract is not None:
             network = normalize_address(options.contract)
             trusted = find_trusted(
@@ -171,8 +173,8 @@ def run(options: argparse.Namespace) -> int:
             _describe(plan)
     except (ProblemError, *REMOTE_ERRORS) as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
-        if options.record is not None and recorded:
-            print("repeat the command to continue, or start a new --record file", file=sys.stderr)
+        if options.record is not None and network:
+            print("repeating the command deploys only what the record lacks", file=sys.stderr)
         elif network and options.contract is None:
             print(f"to deploy the remaining feeds, use --contract {network}", file=sys.stderr)
         return FAILED
@@ -211,7 +213,13 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
     Raises OSError if the transaction fails or is not mined in time.
     """
     gas, _ = wallet.estimate(code)
-    mined = _wait(wallet, wallet.send(code, gas))
+    sent = wallet.send(code, gas)
+    try:
+        mined = _wait(wallet, sent)
+    except KeyboardInterrupt:
+        raise OSError(
+            f"interrupted; check whether transaction 0x{sent.hash.hex()} was mined"
+        ) from None
     if not mined.succeeded or mined.address is None:
         raise OSError(f"cannot deploy {name}: transaction 0x{mined.hash.hex()} failed")
     print(f"{name} {mined.address}", flush=True)

@@ -60,23 +60,33 @@ def check_with_nodes(urls: Sequence[str], plan: Plan, document: Document) -> boo
         reader.refresh_epochs()
         pairs = {pair for pair, _ in plan.feeds} | {one.pair for one in plan.pulled}
         reader.refresh_prices(Wanted(tuple(sorted(pairs & document.pair_set)), (document,)))
-    views = {node.name: node.epochs.by_hash for node in reader.nodes if node.epochs}
-    for name, known in views.items():
+    views = [node.epochs.by_hash for node in reader.nodes if node.epochs]
+    for known in views:
         own = [one for one in known.values() if one.network_id == document.network_id]
         active = max((one.epoch for one in own if one.start <= time.time()), default=0)
         if active > document.epoch:
             raise OSError(
-                f"--network: epoch {document.epoch} has ended, because {name} is in epoch {active};"
+                f"--network: epoch {document.epoch} has ended, because a node is in epoch {active};"
                 " get the current network file from a member or from the network's ConfigMap"
             )
     for warning in _list_price_warnings(reader, plan, document):
         warn(warning)
-    return any(document.hash in known for known in views.values())
+    return any(document.hash in known for known in views)
 
 
 def warn(text: str) -> None:
     """Print a warning."""
     print(f"warning: {text}", file=sys.stderr)
+
+
+def check_recorded(rpc: Rpc, recorded: Iterable[Deployed]) -> None:
+    """Raise OSError if the chain lacks a recorded contract, as after a reset or reorganisation."""
+    for contract in recorded:
+        if not rpc.read_code(contract.address):
+            raise OSError(
+                f"--record: the chain has no contract at {contract.address}; remove that entry, or"
+                " name a new file"
+            )
 
 
 def find_trusted(rpc: Rpc, address: str, chain: EpochChain, *, needs_revocation: bool) -> Document:

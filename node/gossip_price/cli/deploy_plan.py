@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from gossip_price.evm.decimals import DECIMALS_MAX
@@ -40,7 +40,7 @@ def make_plan(
             cause = "no pusher updates the edge" if pair in ahead[0].pair_set else "unknown pair"
             raise ValueError(f"--feed: {cause} {pair!r}; use one of {', '.join(pairs)}")
     existing = [(one.pair, one.decimals) for one in recorded]
-    feeds = [feed for feed in options.feed if feed not in existing]
+    feeds = [feed for feed in dict.fromkeys(options.feed) if feed not in existing]
     chosen, grid_s = _parse_pull_feeds(options.pull_feed, pairs, bands), options.grid
     banded: list[str] = []
     if options.file is not None:
@@ -58,21 +58,29 @@ def make_plan(
         if (api := spec.api) is not None:
             chosen = {one.pair: one for one in parse_pyth_feeds(api.pyth_feeds or ())} | chosen
             grid_s = grid_s or api.pyth_grid
+    if options.grid is not None and not (options.grid and (chosen or banded)):
+        raise ValueError("--grid: expected at least 1s, together with --pull-feed or -f")
+    if last := next((one for one in reversed(recorded) if one.name == "PullFeed"), None):
+        # Consumers rely on its IDs and grid, and the nodes have one setting for all contracts.
+        kept = {one.pair: one for one in last.pyth_feeds if one != make_pyth_feed(one.pair)}
+        is_served = all(one == kept.get(pair, make_pyth_feed(pair)) for pair, one in chosen.items())
+        if is_served and grid_s in (None, last.grid):
+            return Plan(feeds, (), 0)
+        chosen, grid_s = kept | chosen, grid_s or last.grid
+    return Plan(feeds, _fill_listings(chosen, banded), grid_s or ahead[0].interval)
+
+
+def _fill_listings(chosen: Mapping[str, PythFeed], banded: Sequence[str]) -> list[PythFeed]:
     if len(chosen) > PULL_FEEDS_MAX:
         raise ValueError(
             f"--pull-feed: expected at most {PULL_FEEDS_MAX} feeds; deploy the others in a second"
             " PullFeed, with --contract"
         )
     if len({one.id for one in chosen.values()}) < len(chosen):
-        raise ValueError("--pull-feed: spec.api.pythFeeds gives that ID to another pair")
-    # A PullFeed also serves the bands that it has no room to list, and those added later.
+        raise ValueError("--pull-feed: the manifest or the record gives that ID to another pair")
+    # A PullFeed also serves the bands that it has no room to list.
     pulled = [*chosen.values(), *(make_pyth_feed(pair) for pair in banded if pair not in chosen)]
-    if options.grid is not None and not (options.grid and pulled):
-        raise ValueError("--grid: expected at least 1s, together with --pull-feed or -f")
-    suitable = [one for one in recorded if one.grid and grid_s in (None, one.grid)]
-    if suitable and set(chosen.values()) <= {feed for one in suitable for feed in one.pyth_feeds}:
-        pulled = []
-    return Plan(feeds, pulled[:PULL_FEEDS_MAX], grid_s or ahead[0].interval)
+    return pulled[:PULL_FEEDS_MAX]
 
 
 def _parse_pull_feeds(
@@ -85,10 +93,13 @@ def _parse_pull_feeds(
     for text, (pair, _, _) in zip(texts, feeds, strict=True):
         # A future band needs no listing for its default ID and decimals, so this is a mistake.
         if pair not in bands and text.strip().upper() == pair:
-            fix = "set `band: true` on it, or give its decimals or ID to list it in advance"
+            fix = "set `band: true` on it"
             if pair not in pairs and bands:
                 fix = f"use one of {list_names(bands)}"
-            raise ValueError(f"--pull-feed: {pair} has no band in the active epoch; {fix}")
+            raise ValueError(
+                f"--pull-feed: {pair} has no band in the active epoch; {fix}, or give its decimals"
+                " or ID to list it in advance"
+            )
     return {feed.pair: feed for feed in feeds}
 
 

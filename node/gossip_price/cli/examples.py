@@ -29,7 +29,7 @@ EXAMPLES: Final = {
     "deploy": "--chain http://127.0.0.1:8545 --key wallet.key --network data/network.json"
     " --feed ETH-USD",
     "check-deployment": '--chain http://127.0.0.1:8545 --contract "$CONTRACT"'
-    " --network data/network.json",
+    " --network data/network.json --url http://127.0.0.1:8081",
     "push": '--chain http://127.0.0.1:8545 --key wallet.key --contract "$CONTRACT" --dry-run',
     "simulate": "--seed 1 --for 1h --trace",
     "feed": "--port 9000 --start ETH-USD=3000",

@@ -40,7 +40,7 @@ def identify(rpc: Rpc, address: str, transaction: bytes | None) -> Deployed:
         topics = [keccak256(event.encode()) for event in _EVENTS]
         transaction = transaction or rpc.find_first_event(address, topics)
     except RpcError as error:
-        fix = "pass --record, or use an endpoint that searches all blocks"
+        fix = "pass a --record with its transaction, or use an endpoint that searches all blocks"
         raise RpcError(
             error.cause, f"cannot find the creation of {address} ({error}); {fix}"
         ) from None
@@ -61,7 +61,7 @@ def trace_epochs(rpc: Rpc, network: Deployed, trusted: Sequence[Document]) -> Do
     if network.first_epoch is None or network.constructor_arguments not in arguments:
         raise MismatchError(
             f"{network.address}: it is not a PriceNetwork that began with the network ID, signers"
-            " and threshold of a trusted epoch"
+            " and threshold of a trusted epoch, unless your epochs are out of date"
         )
     trusted = trusted[arguments.index(network.constructor_arguments) :]
     newest, terms = read_view(rpc, network.address, "newest()"), list(map(hash_terms, trusted))

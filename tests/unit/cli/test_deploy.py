@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import httpx
 import pytest
@@ -65,6 +66,12 @@ def test_lasting_failure_names_the_transaction(run_deploy, capsys, monkeypatch) 
     assert run_deploy(chain) == 1
     (transaction,) = chain.receipts
     assert f"check whether transaction {transaction} was mined" in capsys.readouterr().err
+
+
+def test_interruption_names_the_transaction(run_deploy, capsys, monkeypatch) -> None:
+    monkeypatch.setattr(deploy, "_wait", Mock(side_effect=KeyboardInterrupt))
+    assert run_deploy(chain := FailingChain(0)) == 1
+    assert next(iter(chain.receipts)) in capsys.readouterr().err
 
 
 class RefusingChain(FailingChain):
@@ -139,7 +146,7 @@ def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
     [
         ("--pull-feed BTC-USD", "BTC-USD has no band in the active epoch; set `band: true`"),
         ("--pull-feed SOL-USD", "--pull-feed: SOL-USD has no band"),
-        (f"--pull-feed {name_edges(PAIR).low}", f"in the active epoch; use one of {PAIR}\n"),
+        (f"--pull-feed {name_edges(PAIR).low}", f"in the active epoch; use one of {PAIR},"),
         (f"--feed {name_edges(PAIR).low}", "no pusher updates the edge"),
         pytest.param(
             " ".join(f"--pull-feed C{i}-USD:8" for i in range(deploy_plan.PULL_FEEDS_MAX + 1)),

@@ -13,6 +13,8 @@ SEEDS ?= 1000
 FIRST ?= 0
 PYTHON ?=
 export PYTHON
+# The tests start thousands of Python processes, which must not each compile what they import.
+unexport PYTHONDONTWRITEBYTECODE
 PYTHON_IMAGE ?=
 IMAGES ?= ghcr.io/gossip-price
 VERSION := $(shell sed -n 's/^version = "\(.*\)"/\1/p' pyproject.toml)
@@ -61,14 +63,14 @@ test-explore: .venv/.ready ## run the property tests with random instead of seed
 	@HYPOTHESIS_PROFILE=explore exec .venv/bin/python -m pytest -m hypothesis -n auto $(ARGS)
 
 test-long: ## run the slow scenarios that the other test targets omit (needs root, Docker, kind)
-	@$(MAKE) --no-print-directory --keep-going --jobs=1 test-install test-compat faults test-kube e2e MARKERS=long
+	@$(MAKE) --no-print-directory --keep-going --jobs=1 test-chain test-install test-compat faults test-kube e2e MARKERS=long
 
 faults: .venv/.ready ## test real processes with fault injection and hostile peers (needs root)
 	@scripts/check-fault-tools
 	@exec .venv/bin/python tests/faults/run_all.py -m '$(MARKERS)' $(ARGS)
 
 test-kube: .venv/.ready ## test the operator on a real API server (needs Helm and KUBEBUILDER_ASSETS)
-	@# Each worker has its own API server, and mostly waits for the operator.
+	@# Each worker has its own API server.
 	@exec .venv/bin/python -m pytest -n 3 --dist loadfile --no-loadscope-reorder tests/kube -m '$(MARKERS)' $(ARGS)
 
 e2e: .venv/.ready ## run the end-to-end tests (needs Docker, kind, kubectl, Helm; KEEP=1 keeps the cluster)
@@ -146,7 +148,7 @@ test-js: .venv/.ready ## test the npm package's verifier and client, and the vie
 test-chain: .venv/.ready ## test the feeds, the pusher and on-chain sources on anvil (needs Node.js)
 	@scripts/check-prerequisites js >/dev/null
 	@cd tests/chain && npm ci --silent --ignore-scripts
-	@exec .venv/bin/python -m pytest tests/chain $(ARGS)
+	@exec .venv/bin/python -m pytest tests/chain -m '$(MARKERS)' $(ARGS)
 
 test-contracts: build/slither/.ready ## fuzz the contracts' invariants with Foundry, and run Slither (needs Node.js)
 	@scripts/check-prerequisites js >/dev/null

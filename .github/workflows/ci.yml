@@ -40,7 +40,7 @@ jobs:
       - uses: actions/setup-python@v5
         with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
       - run: make test-js
-      - run: make test-chain
+      - run: make test-chain MARKERS=
       - run: make test-contracts
       - run: make contracts
       - run: git diff --exit-code

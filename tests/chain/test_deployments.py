@@ -155,6 +155,9 @@ def test_check_without_a_node_says_what_it_omits(user, capsys) -> None:
     files = "--record", "record.json", "--network", "network.json"
     assert run(["check-deployment", "--chain", user.anvil.url, *files]) == 0
     assert "NOT CHECKED: whether the epochs are current" in capsys.readouterr().out
+    user.networks = [make_network(4, seed="other")]
+    assert user.run("check-deployment", *files) == 2
+    assert "name a node of this network" in user.errors
 
 
 def test_unsuitable_record_costs_nothing_and_is_kept(user) -> None:

@@ -114,6 +114,8 @@ def _read_network(options: argparse.Namespace) -> tuple[EpochChain, set[PythFeed
     require_trust(book, trust.hashes, "--url or --epochs")
     if not (trusted := sorted(book.list_trusted(), key=lambda one: one.epoch)):
         raise ValueError("there are no epoch documents; pass --url or --epochs")
+    if options.nodes and epochs.keys().isdisjoint(trusted):
+        raise ValueError("--url: no node has a trusted epoch; name a node of this network")
     for document in book.list_documents():
         # A later epoch that cannot be trusted may still have retired the contract's keys.
         if document.epoch > trusted[-1].epoch and document.start <= time.time():

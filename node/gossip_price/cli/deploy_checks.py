@@ -7,7 +7,7 @@ import os
 import sys
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 
 from gossip_price.adapters.sources.fetch import make_client
@@ -26,6 +26,7 @@ from gossip_price.evm.rpc import Rpc
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.parsing.durations import format_duration
+from gossip_price.proofs.proof import Price
 from gossip_price.pusher.contract_reader import ContractReader
 from gossip_price.pusher.node_reader import NodeReader, Wanted
 from gossip_price.pusher.status import list_names
@@ -56,6 +57,9 @@ def check_with_nodes(urls: Sequence[str], plan: Plan, document: Document) -> boo
 
     Raises OSError if a node is past that epoch.
     """
+    if not urls:
+        _warn_of_decimals(plan, document, {}, "no --url is given")
+        return False
     with closing(NodeReader(urls, make_client(), time.time, time.monotonic)) as reader:
         reader.refresh_epochs()
         pairs = {pair for pair, _ in plan.feeds} | {one.pair for one in plan.pulled}
@@ -69,8 +73,9 @@ def check_with_nodes(urls: Sequence[str], plan: Plan, document: Document) -> boo
                 f"--network: epoch {document.epoch} has ended, because a node is in epoch {active};"
                 " get the current network file from a member or from the network's ConfigMap"
             )
-    for warning in _list_price_warnings(reader, plan, document):
-        warn(warning)
+    no_price = f"no proven price in epoch {document.epoch}"
+    causes = [f"{one.name}: {one.prices_error or one.unproven or no_price}" for one in reader.nodes]
+    _warn_of_decimals(plan, document, reader.prices, "; ".join(causes))
     return any(document.hash in known for known in views)
 
 
@@ -129,8 +134,10 @@ def list_interval_warnings(documents: Iterable[Document], grid_s: int) -> Iterat
             )
 
 
-def _list_price_warnings(reader: NodeReader, plan: Plan, document: Document) -> Iterator[str]:
-    """Yield the warnings about decimals. Pairs with the same warning share one."""
+def _warn_of_decimals(
+    plan: Plan, document: Document, prices: Mapping[tuple[bytes, str], Price], cause: str
+) -> None:
+    """Print each warning once, with all its pairs. `cause` says why a price may be missing."""
     # Each entry has a pair, its decimals, the check of a price, and advice if there is no price.
     checks: list[tuple[str, int, Callable[[str, int, int], str | None], str]] = [
         (pair, decimals, find_loss, describe_range(decimals))
@@ -139,9 +146,6 @@ def _list_price_warnings(reader: NodeReader, plan: Plan, document: Document) -> 
     ]
     for pair, _, decimals in plan.pulled:
         checks.append((pair, decimals, find_pull_fault, describe_pull_range(decimals)))
-    no_price = f"no proven price in epoch {document.epoch}"
-    causes = [f"{one.name}: {one.prices_error or one.unproven or no_price}" for one in reader.nodes]
-    prices, cause = reader.prices, "; ".join(causes) or "no --url is given"
     pairs_by_warning: dict[str, list[str]] = defaultdict(list)
     for pair, decimals, find_fault, advice in checks:
         if find_fault is find_pull_fault and pair not in document.bands:
@@ -151,4 +155,4 @@ def _list_price_warnings(reader: NodeReader, plan: Plan, document: Document) -> 
         elif fault := find_fault(pair, decimals, price.price):
             pairs_by_warning[fault].append(pair)
     for warning, pairs in pairs_by_warning.items():
-        yield f"{list_names(pairs)}: {warning}"
+        warn(f"{list_names(pairs)}: {warning}")

@@ -74,7 +74,7 @@ def _fill_listings(chosen: Mapping[str, PythFeed], banded: Sequence[str]) -> lis
     if len(chosen) > PULL_FEEDS_MAX:
         raise ValueError(
             f"--pull-feed: expected at most {PULL_FEEDS_MAX} feeds; deploy the others in a second"
-            " PullFeed, with --contract"
+            " PullFeed, with --contract and another --record"
         )
     if len({one.id for one in chosen.values()}) < len(chosen):
         raise ValueError("--pull-feed: the manifest or the record gives that ID to another pair")

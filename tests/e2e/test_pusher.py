@@ -16,7 +16,7 @@ def test_pusher_submits_prices_and_reports_its_state(main_network: Network, chai
     main_network.wait("condition=PushersReady")
     (entry,) = main_network.get()["status"]["pushers"]
     assert (entry["name"], entry["wallet"], entry["chainId"]) == (PUSHER, WALLET, CHAIN_ID)
-    assert entry["contractVersion"] == 2
+    assert entry["contractVersion"] == 3
 
     def has_stored_price() -> bool:
         answer = chain.read_state().answers["ETH-USD"]

@@ -61,5 +61,9 @@ async def start_pusher(*options: str, timeout_s: int = 90) -> AsyncIterator[Comm
     finally:
         print(*pusher.events, sep="\n")
         process.terminate()
-        await process.communicate()
+        try:
+            await asyncio.wait_for(process.communicate(), 30)
+        finally:
+            if process.returncode is None:
+                process.kill()
     assert process.returncode == 0

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import argparse
 import logging
-import signal
 import sys
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from decimal import Decimal, DecimalException
 from functools import partial
 from typing import Final
@@ -38,6 +37,7 @@ from gossip_price.pusher.due import LARGE_MOVE_BP, UpdatePolicy
 from gossip_price.pusher.loop import PushLoop
 from gossip_price.pusher.poll import IDLE_S, Pusher
 from gossip_price.pusher.server import serve_status
+from gossip_price.pusher.shutdown import stopping_on_signal
 from gossip_price.system.log_format import configure_logs
 
 log = logging.getLogger(__name__)
@@ -167,20 +167,11 @@ def run(options: argparse.Namespace) -> int:
             detail = f"cannot listen on port {options.metrics}: {error.strerror}; use another port"
             print(f"gossip-price push: --metrics: {detail}", file=sys.stderr)
             return USAGE_ERROR
-        with suppress(KeyboardInterrupt):
-            for number in (signal.SIGTERM, signal.SIGINT):
-                signal.signal(number, _interrupt)
+        with stopping_on_signal(), stack.pop_all():  # the deadline covers the cleanup
             contract = pusher.contract.address
             log.info("pushing", extra={"contract": contract, "wallet": wallet.address})
             loop.run()
     return SUCCESS
-
-
-def _interrupt(*_: object) -> None:
-    """End the loop even during a request. A second signal must not interrupt the cleanup."""
-    for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, lambda *_: None)
-    raise KeyboardInterrupt
 
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import signal
+import subprocess
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing
@@ -16,6 +18,7 @@ import pytest
 from gossip_price.cli import push, run
 from gossip_price.evm import rpc_errors
 from gossip_price.evm.provider import BoundedProvider
+from support.localnet.live_network import make_environment
 
 KEY = "zqxjKey-withoutDigs"
 Push = Callable[..., tuple[int, str]]
@@ -169,3 +172,39 @@ def test_sigterm_ends_a_hung_request(tmp_path: Path, endpoint: Endpoint, monkeyp
         for number, handler in handlers.items():
             signal.signal(number, handler)
     assert (code, finished) == (0, [])
+
+
+STOPPED_BADLY = """
+import signal, sys, threading, time, weakref
+from gossip_price.cli import run
+from gossip_price.evm.provider import BoundedProvider
+from gossip_price.pusher import shutdown
+
+def leave_lock_held(provider, _):
+    lock = threading.Lock()
+    provider.close = lock.acquire
+    lock.acquire()
+    signal.raise_signal(signal.SIGTERM)
+
+def discard_interrupt(*_):
+    weakref.finalize(set(), signal.raise_signal, signal.SIGINT)
+    time.sleep(600)
+
+def miss_signal(*_):
+    threading.Timer(0.1, signal.raise_signal, [signal.SIGTERM]).start()
+    time.sleep(600)
+
+shutdown.DEADLINE_S = 0.1
+BoundedProvider._post = globals()[sys.argv[1]]
+run(sys.argv[2:])
+sys.exit("the pusher stopped without the deadline")
+"""
+
+
+@pytest.mark.parametrize("fault", ["leave_lock_held", "discard_interrupt", "miss_signal"])
+def test_signal_stops_the_pusher_wherever_it_arrives(tmp_path: Path, endpoint, fault) -> None:
+    (tmp_path / "key").write_text("01" * 32)
+    command = [sys.executable, "-c", STOPPED_BADLY, fault, "push", "--key", tmp_path / "key"]
+    command += ["--contract", "0x" + "12" * 20, "--chain", endpoint.url, "--node", endpoint.url]
+    done = subprocess.run(command, env=make_environment(), timeout=60, check=False)
+    assert done.returncode == 0

@@ -1,0 +1,53 @@
+"""Stops the pusher on SIGTERM or Ctrl-C, within a deadline."""
+
+from __future__ import annotations
+
+import os
+import signal
+import socket
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Final
+
+DEADLINE_S: Final = 2
+_SIGNALS: Final = (signal.SIGTERM, signal.SIGINT)
+
+
+@contextmanager
+def stopping_on_signal() -> Iterator[None]:
+    """End the block on a signal, or the process with exit code 0 if that takes over DEADLINE_S.
+
+    The signal raises KeyboardInterrupt, so that it also ends a request. That exception can arise
+    anywhere: a finalizer discards it, and a library may be left holding a lock that the cleanup
+    needs. The pusher stores no state, so it loses nothing by exiting without the cleanup.
+    """
+    receiver, sender = socket.socketpair()
+    sender.setblocking(False)
+    ended = threading.Event()
+
+    def enforce_deadline() -> None:
+        with receiver:
+            while numbers := receiver.recv(1):
+                if numbers[0] in _SIGNALS and not ended.wait(DEADLINE_S):
+                    os._exit(0)
+
+    threading.Thread(target=enforce_deadline, name="shutdown", daemon=True).start()
+    # The interpreter writes each signal's number here even if the main thread is blocked.
+    previous = signal.set_wakeup_fd(sender.fileno())
+    try:
+        with suppress(KeyboardInterrupt):
+            for number in _SIGNALS:
+                signal.signal(number, _interrupt)
+            yield
+    finally:
+        ended.set()
+        signal.set_wakeup_fd(previous)
+        sender.close()
+
+
+def _interrupt(*_: object) -> None:
+    """Raise KeyboardInterrupt once. A second signal must not interrupt the cleanup."""
+    for number in _SIGNALS:
+        signal.signal(number, lambda *_: None)
+    raise KeyboardInterrupt

@@ -126,6 +126,21 @@ def change_observation(evidence: Evidence) -> History:
     return replace(evidence.history, facts=kept)
 
 
+def fetch_after_vote(evidence: Evidence, later_ms: int) -> History:
+    """Record a fetch 20 ms after its round's vote, in an iteration that began `later_ms` later."""
+    facts = evidence.history.facts
+    fetches = {(fact.node, fact.values[1]): fact for fact in facts if fact.kind == "fetched"}
+    vote = next(
+        one for one in filter_events(facts, "signed") if (one.node, one.values[2]) in fetches
+    )
+    fetch = fetches[vote.node, vote.values[2]]
+    moved = fetch._replace(
+        ns=vote.ns + 20_000_000, wall_ms=vote.wall_ms + later_ms, mono_ms=vote.mono_ms + later_ms
+    )
+    kept = [fact for fact in facts if fact is not fetch]
+    return _add_facts(replace(evidence.history, facts=kept), moved)
+
+
 def write_too_early(evidence: Evidence) -> History:
     """Add a copy of the first write request immediately after its report was proven."""
     history = evidence.history
@@ -259,6 +274,7 @@ PLANTED: dict[str, tuple[str, Callable[[Evidence], History]]] = {
     "a second proven report received": ("messages", lambda e: plant_second_signatures(e, 3)),
     "a second proven report sent": ("votes", lambda e: plant_second_signatures(e, 3)),
     "an observation that differs from the source": ("promise", change_observation),
+    "a fetch after the round's vote": ("votes", lambda e: fetch_after_vote(e, 1)),
     "a second row of a round": ("keeping", plant_second_row),
     "a row that no node has sent": ("columns", plant_second_row),
     "a row written too early": ("settling", write_too_early),
@@ -278,6 +294,11 @@ def test_checker_detects_planted_fault(fault: str, evidence: Evidence) -> None:
     checker, plant = PLANTED[fault]
     verdict = run_checkers(plant(evidence))
     assert checker in {violation.checker for violation in verdict.violations}, f"{fault}: {verdict}"
+
+
+def test_late_node_may_fetch_and_vote_in_one_iteration(evidence: Evidence) -> None:
+    """The node decides to fetch first, but the engine signs before it starts any request."""
+    assert run_checkers(fetch_after_vote(evidence, 0)).violations == []
 
 
 def test_stand_in_reproduces_recorded_container_sizes() -> None:

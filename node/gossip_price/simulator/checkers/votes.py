@@ -22,6 +22,14 @@ class _Signature(NamedTuple):
     is_journaled: bool
 
 
+def _is_same_iteration(first: Moment, second: Moment) -> bool:
+    """Return whether two of a node's facts come from the same loop iteration.
+
+    A node reads its clocks once per iteration, whereas true time stands still only in a simulation.
+    """
+    return (first.wall_ms, first.mono_ms) == (second.wall_ms, second.mono_ms)
+
+
 class VotesChecker(Checker):
     """Tracks every journaled vote, every signature and every published report."""
 
@@ -43,14 +51,14 @@ class VotesChecker(Checker):
         #: By (node, round): the report that the node signed first.
         self._bound: dict[tuple[int, int], bytes] = {}
         #: By node and round: the time and report of the node's first vote on its current volume.
-        self._voted: dict[int, dict[int, tuple[int, bytes]]] = {}
+        self._voted: dict[int, dict[int, tuple[Moment, bytes]]] = {}
         #: By round and report ID: the signers seen in published messages.
         self._signers: dict[int, dict[bytes, set[bytes]]] = {}
         #: The same, including responses.
         self._seen: dict[int, dict[bytes, set[bytes]]] = {}
         #: The latest epoch that each node has reported knowing.
         self._known: dict[int, EpochParams] = {}
-        self._learned_ms: dict[int, int] = {}
+        self._learned_at: dict[int, Moment] = {}
 
     def began(self, at: Moment, node: int, *, lost_volume: bool) -> None:
         if lost_volume:
@@ -58,8 +66,10 @@ class VotesChecker(Checker):
             self._voted.pop(node, None)
 
     def fetched(self, at: Moment, node: int, epoch: bytes, round_: int) -> None:
-        voted_ms, id_ = self._voted.get(node, {}).get(round_, (at.true_ms, b""))
-        if voted_ms < at.true_ms and id_ in self._claims and self._claims[id_].epoch == epoch:
+        voted_at, id_ = self._voted.get(node, {}).get(round_, (at, b""))
+        if _is_same_iteration(voted_at, at):
+            return  # A late node decides to fetch and then to vote, but signs before it fetches.
+        if id_ in self._claims and self._claims[id_].epoch == epoch:
             self.add_violation(at, node, "observed in a round in which it had voted", round_)
 
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
@@ -67,7 +77,7 @@ class VotesChecker(Checker):
         known = self._known.get(node)
         if params is not None and (known is None or params.start > known.start):
             self._known[node] = params
-            self._learned_ms[node] = at.true_ms
+            self._learned_at[node] = at
         if event.kind == "equivocation" and not self._has_double_vote(event.round):
             self.add_violation(at, node, "reported an equivocation that did not occur", event.round)
         if event.kind == "journal_backdated":
@@ -94,7 +104,7 @@ class VotesChecker(Checker):
         round_ = self._tried.get((node, digest))
         if round_ is not None:
             self._bind(at, node, digest, round_)
-            self._voted.setdefault(node, {}).setdefault(round_, (at.true_ms, digest))
+            self._voted.setdefault(node, {}).setdefault(round_, (at, digest))
         signature = _Signature(at, is_journaled=round_ is not None)
         claim = self._claims.get(digest)
         if claim is None or digest not in self._derived:
@@ -119,7 +129,7 @@ class VotesChecker(Checker):
         if node not in self.byzantine:
             # In the iteration in which a node learns of an epoch, it may still sign for the old
             # one.
-            is_new = self._learned_ms.get(node) == at.true_ms
+            is_new = node in self._learned_at and _is_same_iteration(self._learned_at[node], at)
             for observation in () if is_new else observations:
                 params = self.params_by_epoch.get(observation.epoch)
                 fault = "of an unknown epoch"

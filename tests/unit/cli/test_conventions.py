@@ -26,7 +26,7 @@ DESTRUCTIVE = {
     "restore": {"--database-only", "--no-database", "--allow-missing", "--original-stopped"},
     "network next": {
         *("--pairs", "--remove", "--remove-pair", "--remove-bootstrap", "--protocol", "--proven"),
-        *("--remove-band", "--all-upgraded"),
+        *("--remove-band", "--all-upgraded", "--allow-removal"),
     },
 }
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Final
 
 from msgspec.structs import replace
@@ -27,12 +28,19 @@ _TIMES: Final = {
     "fallback_delay": "length of a leader slot (default: unchanged; if it is at its default, it"
     " follows --interval)",
 }
+_PAIR_OPTIONS: Final = ("pairs", "add_pair", "remove_pair", "add_band", "remove_band")
 _NUMBERS: Final = ("minimum_signers", "faulty", "protocol")
 
 
 def add_change_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that `read_change` and `change_peers` read."""
     add = parser.add_argument
+    add("-f", "--file", dest="manifest", type=Path, metavar="MANIFEST",
+        help="PriceNetwork manifest whose pairs, bands, interval, settle time and maxDeviation to"
+        " adopt; fields that it omits, the members and the threshold stay unchanged (default:"
+        " none)")  # fmt: skip
+    add("--allow-removal", action="store_true",
+        help="with -f, remove the pairs and bands that the manifest does not list")  # fmt: skip
     add("--add", action="append", default=[], metavar=MEMBER_METAVAR,
         help="signing address and peer ID of a member to add, or a file with the output of"
         " `keys show --json`; a current member gets the given peer ID (repeatable)")  # fmt: skip
@@ -63,8 +71,8 @@ def add_change_options(parser: argparse.ArgumentParser) -> None:
         help="number of Byzantine members to tolerate (default: unchanged, unless the resulting"
         " members allow more or need fewer)")  # fmt: skip
     add("--protocol", type=int, metavar="VERSION",
-        help="protocol version to activate; members that do not support it stop signing (default:"
-        " unchanged, or with --url the lowest version that the pairs need)")  # fmt: skip
+        help="protocol version to activate, 1 or 2; members that do not support it stop signing"
+        " (default: unchanged, or with --url the lowest version that the pairs need)")  # fmt: skip
     add("--add-bootstrap", action="append", default=[], metavar="ADDRESS",
         help="multiaddress, ending in /p2p/PEERID, that nodes dial at start-up"
         " (repeatable)")  # fmt: skip
@@ -79,6 +87,10 @@ def read_change(options: argparse.Namespace) -> Change:
             "--pairs replaces all pairs, so it cannot be combined with --add-pair or --remove-pair"
         )
     given = {name: value for name, value in vars(options).items() if value is not None}
+    if "manifest" in given and (name := next(filter(given.get, _PAIR_OPTIONS), None)):
+        raise DocumentError(
+            f"-f cannot be combined with {_name_option(name)}; edit spec.pairs in the manifest"
+        )
     values: dict[str, int] = {name: given[name] for name in _NUMBERS if name in given}
     values |= {name: read_time(_name_option(name), given[name]) for name in _TIMES if name in given}
     if options.max_deviation is not None:

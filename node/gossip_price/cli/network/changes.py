@@ -45,8 +45,8 @@ class Change:
     """The values that a user named.
 
     A member in `add` replaces the one with its address. `remove` holds EIP-55 addresses. `pairs`
-    replaces the whole list, and a pair that stays keeps its band. `values` maps the names of
-    integer fields of `Document` to new values.
+    replaces the whole list, and a pair that stays keeps its band unless `bands` replaces those too.
+    `values` maps the names of integer fields of `Document` to new values.
     """
 
     add: Sequence[Member] = ()
@@ -57,6 +57,7 @@ class Change:
     add_bands: Sequence[str] = ()
     remove_bands: Sequence[str] = ()
     values: Mapping[str, int] = field(default_factory=dict)
+    bands: Sequence[str] | None = None
 
 
 @dataclass(frozen=True)
@@ -178,7 +179,8 @@ def _select_pairs(document: Document, change: Change) -> tuple[set[str], set[str
     """Return the listed pairs after the change, and those of them that have a band."""
     listed = {*(document.listed_pairs if change.pairs is None else change.pairs), *change.add_pairs}
     listed -= {*change.remove_pairs}
-    return listed, ({*document.bands, *change.add_bands} - {*change.remove_bands}) & listed
+    banded = {*(document.bands if change.bands is None else change.bands), *change.add_bands}
+    return listed, (banded - {*change.remove_bands}) & listed
 
 
 def _find_present(document: Document, change: Change) -> Iterator[str]:

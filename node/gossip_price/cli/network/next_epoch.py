@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.cli.network.change import add_change_options, change_peers, read_change, read_time
 from gossip_price.cli.network.changes import Target, find_target
+from gossip_price.cli.network.manifest import find_manifest_target
 from gossip_price.cli.network.options import report_error, warn
 from gossip_price.cli.network.review import (
     compute_fingerprint,
@@ -30,6 +31,7 @@ from gossip_price.network.epochs import EpochChain
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.planner import LEAD_S, Plan, plan_next
 from gossip_price.network.protocols import (
+    PROTOCOLS_KNOWN,
     compute_level,
     has_short_symbol,
     parse_advertised_protocol,
@@ -37,6 +39,7 @@ from gossip_price.network.protocols import (
 from gossip_price.parsing.durations import format_duration
 from gossip_price.parsing.redaction import show_url
 from gossip_price.spec.consumer_impact import describe_impact
+from gossip_price.spec.parse import SpecError
 
 _BAND_RISK: Final = "a member of version 0.1.0 takes a band for markets, and may sign a wrong one"
 
@@ -75,7 +78,7 @@ def run(options: argparse.Namespace) -> int:
             nullcontext() if options.dry_run or not options.file.is_file() else _lock(options.file)
         ):
             return _change(options)
-    except (DocumentError, OSError) as error:
+    except (SpecError, DocumentError, OSError) as error:
         return report_error(error)
 
 
@@ -101,13 +104,19 @@ def _change(options: argparse.Namespace) -> int:
     change, lead_s = read_change(options), read_time("--lead", options.lead)
     network = read_network(options.file)
     newest = network.epochs[-1]
-    target = find_target(network.epochs, change)
+    if manifest := getattr(options, "manifest", None):
+        target = find_manifest_target(
+            network.epochs, change, manifest, allow_removal=options.allow_removal
+        )
+    else:
+        target = find_target(network.epochs, change)
+    _require_known_protocol(target)
     _require_protocol_consent(target, options.url)
     adds_band = _adds_band(target.origin, target.document)
     if adds_band and options.url is None and not options.all_upgraded:
         raise DocumentError(
-            f"--add-band: {_BAND_RISK}; upgrade all members, then pass --url with a member's HTTP"
-            " address to check them, or --all-upgraded to skip the check"
+            f"{manifest or '--add-band'}: {_BAND_RISK}; upgrade all members, then pass --url with a"
+            " member's HTTP address to check them, or --all-upgraded to skip the check"
         )
     plan = plan_next(
         newest,
@@ -158,6 +167,22 @@ def _change(options: argparse.Namespace) -> int:
 
 def _adds_band(before: Document, after: Document) -> bool:
     return not after.bands.keys() <= before.bands.keys()
+
+
+def _require_known_protocol(target: Target) -> None:
+    """Raise DocumentError if members of this release could not sign in the target epoch."""
+    protocol = target.document.protocol
+    if protocol in PROTOCOLS_KNOWN:
+        return
+    known = " and ".join(map(str, sorted(PROTOCOLS_KNOWN)))
+    if protocol == target.origin.protocol:
+        remedy = f"epoch {target.origin.epoch} has it, so upgrade or choose another with --protocol"
+    else:
+        remedy = "omit --protocol (the number that nodes report is a support level, not a protocol)"
+    raise DocumentError(
+        f"protocol {protocol} would stop the network, because this release implements only"
+        f" protocols {known}; {remedy}"
+    )
 
 
 def _require_protocol_consent(target: Target, url: str | None) -> None:

@@ -13,6 +13,7 @@ from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.document import Document, Member, NetworkFile, Peers
 from gossip_price.network.keys import normalize_peer_id
 from gossip_price.network.pairs import label_pairs
+from gossip_price.network.protocols import PROTOCOLS_KNOWN
 from gossip_price.parsing.durations import format_duration
 
 #: 160 bits, so that the author of two different files cannot make their fingerprints collide.
@@ -98,6 +99,8 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
             f"fallbackDelay ({format_duration(wanted.fallback_delay)}) is over half the interval,"
             " so a round may end before another member replaces an offline leader"
         )
+    if wanted.protocol not in PROTOCOLS_KNOWN:
+        yield f"this release does not implement protocol {wanted.protocol}, so it signs no prices"
     former = {member.peer_id for document in file.epochs for member in document.members}
     former -= {member.peer_id for member in wanted.members}
     for name, entry in list_peers(file.peers):

@@ -231,14 +231,31 @@ def test_url_adds_band_only_if_heartbeats_show_support(file, capsys, member, exp
     responses["/api/v1/network"]["members"][2] |= member
     with run_node() as node:
         node.serve(responses)
-        assert next_epoch(file, "--protocol=3", "--url", node.url, "--dry-run") == 0
-        assert "protocol 3 needs every member" in capsys.readouterr().out
         assert next_epoch(file, "--add-band=ETH-USD", "--url", node.url, "--proven") == len(member)
         output, warnings = capsys.readouterr()
         newest = read_network(file).epochs[-1]
         assert (bool(newest.bands), newest.protocol) == (not member, 1)
     assert expected in output
     assert "upgrade them first" in warnings
+
+
+@pytest.mark.parametrize("protocol", [3, 4, 65_535])
+@pytest.mark.parametrize("option", ["--proven", "--dry-run"])
+def test_refuses_protocol_that_this_release_does_not_implement(file, capsys, protocol, option):
+    before = file.read_bytes()
+    assert next_epoch(file, f"--protocol={protocol}", "--all-upgraded", option) == 2
+    assert "implements only protocols 1 and 2; omit --protocol" in capsys.readouterr().err
+    assert file.read_bytes() == before
+
+
+def test_unimplemented_protocol_in_the_file_is_reported_and_not_carried_forward(file, capsys):
+    write_network(file, NetworkFile((replace(read_network(file).epochs[0], protocol=3),)))
+    run(["network", "show", str(file)])
+    assert "does not implement protocol 3" in "".join(capsys.readouterr())
+    assert next_epoch(file, "--add-pair=BTC-USD", "--proven") == 2
+    assert "epoch 1 has it" in capsys.readouterr().err
+    assert next_epoch(file, "--protocol=2", "--proven") == 0
+    assert [one.protocol for one in read_network(file).epochs] == [3, 2]
 
 
 @pytest.fixture

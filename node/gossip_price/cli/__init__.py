@@ -15,7 +15,7 @@ from gossip_price.cli.parsers import Parser, add_command
 #: Each subcommand's name and help summary. The module of the same name implements `Command`.
 COMMANDS: Final = {
     "up": "run a complete network on this machine",
-    "node": "run one node, configured by GP_* environment variables",
+    "node": "run one node, configured by a manifest and GP_* variables",
     "status": "show a network's health as reported by one of its nodes",
     "explain": "show why a pair had its price in a round, or why it had none",
     "sources": "query each price source once and show which ones fail or deviate",

@@ -8,7 +8,7 @@ from typing import Final
 EXAMPLES: Final = {
     "": "up --feed simulated",
     "up": "--feed simulated --pairs ETH-USD,BTC-USD --data demo",
-    "node": "--config node.yaml",
+    "node": "-f manifest.yaml --config node.yaml",
     "status": "--url http://127.0.0.1:8081",
     "explain": "ETH-USD 2026-11-23T09:00 --url http://127.0.0.1:8081 http://127.0.0.1:8082",
     "sources": "--pairs ETH-USD,BTC-USD",

@@ -1,4 +1,4 @@
-"""`gossip-price node`: run a member, listener or bootstrap node configured by GP_* variables."""
+"""`gossip-price node`: run a member, listener or bootstrap node."""
 
 from __future__ import annotations
 
@@ -7,18 +7,28 @@ import asyncio
 import gc
 import os
 import sys
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 
 from gossip_price.adapters.keyfiles import KeyFileError
 from gossip_price.adapters.signer.remote import SignerSetupError
-from gossip_price.config.settings import SettingsError, load_settings
+from gossip_price.config.settings import SettingsError, load_settings, read_raw_settings
 from gossip_price.network.document import DocumentError
+from gossip_price.parsing.problems import ProblemsError
 from gossip_price.ports import ForeignJournalError, JournalError, SignerError
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
+    parser.add_argument(
+        "-f",
+        "--file",
+        type=Path,
+        metavar="FILE",
+        help="PriceNetwork manifest with the sources, pair rules, history and API settings;"
+        " --config and GP_* environment variables override it (default: none)",
+    )
     parser.add_argument(
         "--config",
         type=Path,
@@ -34,9 +44,17 @@ def run(options: argparse.Namespace) -> int:
     """
     if find_spec("libp2p") is None:  # report a missing extra before any settings errors
         raise ModuleNotFoundError("No module named 'libp2p'", name="libp2p")
+    manifest = None
     try:
-        settings = load_settings(os.environ, options.config)
-    except SettingsError as error:
+        if (path := getattr(options, "file", None)) is None:
+            settings = load_settings(os.environ, options.config)
+        else:
+            from gossip_price.localnet.host_manifest import HostManifest  # noqa: PLC0415  # saves memory without -f
+
+            manifest = HostManifest(path, os.environ)
+            given = read_raw_settings(os.environ, options.config)
+            settings = manifest.load_settings(given)
+    except ProblemsError as error:
         sys.stderr.write(f"{error}\n")
         return 2
     # These imports are deferred so that invalid settings are reported quickly, and a bootstrap node
@@ -48,9 +66,13 @@ def run(options: argparse.Namespace) -> int:
     if settings.bootstrap:
         from gossip_price.runtime.app import run_bootstrap as run_process  # noqa: PLC0415  # see above
     else:
-        from gossip_price.runtime.member import run_member as run_process  # noqa: PLC0415  # see above
+        from gossip_price.runtime.member import run_member  # noqa: PLC0415  # see above
+
+        run_process = partial(run_member, review=manifest.review) if manifest else run_member
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
+    if manifest:
+        manifest.log_unused(given)
     if not settings.bootstrap:
         settings = fit_open_files(settings)
     try:

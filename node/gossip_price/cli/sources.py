@@ -37,10 +37,9 @@ from gossip_price.config.settings import (
     read_raw_settings,
 )
 from gossip_price.legacy.documents import find_price_bounds
-from gossip_price.localnet.overrides import Overrides, read_resource
+from gossip_price.localnet.host_manifest import HostManifest
 from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
 from gossip_price.markets.presets import PRESETS
-from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
 from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
@@ -48,7 +47,6 @@ from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.parsing.problems import ProblemsError
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice
-from gossip_price.spec.parse import make_price_variables
 
 EXIT_OK: Final = 0
 EXIT_SOURCE_PROBLEM: Final = 1
@@ -111,10 +109,9 @@ def run(options: argparse.Namespace) -> int:
         known: Sequence[str] = ()
         deviation_bp = 0
         if options.file is not None:
-            resource = read_resource(options.file)
-            spec = Overrides(file=options.file).apply_to(resource, review=False).spec
-            given |= make_price_variables(spec.price) | make_bounds_variables(spec.price_bounds)
-            known, deviation_bp = spec.pairs, spec.price.max_deviation
+            manifest = HostManifest(options.file, os.environ)
+            given |= manifest.make_source_variables()
+            known, deviation_bp = manifest.spec.pairs, manifest.spec.price.max_deviation
         settings = load_source_settings(given)
         configured = settings
         if options.cross_check:

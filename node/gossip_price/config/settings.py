@@ -194,7 +194,7 @@ def _parse_sources(value: object) -> tuple[Source, ...]:
             if place == "secret":
                 raise make_hidden_error(
                     f"credential {name} of source {source.name} refers to a Secret, which only the"
-                    " operator can mount; use file or env instead",
+                    " operator and `node -f` provide; use file or env instead",
                     is_sentence=True,
                 )
     return sources
@@ -532,7 +532,11 @@ def load_settings(environ: Mapping[str, str], config_file: Path | None = None) -
     The file is `config_file`, or GP_CONFIG_FILE if that is None. Raises SettingsError with every
     problem.
     """
-    values = read_raw_settings(environ, config_file)
+    return parse_settings(read_raw_settings(environ, config_file))
+
+
+def parse_settings(values: Mapping[str, Any]) -> Settings:
+    """Validate raw settings. Raises SettingsError with every problem."""
     problems = find_go_settings(values) + _find_unknown(values)
     known = get_field_names(Settings)
     values = {name: value for name, value in values.items() if name in known}

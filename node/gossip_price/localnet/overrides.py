@@ -235,7 +235,7 @@ class Overrides:
         self._warn(wanted)
         # No option names bands, so the existing ones stay.
         existing = msgspec.structs.replace(existing, pairs=existing.listed_pairs)
-        return [text for path, text in _compare(wanted, existing) if path in self.given]
+        return [text for path, text in compare_fields(wanted, existing) if path in self.given]
 
     def _warn(self, spec: NetworkSpec, *, review: bool = True) -> None:
         local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
@@ -256,7 +256,7 @@ class Overrides:
 
 def find_differences(wanted: NetworkSpec, existing: Document) -> list[str]:
     """Describe each setting in which the spec `wanted` differs from an existing epoch document."""
-    return [text for _, text in _compare(wanted, existing)]
+    return [text for _, text in compare_fields(wanted, existing)]
 
 
 def explain_differences(directory: Path, differences: Sequence[str]) -> str:
@@ -274,7 +274,7 @@ def explain_differences(directory: Path, differences: Sequence[str]) -> str:
     )
 
 
-def _compare(wanted: NetworkSpec, existing: Document) -> Iterator[tuple[str, str]]:
+def compare_fields(wanted: NetworkSpec, existing: Document) -> Iterator[tuple[str, str]]:
     """Yield the path and a description of each field that differs."""
     count, consensus = wanted.nodes.count, wanted.consensus
     for path, name, requested, actual in (

@@ -85,9 +85,11 @@ log = logging.getLogger(__name__)
 DRAIN_S: Final = 1.0
 #: Timeout for the startup request to the price sources. It doubles if no source has responded.
 SOURCE_CHECK_TIMEOUT_S: Final = 5
+#: Receives the epochs and the Unix time, at startup and after each change of the network file.
+ReviewEpochs = Callable[[EpochChain, int], None]
 
 
-async def run_member(settings: Settings) -> None:
+async def run_member(settings: Settings, review: ReviewEpochs = lambda *_: None) -> None:
     """Run a member or listener node until SIGTERM or SIGINT.
 
     The node is a member in each epoch whose roster lists its keys, and a listener otherwise. Raises
@@ -96,11 +98,14 @@ async def run_member(settings: Settings) -> None:
     """
     stop = catch_signals()
     network, chain = read_epochs(settings)
+    review(chain, read_wall_ms() // 1000)
     identity = read_key(settings.identity_key_file)
     async with open_signing_key(settings, stop) as key:
         if key is not None:
             signer = LocalSigner(key) if isinstance(key, bytes) else key
-            await _run(settings, network, chain, identity=identity, signer=signer, stop=stop)
+            await _run(
+                settings, network, chain, identity=identity, signer=signer, stop=stop, review=review
+            )
 
 
 async def _run(  # noqa: PLR0915  # the one place that wires a node's components
@@ -111,6 +116,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
     identity: bytes,
     signer: LocalSigner | RemoteSigner,
     stop: asyncio.Event,
+    review: ReviewEpochs,
 ) -> None:
     peer_id = compute_peer_id(identity)
     is_keyless = settings.get_signer() is None
@@ -148,6 +154,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
 
     def take(changed: EpochChain) -> None:
         find_roles(changed, address, peer_id, clock.now().wall_ms // 1000)
+        review(changed, read_wall_ms() // 1000)
         _apply_epochs(changed, store, metrics, engine)
 
     watch = NetworkWatch(

@@ -7,12 +7,10 @@ journal. The network file is mounted and reloaded at runtime, so changing it res
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterator
 from typing import Final
 
 from gossip_price.markets.price_bounds import make_bounds_variables
-from gossip_price.markets.source_syntax import Credential
 from gossip_price.network.transports import make_transport_variables
 from gossip_price.spec.ca import CaKind
 from gossip_price.spec.history import make_evidence_variables, make_history_variables
@@ -20,6 +18,7 @@ from gossip_price.spec.keys import KeySecret
 from gossip_price.spec.parse import make_price_variables
 from gossip_price.spec.parts import PricePart
 from gossip_price.spec.serving import make_api_variables
+from gossip_price.spec.source_secrets import list_secrets, point_to_files
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import HTTP_PORT, P2P_PORT, Inputs, Manifest
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
@@ -203,7 +202,7 @@ def _make_signer_env(entry: KeySecret | None) -> list[Manifest]:
 
 def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
     price = inputs.spec.price
-    variables = make_price_variables(_point_to_files(price))
+    variables = make_price_variables(point_to_files(price, lambda name: f"{SOURCES_PATH}/{name}"))
     variables |= make_bounds_variables(
         inputs.spec.price_bounds, even_if_empty=inputs.has_format1_bounds
     )
@@ -220,29 +219,6 @@ def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
         *({"name": name, "value": escape(value)} for name, value in variables.items()),
         *_make_proxy_and_ca_env(price),
     ]
-
-
-def _point_to_files(price: PricePart) -> PricePart:
-    """Return a copy of `price` in which Secret references are replaced by mounted file paths."""
-
-    def point(given: Sequence[tuple[str, Credential]]) -> tuple[tuple[str, Credential], ...]:
-        return tuple((name, files.get(credential, credential)) for name, credential in given)
-
-    files = {
-        secret: Credential("file", f"{SOURCES_PATH}/{secret.name}")
-        for secret in _list_secrets(price)
-    }
-    sources = [
-        replace(source, headers=point(source.headers), query=point(source.query))
-        for source in price.sources
-    ]
-    return price.model_copy(update={"sources": tuple(sources)})
-
-
-def _list_secrets(price: PricePart) -> list[Credential]:
-    """Return the distinct Secret credentials that the sources use, each named `name/key`."""
-    given = (one for source in price.sources for one in (*source.headers, *source.query))
-    return list(dict.fromkeys(value for _, value in given if value.place == "secret"))
 
 
 def _make_proxy_and_ca_env(price: PricePart) -> Iterator[Manifest]:
@@ -262,7 +238,7 @@ def _make_sources_volume(price: PricePart) -> list[Manifest]:
     without them.
     """
     parts = []
-    for credential in _list_secrets(price):
+    for credential in list_secrets(price):
         name, _, key = credential.name.partition("/")
         parts.append(_project("secret", name, key, credential.name, is_optional=True))
     if price.proxy is not None and (secret := price.proxy.secret) is not None:

@@ -1,0 +1,180 @@
+"""Configures a node outside Kubernetes from a PriceNetwork manifest (`node -f`).
+
+The manifest becomes the GP_* variables that the operator would set. It never changes an epoch.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from gossip_price.config.settings import Settings, SettingsError, parse_settings
+from gossip_price.localnet.overrides import Overrides, compare_fields, read_resource
+from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.network.document import DocumentError
+from gossip_price.network.epochs import EpochChain
+from gossip_price.network.pairs import format_pairs
+from gossip_price.network.transports import TransportChoice, make_transport_variables
+from gossip_price.parsing.problems import Problem, show
+from gossip_price.spec.history import make_evidence_variables, make_history_variables
+from gossip_price.spec.parse import make_price_variables, make_source_problems
+from gossip_price.spec.serving import make_api_variables
+from gossip_price.spec.source_secrets import list_secrets, point_to_files
+
+log = logging.getLogger(__name__)
+
+_PROXY: Final = frozenset({"GP_SOURCE_PROXY", "GP_SOURCE_PROXY_FILE"})
+#: The fields that are applied, compared with the epochs, or reported by `Overrides`.
+_HANDLED: Final = frozenset({
+    "spec.pairs", "spec.price", "spec.history", "spec.api", "spec.transport", "spec.access.mode",
+    "spec.nodes.evidenceSize", "spec.networkId", "spec.documentRef", "spec.consensus",
+    "spec.nodes.count", "spec.pushers", "spec.readReplicas",
+})  # fmt: skip
+_PARTLY_HANDLED: Final = ("spec", "spec.nodes", "spec.access")
+
+
+class HostManifest:
+    """A validated manifest, whose Secrets and ConfigMaps are files on this host.
+
+    Prints the manifest's own warnings to stderr. Raises SpecError.
+    """
+
+    def __init__(self, path: Path, environ: Mapping[str, str]) -> None:
+        self._path = path
+        self._credentials = environ.get("CREDENTIALS_DIRECTORY")
+        resource = read_resource(path)
+        self.spec = Overrides(file=path).apply_to(resource, review=False).spec
+        self._written = list(_list_paths(resource["spec"] or {}))
+        self._differences: list[str] = []
+
+    def make_source_variables(self) -> dict[str, str]:
+        """Return the variables of the sources and pair rules, except for the proxy and CA files."""
+        spec = self.spec
+        bounds = make_bounds_variables(spec.price_bounds)
+        return make_price_variables(point_to_files(spec.price, self._locate)) | bounds
+
+    def load_settings(self, given: Mapping[str, Any]) -> Settings:
+        """Return the manifest's settings, overridden by the raw ones `given`.
+
+        Raises SettingsError.
+        """
+        variables = self._make_variables(given)
+        variables = {name: variables[name] for name in variables.keys() - _list_set(given)}
+        if _is_signer(given) and "GP_SOURCES" in variables:
+            self._require_secrets()
+        try:
+            return parse_settings({**variables, **given})
+        except SettingsError as error:
+            raise SettingsError(
+                one.within(str(self._path)) if one.path in variables else one
+                for one in error.problems
+            ) from None
+
+    def log_unused(self, given: Mapping[str, Any]) -> None:
+        """Warn of the parts of the manifest that have no effect, and of default sources."""
+        if names := sorted(self._make_variables(given).keys() & _list_set(given)):
+            detail = f"the environment or --config overrides {', '.join(names)}"
+            self._warn("manifest_overridden", detail)
+        if fields := ", ".join(self._list_ignored()):
+            self._warn("manifest_ignored", f"a node on a host does not apply {fields}")
+        has_sources = "spec.price.sources" in self._written or "GP_SOURCES" in given
+        if _is_signer(given) and not has_sources:
+            detail = f"only {self.spec.price.sources[0].name} is asked; set spec.price.sources"
+            self._warn("manifest_without_sources", detail)
+
+    def review(self, chain: EpochChain, now_s: int) -> None:
+        """Warn of each new difference from the epochs. Raises DocumentError for another network."""
+        if self.spec.network_id not in (None, chain.newest.network_id):
+            raise DocumentError(
+                f"{self._path}: spec.networkId: got {self.spec.network_id}, but the network file"
+                f" has {chain.newest.network_id}; use the manifest and the file of one network"
+            )
+        known, self._differences = self._differences, list(self._compare(chain, now_s))
+        for detail in self._differences:
+            if detail not in known:
+                self._warn("manifest_differs", detail)
+
+    def _make_variables(self, given: Mapping[str, Any]) -> dict[str, str]:
+        spec, price = self.spec, self.spec.price
+        # A listener asks no source, but needs to know whether they are simulated.
+        variables = self.make_source_variables() | make_api_variables(spec.api)
+        variables |= make_transport_variables(spec.transport, None)
+        if "spec.access.mode" in self._written:
+            variables["GP_ACCESS"] = spec.access.mode.value
+        if not _is_signer(given):
+            return variables
+        if spec.document_ref is None:
+            variables |= make_bounds_variables(spec.price_bounds, even_if_empty=True)
+        variables |= make_history_variables(spec.history)
+        variables |= make_evidence_variables(spec.nodes.evidence_size)
+        if price.proxy is not None and (secret := price.proxy.secret) is not None:
+            variables["GP_SOURCE_PROXY_FILE"] = self._locate(f"{secret.name}/{secret.key}")
+        if price.ca is not None:
+            variables["GP_SOURCE_CAFILE"] = self._locate(f"{price.ca.name}/{price.ca.key}")
+        return variables
+
+    def _locate(self, secret: str) -> str:
+        """Return the file of `name/key`. systemd flattens a directory of credentials with `_`."""
+        name, _, key = secret.partition("/")
+        if "/" in key:
+            raise SettingsError([Problem(f"{self._path}: {name}", show(key), "a key without /")])
+        if self._credentials:
+            return str(Path(self._credentials, f"secrets_{name}_{key}"))
+        return str(self._path.parent / "secrets" / name / key)
+
+    def _require_secrets(self) -> None:
+        messages = [
+            f"cannot read the Secret {one.name} from {self._locate(one.name)}; save its value as"
+            f" secrets/{one.name} next to the manifest"
+            for one in list_secrets(self.spec.price)
+            if not os.access(self._locate(one.name), os.R_OK)
+        ]
+        if messages:
+            raise SettingsError(p.within(str(self._path)) for p in make_source_problems(messages))
+
+    def _list_ignored(self) -> Iterator[str]:
+        for path in self._written:
+            parent = path.rpartition(".")[0]
+            if parent in _PARTLY_HANDLED and path not in (*_PARTLY_HANDLED, *_HANDLED):
+                yield path
+        if self.spec.transport is TransportChoice.MIXED:
+            yield "spec.transport: Mixed"
+
+    def _compare(self, chain: EpochChain, now_s: int) -> Iterator[str]:
+        spec, newest = self.spec, chain.newest
+        if spec.document_ref is not None:
+            return  # such a manifest has no pairs or timing
+        priced = {pair for one in chain.list_ahead(now_s) for pair in one.listed_pairs}
+        if pairs := sorted(priced.difference(spec.listed_pairs)):
+            yield (
+                f"the network prices {format_pairs(pairs)}, for which the manifest has no pair"
+                " rules; complete spec.pairs and restart the node"
+            )
+        for path, text in compare_fields(spec, newest):
+            # As in `network next -f`, an omitted field asks for nothing.
+            if path in self._written:
+                yield f"{text}; the network file applies"
+
+    def _warn(self, event: str, detail: str) -> None:
+        log.warning(event, extra={"path": str(self._path), "detail": detail})
+
+
+def _list_paths(spec: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the paths of the sections that are set, and of their fields."""
+    for name, section in spec.items():
+        if section is not None:
+            yield f"spec.{name}"
+        if isinstance(section, Mapping):
+            yield from (f"spec.{name}.{field}" for field in section if section[field] is not None)
+
+
+def _is_signer(given: Mapping[str, Any]) -> bool:
+    return "GP_SIGNER" in given or "GP_SIGNINGKEY_FILE" in given
+
+
+def _list_set(given: Mapping[str, Any]) -> set[str]:
+    """Return the names of the given settings. Either form of the proxy stands for both."""
+    return set(given) if _PROXY.isdisjoint(given) else {*given, *_PROXY}

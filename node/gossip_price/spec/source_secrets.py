@@ -1,0 +1,29 @@
+"""The Secrets that price sources refer to. A node reads each one from a file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+
+from gossip_price.markets.source_syntax import Credential
+from gossip_price.spec.parts import PricePart
+
+
+def list_secrets(price: PricePart) -> list[Credential]:
+    """Return the distinct Secret credentials that the sources use, each named `name/key`."""
+    given = (one for source in price.sources for one in (*source.headers, *source.query))
+    return list(dict.fromkeys(value for _, value in given if value.place == "secret"))
+
+
+def point_to_files(price: PricePart, locate: Callable[[str], str]) -> PricePart:
+    """Return a copy of `price` whose sources read each Secret from the file `locate(name/key)`."""
+
+    def point(given: Sequence[tuple[str, Credential]]) -> tuple[tuple[str, Credential], ...]:
+        return tuple((name, files.get(credential, credential)) for name, credential in given)
+
+    files = {secret: Credential("file", locate(secret.name)) for secret in list_secrets(price)}
+    sources = [
+        replace(source, headers=point(source.headers), query=point(source.query))
+        for source in price.sources
+    ]
+    return price.model_copy(update={"sources": tuple(sources)})

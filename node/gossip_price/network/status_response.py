@@ -195,7 +195,7 @@ class Status(ResponseBody):
     degraded: list[StatusDegraded]
     protocol: Annotated[
         int,
-        Meta(ge=1, description="The highest supported protocol; 3 means protocol 2 and bands."),
+        Meta(ge=1, description="The support level: protocol 1, protocol 2, or 3 for 2 with bands."),
     ] = PROTOCOL_VERSION
     transport: Annotated[
         str,

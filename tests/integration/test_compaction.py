@@ -366,6 +366,19 @@ async def test_command_explains_why_it_cannot_run(empty_url, capsys, arguments, 
     assert message in capsys.readouterr().err
 
 
+async def test_ranges_with_a_stored_round_are_found_in_both_tiers(postgres_url, sql):
+    network = make_network(4, interval=600, start=START)
+    rows = network.many_rows(1) + network.many_rows(1, first=20)
+    await store_rows(postgres_url, [network.document], rows)
+    await maintain(postgres_url, NOW, HOUR_S)
+    assert await count(sql, "packed_reports") == 1
+    packed, plain = (range(row.report.round, row.report.round + 1) for row in rows)
+    empty = range(packed.start), range(packed.stop, plain.start), range(plain.stop, 2**40)
+    reader = PostgresHistory(lambda: postgres_url)
+    assert await reader.select_stored([packed, plain, *empty]) == {packed, plain}
+    await reader.aclose()
+
+
 async def test_bands_are_served_from_both_tiers(postgres_url, sql, tmp_path):
     pairs = tuple(pair + edge for pair in PAIRS[:2] for edge in ("", "HIGH", "LOW"))
     network = make_network(4, interval=600, pairs=pairs, start=START)

@@ -6,7 +6,6 @@ Rounds last five seconds and settle after four. Prices come from the simulated f
 from __future__ import annotations
 
 import asyncio
-import json
 import os
 import signal
 import subprocess
@@ -16,10 +15,12 @@ from pathlib import Path
 from typing import Any
 
 import asyncpg
+import httpx
 import psutil
 
+from gossip_price.formats.rfc3339 import format_s
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from support.localnet.live_network import LiveNetwork, find_free_ports, run_command
+from support.localnet.live_network import DEADLINE_S, LiveNetwork, find_free_ports, run_command
 from support.localnet.process_state import is_gone
 
 ROUND_S = 5
@@ -130,9 +131,13 @@ def test_prices_proven_during_database_outage_are_stored_afterwards(
                 "settled prices during the database outage",
             )
             waiting = network.get_rounds("settled", events=network.events[before:])
-            # Each settled round must be served by at least one node during the outage.
-            pages = [json.loads(network.get(n, "/api/v1/prices?limit=500")) for n in range(1, 5)]
-            assert waiting <= {one["report"]["round"] for page in pages for one in page["prices"]}
+            # Each settled round must be served by at least one node during the outage. A longer
+            # list would end at the first round that a slow host has lost.
+            for round_ in waiting:
+                path = f"/api/v1/prices?from={format_s(round_)}&to={format_s(round_ + 1)}"
+                urls = (f"http://127.0.0.1:{port + n}{path}" for n in range(1, 5))
+                pages = (httpx.get(one, timeout=DEADLINE_S, trust_env=False) for one in urls)
+                assert any(page.json().get("prices") for page in pages)
             server.start()
             waiting = network.get_rounds("settled")
             network.wait_for(

@@ -193,6 +193,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         journal=journal,
         restored=restored,
         database_url=database_url,
+        has_database=bool(settings.database_url or settings.database_url_file),
         source=source,
         is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,

@@ -32,6 +32,7 @@ from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.agreement import Agreement
 from gossip_price.readmodel.archive import (
     Archive,
+    Gaps,
     LatestSearch,
     ProvenPrices,
     RecentPrices,
@@ -46,9 +47,10 @@ from gossip_price.runtime.site import NodeContext, gather, make_status, read_wal
 class NodeSite:
     """The read models and HTTP routes of a member or listener. Call `aclose` at shutdown.
 
-    `database_url` returns the current Postgres URL. `restored` is the state loaded from the journal
-    at startup. `source` and `evidence` are None without a signing key, and `is_simulated` then says
-    whether the members' prices are simulated, if that is known.
+    `database_url` returns the current Postgres URL, and always fails unless `has_database`.
+    `restored` is the state loaded from the journal at startup. `source` and `evidence` are None
+    without a signing key, and `is_simulated` then says whether the members' prices are simulated,
+    if that is known.
     """
 
     def __init__(
@@ -60,6 +62,7 @@ class NodeSite:
         restored: RestoredState,
         database_url: Callable[[], str],
         source: HttpPriceSource | None,
+        has_database: bool = True,
         is_simulated: bool | None = None,
         first_epoch: int = 1,
         streams_max: int = STREAMS_DEFAULT,
@@ -134,10 +137,13 @@ class NodeSite:
         )
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)
+        select_stored = self._history.select_stored if has_database else None
+        gaps = Gaps(restored, select_stored, get_chain=get_chain, wall_ms=read_wall_ms)
         self._archive = Archive(
             recent,
             self._proven,
             self._history,
+            gaps,
             get_chain=get_chain,
             get_handover=machine.get_handover,
             first_epoch=first_epoch,
@@ -147,6 +153,7 @@ class NodeSite:
             self._proven.observe,
             status.observe,
             recent.observe,
+            gaps.observe,
             live.observe,
             jumps.observe,
             summaries.observe,

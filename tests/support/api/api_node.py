@@ -43,7 +43,7 @@ from gossip_price.proofs.types import (
     StoredRow,
     unpack_prices,
 )
-from gossip_price.readmodel.archive import Archive, HistoryRow, ProvenPrices, RecentPrices
+from gossip_price.readmodel.archive import Archive, Gaps, HistoryRow, ProvenPrices, RecentPrices
 from gossip_price.readmodel.live import EventRing, LiveBoard
 from support.protocol.networks import SampleNetwork
 
@@ -89,6 +89,10 @@ class Table:
         pairs = {pair for pairs in wanted.values() for pair in pairs}
         return [row for row in self.rows.values() if row.claim.pair in pairs]
 
+    async def select_stored(self, ranges: Sequence[range]) -> set[range]:
+        self._record_read()
+        return {one for one in ranges if any(row.key[0] in one for row in self.rows.values())}
+
     async def read_epochs(self) -> Mapping[Document, Handover]:
         self._record_read()
         return self.epochs
@@ -106,6 +110,7 @@ class ApiNode:
         self.network = network
         self.chain = chain or EpochChain([network.document])
         self.table = Table()
+        self.has_database = True
         self.handovers: dict[bytes, Handover] = {}
         self.wall_ms = network.document.start * 1000
         self._path = directory / "journal.db"
@@ -142,10 +147,17 @@ class ApiNode:
             find_settled=self.find_settled,
             wall_ms=lambda: self.wall_ms,
         )
+        self.gaps = Gaps(
+            restored,
+            self.table.select_stored if self.has_database else None,
+            get_chain=lambda: self.chain,
+            wall_ms=lambda: self.wall_ms,
+        )
         self.archive = Archive(
             self.recent,
             self.proven,
             self.table,
+            self.gaps,
             get_chain=lambda: self.chain,
             get_handover=lambda epoch: self.handovers.get(epoch, ()),
         )
@@ -192,6 +204,7 @@ class ApiNode:
         for note in notes:
             self.proven.observe(note)
             self.recent.observe(note)
+            self.gaps.observe(note)
             self.board.observe(note)
 
     def prove(self, *reports: SignedReport) -> None:

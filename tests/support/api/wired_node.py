@@ -36,6 +36,7 @@ def make_site(node: ApiNode, database_url: Any) -> NodeSite:
         journal=node.journal,
         restored=node.journal.load(),
         database_url=database_url,
+        has_database=database_url is not _refuse_database,
         source=make_source(PRESETS["coinbase"]),
     )
 

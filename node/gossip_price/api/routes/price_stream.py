@@ -85,10 +85,10 @@ class PriceStream:
         """Send the prices that are in memory, and then those that need a search."""
         proven, number, ranks = self._proven, self._proven.number, {}
         due: dict[ProvenReport, list[str]] = {}
-        for pair, report in (await proven.find_newest(pairs)).items():
-            if proven.is_conclusive(report):
-                ranks[pair] = report.rank
-                due.setdefault(report, []).append(pair)
+        newest = await proven.find_newest(pairs)
+        for pair, report in self._archive.select_conclusive(newest).items():
+            ranks[pair] = report.rank
+            due.setdefault(report, []).append(pair)
         events = plan_events(due, is_brief=options.is_brief)
         subscriber = Subscriber(stream, options, Position(number, ranks), events)
         await self._fanout.send_due(subscriber)

@@ -9,6 +9,7 @@ from gossip_price.readmodel.archive.archive import (
 )
 from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
+from gossip_price.readmodel.archive.gaps import Gaps
 from gossip_price.readmodel.archive.latest import LatestSearch, MissingReason, ProvenSearch
 from gossip_price.readmodel.archive.proven import (
     Position,
@@ -24,6 +25,7 @@ __all__ = [
     "PAGE_MAX",
     "Archive",
     "FoundPrice",
+    "Gaps",
     "HistoryRow",
     "InvalidRowError",
     "KnownEpochs",

@@ -1,10 +1,10 @@
 """Merges recent prices and database rows into one paginated price history.
 
-Rounds since this process started are served without the database. For earlier rounds, the journal
-and the database are merged. While the database is unavailable, the journal is used as far back as
-it is complete, and requests for older prices fail instead of returning incomplete results. Rows
-that fail verification are never served. Searches for a pair's newest price skip rounds that are
-ahead of the clock.
+Rounds since this process started are served without the database, unless it has one that this node
+lacks. From there back, the journal and the database are merged. While the database is unavailable,
+the journal is used as far back as it is complete, and requests for older prices fail instead of
+returning incomplete results. Rows that fail verification are never served. Searches for a pair's
+newest price skip rounds that are ahead of the clock.
 """
 
 from __future__ import annotations
@@ -25,8 +25,9 @@ from gossip_price.proofs.proof import EpochBook, UnprovenError
 from gossip_price.proofs.types import Key, Report, StoredRow
 from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow, make_band
+from gossip_price.readmodel.archive.gaps import Gaps, select_gaps
 from gossip_price.readmodel.archive.older import read_verified_row, try_read_verified_row
-from gossip_price.readmodel.archive.proven import ProvenPrices
+from gossip_price.readmodel.archive.proven import ProvenPrices, ProvenReport
 from gossip_price.readmodel.archive.recent import RecentPage, RecentPrices, Wanted
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
@@ -103,6 +104,7 @@ class Archive:
         recent: RecentPrices,
         proven: ProvenPrices,
         history: History,
+        gaps: Gaps,
         *,
         get_chain: Callable[[], EpochChain],
         get_handover: Callable[[bytes], Handover],
@@ -111,6 +113,7 @@ class Archive:
         self._first_epoch = first_epoch
         self.recent = recent
         self._history = history
+        self.gaps = gaps
         self._get_chain = get_chain
         self.proven = proven
         self.epochs = KnownEpochs(
@@ -153,10 +156,11 @@ class Archive:
         if pair is not None:
             limit = min(limit, LEAVES_MAX // max(len(document.pairs) for document in documents))
         wanted = Wanted(pair, has_edges or pair is not None)
+        gaps = self.gaps.list_due()
         recent = await self.recent.read_page(wanted, before, from_round, limit)
         if recent.stopped_at is None:
-            return await self._complete(recent, wanted, before, from_round, limit)
-        page = await self._complete(recent, wanted, before, recent.stopped_at, limit)
+            return await self._complete(recent, wanted, before, from_round, limit, gaps=gaps)
+        page = await self._complete(recent, wanted, before, recent.stopped_at, limit, gaps=gaps)
         return page._replace(next=page.next or (recent.stopped_at, bytes(32)))
 
     async def find_before(self, pair: str, end_round: int) -> FoundPrice | None:
@@ -165,11 +169,12 @@ class Archive:
         Raises OlderUnavailableError, or InvalidRowError if a newer row is invalid.
         """
         before, begin = min((end_round, b""), self.recent.get_end()), self.get_begin()
+        gaps = self.gaps.list_due()
         recent = await self.recent.read_page(Wanted(pair), before, begin, 1)
         # Unlike a page, this has no cursor, so the database takes over where the search stopped.
         complete_from = max(recent.complete_from, recent.stopped_at or 0)
         page = await self._complete(
-            RecentPage(recent.prices, complete_from), Wanted(pair), before, begin, 1
+            RecentPage(recent.prices, complete_from), Wanted(pair), before, begin, 1, gaps=gaps
         )
         if page.unproven:
             raise InvalidRowError("unproven", f"the row for {pair} at that time is invalid")
@@ -190,6 +195,16 @@ class Archive:
         if page.unproven and not page.prices:
             raise InvalidRowError("unproven", f"the row for {pair} in round {round_} is invalid")
         return [one for one in page.prices if one.document.hash == active.hash]
+
+    def select_conclusive(self, newest: Mapping[str, ProvenReport]) -> dict[str, ProvenReport]:
+        """Return the pairs' newest reports in memory after which no other price can be stored."""
+        gaps = self.gaps.list_due()
+        last_lacking = gaps[-1][-1] if gaps else 0
+        return {
+            pair: report
+            for pair, report in newest.items()
+            if report.round >= last_lacking and self.proven.is_conclusive(report)
+        }
 
     def is_final(self, price: FoundPrice, time_s: int) -> bool:
         """Return whether a price is of the last round scheduled at or before `time_s`.
@@ -229,23 +244,34 @@ class Archive:
         return await self._merge((), rows, limit, is_cut=len(rows) == limit)
 
     async def _complete(
-        self, recent: RecentPage, wanted: Wanted, before: Key, from_round: int, limit: int
+        self,
+        recent: RecentPage,
+        wanted: Wanted,
+        before: Key,
+        from_round: int,
+        limit: int,
+        *,
+        gaps: Sequence[range],
     ) -> Page:
         """Make a page of the recent prices, with database rows for rounds that they may lack."""
-        complete_from = recent.complete_from
-        live_from = max(self.recent.live_from, complete_from)
-        live = [price for price in recent.prices if price.key[0] >= live_from]
-        if len(live) == limit or from_round >= live_from:
-            return _make_page(live, limit)
-        begin, count = min(before, (live_from, b"")), limit - len(live)
-        if not wanted.has_edges and any(one.bands for one in self.get_documents()):
-            count = 3 * count + _SPARE_ROWS
+        live_from = max(self.recent.live_from, recent.complete_from)
+        first = recent.prices[-1].key[0] if len(recent.prices) == limit else from_round
+        gaps = select_gaps(gaps, first, before[0] + bool(before[1]))
         try:
+            stored_end = await self.gaps.find_stored_end(select_gaps(gaps, live_from))
+            live_from = max(live_from, stored_end)
+            live = [price for price in recent.prices if price.key[0] >= live_from]
+            if len(live) == limit or from_round >= live_from:
+                return _make_page(live, limit)
+            begin, count = min(before, (live_from, b"")), limit - len(live)
+            if not wanted.has_edges and any(one.bands for one in self.get_documents()):
+                count = 3 * count + _SPARE_ROWS
             rows = await self._history.read_page(wanted.pair, begin, from_round, count)
             return await self._merge(
                 recent.prices, rows, limit, is_cut=len(rows) == count, has_edges=wanted.has_edges
             )
         except StoreUnavailableError as error:
+            complete_from = max(recent.complete_from, self.gaps.find_overdue_end(gaps))
             complete = [price for price in recent.prices if price.key[0] >= complete_from]
             if len(complete) < limit and from_round < complete_from:
                 return _end_early(complete, complete_from, error)

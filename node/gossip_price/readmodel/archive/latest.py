@@ -1,18 +1,20 @@
 """Finds the latest price of many pairs at once, and explains those that are missing.
 
 This node's own prices come first. The database is asked only about pairs that have had no price
-since this process started, and its failure does not hide the other prices.
+since this process started or since a round that it lacks, and its failure hides no other price.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final, Literal
 
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive.archive import Archive, InvalidRowError
 from gossip_price.readmodel.archive.found import FoundPrice
+from gossip_price.readmodel.archive.gaps import select_gaps
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
 MissingReason = Literal["no_price", "unavailable", "invalid", "limit", "too_old"]
@@ -21,6 +23,8 @@ MissingReason = Literal["no_price", "unavailable", "invalid", "limit", "too_old"
 LOOKUPS_MAX: Final = 100
 #: For more pairs than this, the database's newest round is first read in one query.
 _FEW_PAIRS: Final = 8
+#: How long the query for lacking rounds may delay this node's own latest prices.
+GAPS_WAIT_S: Final = 0.5
 
 
 class LatestSearch:
@@ -41,6 +45,7 @@ class LatestSearch:
     async def run(self) -> None:
         """Search the journal and memory, and then the database."""
         recent, begin = self._archive.recent, self._archive.get_begin()
+        gaps = self._archive.gaps.list_due()
         for report, priced in recent.iter_latest(self._pairs):
             if priced and self._trees_left:
                 self._trees_left -= 1
@@ -55,6 +60,9 @@ class LatestSearch:
             **{pair: begin for pair, reason in self.missing.items() if reason == "no_price"},
             **{pair: price.key[0] + 1 for pair, price in self.prices.items()},
         }
+        gaps = select_gaps(gaps, max(live_from, min(unknown.values(), default=0)))
+        with suppress(StoreUnavailableError):
+            live_from = max(live_from, await self._archive.gaps.find_stored_end(gaps, GAPS_WAIT_S))
         unknown = {pair: round_ for pair, round_ in unknown.items() if round_ < live_from}
         is_current = any(price.key[0] >= live_from for price in self.prices.values())
         try:
@@ -104,9 +112,8 @@ class ProvenSearch(LatestSearch):
 
     async def run(self) -> None:
         """Search the proven reports in memory, and then the settled prices of the other pairs."""
-        proven = self._archive.proven
-        newest = await proven.find_newest(self._pairs)
-        decided = {pair for pair, report in newest.items() if proven.is_conclusive(report)}
+        newest = await self._archive.proven.find_newest(self._pairs)
+        decided = self._archive.select_conclusive(newest)
         self._pairs = [pair for pair in self._pairs if pair not in decided]
         self.missing = dict.fromkeys(self._pairs, "no_price")
         if self._pairs:

@@ -64,6 +64,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         journal=node.journal,
         restored=node.journal.load(),
         database_url=refuse,
+        has_database=False,
         source=make_source(PRESETS["coinbase"]),
         evidence=member.site,
     )

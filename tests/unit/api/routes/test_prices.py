@@ -247,7 +247,7 @@ async def test_database_outage_serves_recent_prices_and_refuses_older_ones(
     node.start()
     node.table.add(*ROWS[:6])
     node.settle(*REPORTS[6:], stored=True)
-    node.wall_ms += 60_000
+    node.wall_ms += 40_000
     node.restart()
     assert join(await read_all(client_of(node), limit=4)) == newest_first(*ROWS)
     node.table.is_up = False

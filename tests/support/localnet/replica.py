@@ -47,11 +47,17 @@ class Replica:
         path.with_suffix(".new").replace(path)
 
     @contextmanager
-    def run(self, code: Path = ROOT, **settings: str) -> Iterator[subprocess.Popen[bytes]]:
-        """Run the source checkout `code` with further GP_* settings."""
+    def run(
+        self, code: Path = ROOT, program: str = "", **settings: str
+    ) -> Iterator[subprocess.Popen[bytes]]:
+        """Run the source checkout `code` with further GP_* settings.
+
+        `program` is Python code that replaces the entry point.
+        """
+        entry = ("-c", program) if program else ("-m", "gossip_price")
         with self.log.open("w") as log:
             process = subprocess.Popen(
-                [sys.executable, "-m", "gossip_price", "node"],
+                [sys.executable, *entry, "node"],
                 env=make_environment(code) | self._settings | settings,
                 stdout=log,
                 stderr=log,

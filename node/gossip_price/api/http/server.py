@@ -16,6 +16,7 @@ from collections import Counter
 from collections.abc import Callable, Generator, Sequence
 from email.utils import formatdate
 from functools import lru_cache, partial
+from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from typing import Any, Final, cast
 
 from prometheus_client import CollectorRegistry
@@ -48,6 +49,9 @@ HEAD_BYTES_MAX: Final = 16 * 1024
 REQUEST_S: Final = 10
 #: Keep-alive timeout for a connection that is idle after a response.
 IDLE_S: Final = 5
+#: The same for a trusted proxy, which responds with 502 if we close a connection as it reuses it.
+#: Load balancers keep idle connections for 60 s (AWS) to 600 s (Google Cloud).
+PROXY_IDLE_S: Final = 620
 #: Timeout for the client to read a response and send its next request.
 RESPONSE_S: Final = 30
 #: Maximum total size of response data buffered for slow clients, not counting those with less than
@@ -63,11 +67,19 @@ class AppServer:
     """An HTTP server for `app` that listens on `address` ("host:port").
 
     An IPv6 host goes in brackets. Port 0 selects a free port. `streams_max` is added to the
-    connection limit.
+    connection limit. The addresses and ranges in `trusted_proxies` may stay idle for PROXY_IDLE_S.
     """
 
-    def __init__(self, address: str, app: ASGIApp, *, streams_max: int = 0) -> None:
-        protocol = partial(_Protocol, CONNECTIONS_MAX + streams_max, set())
+    def __init__(
+        self,
+        address: str,
+        app: ASGIApp,
+        *,
+        streams_max: int = 0,
+        trusted_proxies: Sequence[str] = (),
+    ) -> None:
+        proxies = [ip_network(one) for one in trusted_proxies]
+        protocol = partial(_Protocol, CONNECTIONS_MAX + streams_max, set(), proxies)
         self._host, self._port = _parse_address(address)
         self._ready, self._stopping = asyncio.Event(), asyncio.Event()
         self._server = _Server(
@@ -156,7 +168,9 @@ class HttpServer(AppServer):
         own = [*make_probe_routes(health), *make_metrics_routes(registry)]
         pacer = Pacer(is_agreeing, share=share)
         app = make_app([*own, *routes], cors_origins=cors_origins, limits=limits, pacer=pacer)
-        super().__init__(address, app, streams_max=limits.streams_max)
+        super().__init__(
+            address, app, streams_max=limits.streams_max, trusted_proxies=limits.trusted_proxies
+        )
 
 
 class _Protocol(H11Protocol):
@@ -172,10 +186,17 @@ class _Protocol(H11Protocol):
     `paused` is shared by the connections of a server, and holds those whose writes are waiting.
     """
 
-    def __init__(self, connections_max: int, paused: set[_Protocol], **arguments: Any) -> None:
+    def __init__(
+        self,
+        connections_max: int,
+        paused: set[_Protocol],
+        proxies: Sequence[IPv4Network | IPv6Network],
+        **arguments: Any,
+    ) -> None:
         super().__init__(**arguments)
         self.__connections_max = connections_max
         self.__paused = paused
+        self.__proxies = proxies
 
     # matches uvicorn's signature
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
@@ -187,6 +208,10 @@ class _Protocol(H11Protocol):
         hooks = {"abort": self.__abort, "is_blocked": self.__is_blocked, "write": self.__write}
         self.app_state = {**self.app_state, **hooks}
         self.__host = self.client[0] if self.client else ""
+        address = ip_address(self.__host) if self.__host and self.__proxies else None
+        self.__is_proxy = address is not None and any(address in one for one in self.__proxies)
+        if self.__is_proxy:
+            self.timeout_keep_alive = PROXY_IDLE_S
         self.__deadline = self.loop.call_later(REQUEST_S, self.__abort_if_slow)
         if len(self.connections) > self.__connections_max:
             self.__evict()
@@ -195,6 +220,11 @@ class _Protocol(H11Protocol):
         self.__deadline.cancel()
         self.__paused.discard(self)
         super().connection_lost(exc)
+
+    def data_received(self, data: bytes) -> None:
+        if self.__is_idle_proxy:
+            self.__reset_deadline()  # a proxy's time for a request starts with its first byte
+        super().data_received(data)
 
     def handle_events(self) -> None:
         # uvicorn refreshes this header on a timer, which would wake an idle process.
@@ -223,6 +253,16 @@ class _Protocol(H11Protocol):
         """Whether a request has been received and its response is not yet complete."""
         return self.cycle is not None and not self.cycle.response_complete
 
+    @property
+    def __is_idle_proxy(self) -> bool:
+        """Whether a trusted proxy has taken its last response and has sent nothing more."""
+        return (
+            self.__is_proxy
+            and self.timeout_keep_alive_task is not None
+            and not self.transport.get_write_buffer_size()
+            and not self.conn.trailing_data[0]
+        )
+
     def __is_blocked(self) -> bool:
         return self.flow.write_paused or self.transport.is_closing()
 
@@ -249,6 +289,8 @@ class _Protocol(H11Protocol):
 
     def __abort_if_slow(self) -> None:
         """Abort the connection at its deadline, unless the delay is caused by our own handler."""
+        if self.__is_idle_proxy:
+            return  # uvicorn's keep-alive timer is running
         if not self.__is_busy or self.flow.write_paused:
             self.__abort()
 

@@ -6,7 +6,7 @@ import signal
 import socket
 import time
 from collections.abc import AsyncIterator
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from typing import Any
 
 import httpx
@@ -22,6 +22,9 @@ from gossip_price.api.http.rate_limit import Limits
 
 #: Larger than the kernel's socket buffers.
 LARGE = "x" * 16_000_000
+#: Includes 127.0.0.1, but not 127.0.0.2.
+PROXIES = ("fd00::/8", "127.0.0.0/31")
+also_as_proxy = pytest.mark.parametrize("proxies", [(), PROXIES], ids=["client", "proxy"])
 
 
 class FakeHealth:
@@ -61,14 +64,23 @@ def connections_max() -> int:
 
 
 @pytest.fixture
+def proxies() -> tuple[str, ...]:
+    return ()
+
+
+@pytest.fixture
 async def client(
-    health: FakeHealth, connections_max: int, monkeypatch: pytest.MonkeyPatch
+    health: FakeHealth,
+    connections_max: int,
+    proxies: tuple[str, ...],
+    monkeypatch: pytest.MonkeyPatch,
 ) -> AsyncIterator[httpx.AsyncClient]:
     monkeypatch.setattr(server, "CONNECTIONS_MAX", connections_max - 5)
     registry = CollectorRegistry()
     Gauge("gossip_price_peers", "Connected peers.", registry=registry).set(3)
     routes = [Route("/api/v1/hello", hello), Route("/large", large), Route("/broken", broken)]
-    served = HttpServer("127.0.0.1:0", health, registry, routes, limits=Limits(streams_max=5))
+    limits = Limits(streams_max=5, trusted_proxies=proxies)
+    served = HttpServer("127.0.0.1:0", health, registry, routes, limits=limits)
     await served.start()
     async with httpx.AsyncClient(base_url=served.url, trust_env=False, timeout=20) as connected:
         yield connected
@@ -172,12 +184,13 @@ WITH_BODY = b"GET /livez HTTP/1.1\r\nhost: node\r\ncontent-length: 999999\r\n\r\
         (b"", b""),
         (b"GET /livez HTTP/1.1\r\nx: ", b""),
         (b"GET /livez HTTP/1.1\r\nx: ", b"x"),
-        (WHOLE, b""),
+        (WHOLE + b"GET /livez HTTP/1.1\r\nx: ", b""),
         (WHOLE + b"GET /livez HTTP/1.1\r\nx: ", b"x"),
         (WITH_BODY, b"x"),
     ],
-    ids=["silent", "half", "trickled", "idle", "second trickled", "trickled body"],
+    ids=["silent", "half", "trickled", "second half", "second trickled", "trickled body"],
 )
+@also_as_proxy
 async def test_disconnects_client_that_never_completes_a_request(
     client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch, opening: bytes, trickle: bytes
 ) -> None:
@@ -185,6 +198,12 @@ async def test_disconnects_client_that_never_completes_a_request(
     monkeypatch.setattr(server, "RESPONSE_S", 0.1)
     reader, writer = await asyncio.open_connection("127.0.0.1", client.base_url.port)
     writer.write(opening)
+    await wait_for_close(reader, writer, trickle)
+
+
+async def wait_for_close(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, trickle: bytes = b""
+) -> None:
     async with asyncio.timeout(20):
         with suppress(ConnectionError):
             while not reader.at_eof():
@@ -192,6 +211,36 @@ async def test_disconnects_client_that_never_completes_a_request(
                 with suppress(TimeoutError):
                     await asyncio.wait_for(reader.read(1_000), 0.01)
     writer.close()
+
+
+async def test_only_a_trusted_proxy_outlasts_the_timeouts_while_idle(
+    health: FakeHealth, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def connect(host: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+        reader, writer = await asyncio.open_connection(
+            "127.0.0.1", served.port, local_addr=(host, 0)
+        )
+        writer.write(b"GET /livez HTTP/1.1\r\nhost: node\r\nx-forwarded-for: 127.0.0.1\r\n\r\n")
+        await reader.readuntil(b"}")
+        return reader, writer
+
+    assert server.PROXY_IDLE_S > 600
+    monkeypatch.setattr(server, "IDLE_S", 0.05)
+    monkeypatch.setattr(server, "RESPONSE_S", 0.05)
+    limits = Limits(trusted_proxies=PROXIES)
+    served = HttpServer("127.0.0.1:0", health, CollectorRegistry(), limits=limits)
+    await served.start()
+    async with aclosing(served):
+        reader, writer = await connect("127.0.0.1")
+        for _ in range(2):
+            writer.write(WHOLE)
+            await reader.readuntil(b"}")
+            # This client's timeouts start after the proxy's, so they also expire after them.
+            await wait_for_close(*await connect("127.0.0.2"))
+        writer.write(b"GET /livez HTTP/1.1\r\nx: ")
+        await wait_for_close(reader, writer, trickle=b"x")
+        monkeypatch.setattr(server, "PROXY_IDLE_S", 0.1)
+        await wait_for_close(*await connect("127.0.0.1"))
 
 
 def hold(port: int, count: int, sent: bytes = b"", host: str = "127.0.0.1") -> list[socket.socket]:
@@ -215,6 +264,7 @@ def is_open(held: socket.socket) -> bool:
 
 @pytest.mark.parametrize("sent", [b"", b"GET /livez HTTP/1.1\r\nx: "], ids=["silent", "half"])
 @pytest.mark.parametrize("connections_max", [20])
+@also_as_proxy
 async def test_probes_respond_when_connection_limit_is_exhausted(
     client: httpx.AsyncClient, sent: bytes
 ) -> None:
@@ -257,6 +307,7 @@ async def wait_for_reset(held: list[socket.socket]) -> None:
     [(b"", 1), (b"", 2), (b"connection: close\r\n", 1)],
     ids=["one request", "pipelined", "connection close"],
 )
+@also_as_proxy
 async def test_disconnects_client_that_does_not_read_response(
     client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch, header: bytes, count: int
 ) -> None:

@@ -54,6 +54,7 @@ PACKAGES = {
     "postgresql": {"usr/lib/postgresql/18/bin/postgres": POSTGRES},
     "postgresql@18": {"opt/homebrew/opt/postgresql@18/bin/postgres": POSTGRES},
     "nginx-light": {"usr/sbin/nginx": ""},
+    "varnish": {"usr/sbin/varnishd": ""},
     "wrk": {"bin/wrk": ""},
     "pgbouncer": {"usr/sbin/pgbouncer": ""},
     "prometheus": {"bin/prometheus": "", "bin/promtool": ""},
@@ -141,11 +142,16 @@ def test_root_installs_only_what_each_purpose_needs(system):
     ]
 
 
-def test_the_nginx_service_is_stopped_after_its_installation(system):
+def test_the_proxy_services_are_stopped_after_their_installation(system):
     tools = {name: f'echo "{name} $*" >>"$ROOT/calls"' for name in ("update-rc.d", "invoke-rc.d")}
     system.add(id="echo 0", **tools)
     system.run("scripts/check-prerequisites proxy")
-    assert system.calls[-2:] == ["update-rc.d nginx disable", "invoke-rc.d nginx stop"]
+    assert system.calls[-4:] == [
+        "update-rc.d nginx disable",
+        "invoke-rc.d nginx stop",
+        "update-rc.d varnish disable",
+        "invoke-rc.d varnish stop",
+    ]
 
 
 def test_one_sudo_step_covers_run_and_test(system):

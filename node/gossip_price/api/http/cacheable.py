@@ -18,8 +18,10 @@ from starlette.types import Receive, Scope, Send
 from gossip_price.api.http.etags import accepts_gzip, make_etag, make_gzip_etag, matches_etag
 
 #: The Cache-Control values for a response that may change, for one that is final, for one that a
-#: cache must revalidate, and for one that it must not store.
-CURRENT: Final = "max-age=1"
+#: cache must revalidate, and for one that it must not store. Without
+#: `stale-while-revalidate=0`, Varnish serves an expired response for 10 s, even one that has
+#: `must-revalidate`.
+CURRENT: Final = "max-age=1, stale-while-revalidate=0"
 FINAL: Final = "max-age=3600"
 REVALIDATE: Final = "no-cache"
 NO_STORE: Final = "no-store"

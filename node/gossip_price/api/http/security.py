@@ -1,7 +1,7 @@
 """Security headers for every HTTP response.
 
-The defaults forbid scripts, framing, cross-origin styles and images, and the Referer header. A
-response that needs a different policy sets the header itself.
+The defaults forbid scripts, framing, cross-origin styles and images, the Referer header and
+caching. A response that needs a different policy sets the header itself.
 """
 
 from __future__ import annotations
@@ -16,6 +16,8 @@ _HEADERS: Final = (
         b"default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; "
         b"form-action 'none'; frame-ancestors 'none'",
     ),
+    # A cache chooses its own lifetime for a response that states none: two minutes in Varnish.
+    (b"cache-control", b"no-store"),
     (b"x-content-type-options", b"nosniff"),
     (b"referrer-policy", b"no-referrer"),
     (b"cross-origin-opener-policy", b"same-origin"),

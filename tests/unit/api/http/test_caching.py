@@ -14,7 +14,7 @@ from msgspec import json, structs
 
 from gossip_price.api.http import body_cache, cacheable
 from gossip_price.api.http.body_cache import BodyCache, Built
-from gossip_price.api.http.cacheable import make_body
+from gossip_price.api.http.cacheable import CURRENT, make_body
 from gossip_price.api.routes.price_list import encode_price, encode_prices
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.proofs.proof import make_rows
@@ -59,12 +59,12 @@ async def test_only_stored_final_prices_live_longer_than_a_second(
 ) -> None:
     not_final = f"prices/at?pair=ETH-USD&time={format_s(NETWORK.round(1))}"
     for path in (BY_ID, AT):
-        assert await get_lifetime(client, path) == "max-age=1"
+        assert await get_lifetime(client, path) == CURRENT
     node.settle(FIRST, stored=True)
     for path in (BY_ID, AT):
         assert await get_lifetime(client, path) == "max-age=3600"
     for path in ("prices", "prices/latest", not_final):
-        assert await get_lifetime(client, path) == "max-age=1"
+        assert await get_lifetime(client, path) == CURRENT
     assert await get_lifetime(client, "epochs") == "no-cache"
     for path in ("rounds", "prices/latest?pair=NO-PAIR", f"prices/0x{'0' * 64}"):
         assert await get_lifetime(client, path) == "no-store"
@@ -89,7 +89,7 @@ async def test_summaries_are_cacheable_except_for_the_time_and_errors(tmp_path: 
     history = f"udf/history?symbol=ETH-USD&resolution=1&from=0&to={NETWORK.round(9)}"
     for path in ("pairs", "candles?pair=ETH-USD", history):
         headers = (await node.client.get(f"/api/v1/{path}")).headers
-        assert headers["cache-control"] == "max-age=1"
+        assert headers["cache-control"] == CURRENT
         again = await node.client.get(f"/api/v1/{path}", headers={"if-none-match": headers["etag"]})
         assert again.status_code == 304
     for path in ("udf/time", "udf/symbols?symbol=NO-PAIR"):
@@ -146,7 +146,7 @@ async def test_no_cache_can_serve_a_price_beyond_max_age(
     path, limit_ms = "prices/latest?maxAge=10.5", NETWORK.round(0) * 1000 + 10_500
     node.wall_ms = limit_ms - 5_000
     headers = (await client.get(path)).headers
-    assert headers["cache-control"] == "max-age=1, must-revalidate"
+    assert headers["cache-control"] == "max-age=1, stale-while-revalidate=0, must-revalidate"
     for node.wall_ms in (limit_ms - 4_999, limit_ms):
         response = await client.get(path, headers={"if-none-match": headers["etag"]})
         assert (response.status_code, response.headers["cache-control"]) == (200, "no-store")

@@ -6,6 +6,7 @@ import httpx
 import pytest
 
 from gossip_price.api import make_app, make_price_routes
+from gossip_price.api.http.cacheable import CURRENT
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.proofs.merkle import compute_leaf, compute_root
 from gossip_price.proofs.proof import parse_hash, parse_price
@@ -116,7 +117,7 @@ async def test_an_invalid_or_deleted_row_leaves_no_band(node, change):
         node.table.add(edge, **change)
     for response in await read_everywhere(node, sign(1)):
         assert find_price(response)["band"] is None
-        assert response.headers["cache-control"] == "max-age=1"
+        assert response.headers["cache-control"] == CURRENT
 
 
 @pytest.mark.parametrize("spare", [0, 64])

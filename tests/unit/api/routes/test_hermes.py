@@ -13,6 +13,7 @@ from msgspec import structs
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.api import make_app, make_hermes_routes
 from gossip_price.api.http import pacing
+from gossip_price.api.http.cacheable import CURRENT
 from gossip_price.api.routes import hermes
 from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.evm.calldata import encode_update
@@ -86,7 +87,7 @@ async def test_latest_has_pyths_price_and_the_contracts_update_data(node):
         "metadata": {"slot": round_, "proof_available_time": None, "prev_publish_time": None},
     }
     assert (btc["id"], btc["price"]["conf"]) == (BTC, "1000000000")
-    assert (response.headers["cache-control"], "etag" in response.headers) == ("max-age=1", True)
+    assert (response.headers["cache-control"], "etag" in response.headers) == (CURRENT, True)
     bare = await get(node, "latest", ETH, BTC, encoding="base64", parsed="false")
     encoded = base64.b64encode(data).decode()
     assert bare.json() == {"binary": {"encoding": "base64", "data": [encoded]}}
@@ -151,7 +152,7 @@ async def test_latest_waits_for_a_new_epoch_and_leaves_room_for_others(node, par
         prove_next(node, 0)
         for response in await asyncio.gather(*waiting):
             assert read_times(response.json()) == {ETH: NEXT.round(0)}
-            assert response.headers["cache-control"] == "max-age=1"
+            assert response.headers["cache-control"] == CURRENT
 
 
 @pytest.mark.parametrize("lenient", ["true", "false"])
@@ -225,7 +226,7 @@ async def test_a_time_has_exactly_the_first_round_from_then_on(node):
     for time_s, round_ in (served | {later + 1: later + 20}).items():
         response = await get(node, time_s, ETH)
         assert read_times(response.json()) == {ETH: round_}
-        assert response.headers["cache-control"] == f"max-age={3600 if round_ == start else 1}"
+        assert response.headers["cache-control"] == ("max-age=3600" if round_ == start else CURRENT)
     for time_s in (start + 1, start + 31, later + 21, NETWORK.round(8), later + 80, 10**15 - 1):
         response = await get(node, time_s, ETH, ignore_invalid_price_ids="true")
         assert (response.status_code, response.headers["cache-control"]) == (404, "no-store")

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import sys
 from typing import Final
 
@@ -47,7 +48,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     given.add_argument(
         "--database",
         metavar="URL",
-        help="verify the prices in this PostgreSQL database (default without FILE:"
+        help="verify the prices in this PostgreSQL database (default without FILE or piped input:"
         f" {DATABASE_DEFAULT})",
     )
     given.add_argument(
@@ -135,12 +136,22 @@ def _check_current_options(options: argparse.Namespace) -> None:
         )
 
 
+def _find_default_database(options: argparse.Namespace) -> str | None:
+    try:
+        url = find_database_url(None)
+    except ValueError as error:
+        raise UncheckableError(str(error)) from error
+    if url is not None:
+        from gossip_price.cli.verify import piped_input  # noqa: PLC0415 - only this needs POSIX
+
+        url_file = os.environ.get("GP_DATABASEURL_FILE")
+        piped_input.refuse_piped_input([options.network, *(options.epochs or ()), url_file])
+    return url
+
+
 def _check(options: argparse.Namespace, check: Check) -> None:
-    if options.file is None:
-        try:
-            options.database = find_database_url(options.database)
-        except ValueError as error:
-            raise UncheckableError(str(error)) from error
+    if options.file is None and options.database is None:
+        options.database = _find_default_database(options)
     if check.current is not None:
         _check_current_options(options)
     trust, jobs = read_trust(options), options.jobs or count_cpus()

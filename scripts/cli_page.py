@@ -21,6 +21,8 @@ long names are listed, prefer the first. An option without a stated default is u
 
 TIME is {TIME_HELP}.
 Where `GP_DATABASEURL` is the default, `GP_DATABASEURL_FILE` may name a file with the URL instead.
+To reach `--url` in a [company network](networking.md#company-networks), set `SSL_CERT_FILE` for a
+private CA and `GP_NODE_PROXY` for a proxy.
 """
 #: Parts of help texts that the introduction or the command's description already states.
 _STATED: Final = (

@@ -22,6 +22,7 @@ from gossip_price.system.user_files import format_size
 USER_AGENT: Final = f"gossip-price/{__version__}"
 #: Request headers that replace httpx's offer of every encoding that is installed.
 ACCEPT_ENCODING: Final = {"accept-encoding": "gzip"}
+_COMPRESSIONS: Final = ("gzip", "x-gzip", "deflate")
 #: A server may close an idle connection just as it is reused, so these errors get one more attempt.
 DISCONNECTS: Final = (httpx.RemoteProtocolError, httpx.ReadError, httpx.WriteError)
 #: Retry-After delays are capped at one day.
@@ -39,20 +40,31 @@ class BodyTooLargeError(BodyError):
 
 
 class Body:
-    """A body of at most `limit` bytes, built from raw chunks. All methods raise BodyError."""
+    """A body of at most `limit` bytes, built from raw chunks. All methods raise BodyError.
+
+    An unknown encoding is ignored if the body is text, because some servers name `utf-8` or `none`.
+    """
 
     def __init__(self, response: httpx.Response, limit: int) -> None:
-        encoding = response.headers.get("content-encoding", "identity").strip().lower()
-        if encoding not in ("identity", "gzip", "x-gzip", "deflate"):
-            raise BodyError(f"unsupported content encoding {encoding[:60]!a}")
+        header = response.headers.get("content-encoding", "").lower()
+        names = [name.strip() for name in header.split(",")]
+        layers = sum(name in _COMPRESSIONS for name in names)
+        self._unsupported = f"unsupported content encoding {header[:60]!a}"
+        if layers > 1:
+            raise BodyError(self._unsupported)
+        self._is_unknown = not {"", "identity", *_COMPRESSIONS}.issuperset(names)
+        self._is_deflate = "deflate" in names
         # 47 accepts both gzip and zlib.
-        self._inflate = None if encoding == "identity" else zlib.decompressobj(wbits=47)
+        self._inflate = zlib.decompressobj(wbits=47) if layers else None
         self._limit = limit
         self._received = 0
         self._content = bytearray()
 
     def add(self, chunk: bytes) -> None:
         """Append a chunk as it was received."""
+        # Some servers omit the header of `deflate`. zlib's starts with 0x?8, and gzip's with 0x1F.
+        if self._is_deflate and chunk and not self._received and chunk[0] & 0xF not in (0x8, 0xF):
+            self._inflate = zlib.decompressobj(wbits=-zlib.MAX_WBITS)
         self._received += len(chunk)
         room = self._limit + 1 - len(self._content)
         try:
@@ -66,6 +78,11 @@ class Body:
         """Return the decompressed body."""
         if self._inflate is not None and not self._inflate.eof:
             raise BodyError("the compressed body is truncated")
+        if self._is_unknown:
+            try:
+                self._content.decode()
+            except UnicodeDecodeError:
+                raise BodyError(self._unsupported) from None
         return bytes(self._content)
 
 
@@ -76,6 +93,18 @@ async def read_body(response: httpx.Response, limit: int) -> bytes:
         body.add(chunk)
         await asyncio.sleep(0)  # buffered chunks would otherwise keep other requests waiting
     return body.finish()
+
+
+async def read_error_body(response: httpx.Response, limit: int, timeout_s: float) -> bytes:
+    """Return the body of an error response, or nothing if it is unreadable.
+
+    The status and Retry-After matter more, so the body gets only half of the request's `timeout_s`.
+    """
+    try:
+        async with asyncio.timeout(timeout_s / 2):
+            return await read_body(response, limit)
+    except (BodyError, httpx.HTTPError, OSError):
+        return b""
 
 
 def find_cause(error: BaseException) -> BaseException:

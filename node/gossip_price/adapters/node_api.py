@@ -25,7 +25,9 @@ from gossip_price.adapters.http_body import (
     find_cause,
     parse_retry_after_s,
     read_body,
+    read_error_body,
 )
+from gossip_price.adapters.http_client import suggest_ca
 from gossip_price.formats.event_stream import EventParser, EventTooLargeError
 from gossip_price.parsing.redaction import redact_url, show_url
 from gossip_price.verifier import UnprovenError
@@ -150,7 +152,8 @@ class NodeApi:
                 status = response.status_code
                 if status != 200 and not (status == 304 and "if-none-match" in headers):
                     delay_s = parse_retry_after_s(status, response.headers.get("retry-after", ""))
-                    raise NodeError(f"status {status}{await _explain(response)}", status, delay_s)
+                    detail = await _explain(response, self._timeout_s)
+                    raise NodeError(f"status {status}{detail}", status, delay_s)
                 yield response
         except TimeoutError:
             raise
@@ -158,7 +161,7 @@ class NodeApi:
             raise NodeError(str(error)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
             kind = NodeDisconnectError if isinstance(error, DISCONNECTS) else NodeError
-            raise kind(f"request failed: {_describe_failure(error)}") from None
+            raise kind(f"request failed: {describe_failure(error)}") from None
 
 
 def parse_url(url: str) -> httpx.URL:
@@ -172,18 +175,22 @@ def parse_url(url: str) -> httpx.URL:
     raise ValueError("expected one URL that starts with http:// or https://")
 
 
-async def _explain(response: httpx.Response) -> str:
+async def _explain(response: httpx.Response, timeout_s: float) -> str:
     if 300 <= response.status_code < 400:
         return ": redirects are not followed; use the final URL"
+    if response.status_code == 407:
+        return ": check the user and password in the proxy's URL"
+    body = await read_error_body(response, _PROBLEM_BYTES_MAX, timeout_s)
     try:
-        body = await read_body(response, _PROBLEM_BYTES_MAX)
         return ": " + msgspec.json.decode(body, type=_Problem).detail
-    except (BodyError, ValueError, msgspec.MsgspecError, RecursionError):
+    except (ValueError, msgspec.MsgspecError, RecursionError):
         return ""
 
 
-def _describe_failure(error: Exception) -> str:
+def describe_failure(error: Exception) -> str:
+    """Return why a request got no response."""
     cause = find_cause(error)
     if isinstance(cause, ConnectionError) and cause.errno:
         return os.strerror(cause.errno)  # asyncio's own text omits the reason
-    return getattr(cause, "strerror", None) or str(cause) or type(cause).__name__
+    text = getattr(cause, "strerror", None) or str(cause) or type(cause).__name__
+    return text + suggest_ca(error)

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from gossip_price.adapters.node_api import parse_url
+from gossip_price.adapters.node_transport import read_node_proxy
 from gossip_price.adapters.signer.remote import SignerSetupError, check_address
 from gossip_price.cli.shared_options import add_scheme
 from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_signer_address
@@ -187,7 +188,8 @@ def add_nodes(parser: argparse.ArgumentParser, purpose: str, default: str) -> No
         dest="nodes",
         default=[],
         metavar="URL",
-        help=f"HTTP URL of a node {purpose} (repeatable; default: {default})",
+        help=f"HTTP URL of a node {purpose}; GP_NODE_PROXY can name a proxy"
+        f" (repeatable; default: {default})",
     )
 
 
@@ -198,7 +200,8 @@ def check_contract(contract: str) -> None:
 
 
 def check_nodes(nodes: list[str]) -> None:
-    """Raise ValueError, without quoting it, if a value of --url is not an HTTP URL."""
+    """Raise ValueError, without quoting it, if a value of --url or their proxy is invalid."""
+    read_node_proxy()
     for node in nodes:
         try:
             parse_url(node)

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 
-from gossip_price.adapters.sources.fetch import make_client
+from gossip_price.adapters.node_transport import make_client
 from gossip_price.cli.chain_options import check_contract, check_nodes, use_record
 from gossip_price.cli.deploy_plan import Plan
 from gossip_price.evm.calldata import hash_terms

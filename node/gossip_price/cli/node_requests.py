@@ -6,9 +6,9 @@ import asyncio
 from collections.abc import Mapping
 from typing import Final
 
-import httpx
-
+from gossip_price.adapters.http_client import CA_FIX
 from gossip_price.adapters.node_api import NodeApi, NodeError
+from gossip_price.adapters.node_transport import NodeTransport
 from gossip_price.cli.shared_options import add_scheme
 
 _USE_ADDRESS: Final = "set --url to a node's HTTP address, such as http://127.0.0.1:8081"
@@ -23,8 +23,7 @@ class BlockingNode(NodeApi):
     ) -> None:
         if any(letter.isspace() for letter in url):
             raise ValueError(f"the URL contains whitespace; {_USE_ADDRESS}")
-        # Ignore proxy settings, because the node is usually local or behind a port-forward.
-        self._transport = httpx.AsyncHTTPTransport(trust_env=False)
+        self._transport = NodeTransport()
         send = self._transport.handle_async_request
         try:
             super().__init__(add_scheme(url), send, timeout_s, limit, headers)
@@ -38,6 +37,8 @@ class BlockingNode(NodeApi):
 
     def explain(self, error: NodeError, if_busy: str = "retry later") -> str:
         """Return a message with the node, the failure and its fix, without credentials."""
+        if error.detail.endswith(CA_FIX) or error.status == 407:  # these name their own fix
+            return f"{self.origin}: {self.describe(error)}"
         fixes = {None: _CHECK_NODE, 429: if_busy, 503: if_busy}
         return f"{self.origin}: {self.describe(error)}; {fixes.get(error.status, _USE_ADDRESS)}"
 

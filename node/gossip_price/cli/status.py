@@ -38,7 +38,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--url",
         default=find_default_url(os.environ),
-        help="HTTP address of the node to query (default: the node that GP_* variables "
+        help="HTTP address of the node to query, through the proxy in GP_NODE_PROXY if set "
+        "(default: the node that GP_* variables "
         f"configure, as in a pod; otherwise {DEFAULT_URL}, the first node of "
         "`gossip-price up`)",
     )

@@ -80,6 +80,8 @@ from gossip_price.system import user_files
 
 PREFIX: Final = "GP_"
 CONFIG_FILE: Final = "GP_CONFIG_FILE"
+#: Only the commands that query nodes read these, but a node may start in the same shell.
+COMMAND_VARIABLES: Final = ("GP_NODE_PROXY", "GP_NODE_PROXY_FILE")
 #: Kubernetes injects variables for each Service in a namespace. Those of a Service named `gp` or
 #: `gp-*` start with GP_ and must be ignored.
 _SERVICE_LINK: Final = re.compile(
@@ -580,6 +582,7 @@ def read_raw_settings(
         name: text
         for name, text in environ.items()
         if name.startswith(PREFIX) and text and not _SERVICE_LINK.fullmatch(name)
+        if name not in COMMAND_VARIABLES
     }
     named = given.pop(CONFIG_FILE, None)
     path = config_file or (Path(named) if named else None)

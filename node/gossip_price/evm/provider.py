@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
-import ssl
 import time
 from typing import Any, Final
 
@@ -17,9 +15,11 @@ from gossip_price.adapters.http_body import (
     USER_AGENT,
     Body,
     BodyError,
+    parse_retry_after_s,
 )
+from gossip_price.adapters.http_client import get_tls, suggest_ca
 from gossip_price.adapters.node_api import parse_url
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, explain_status
+from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
 from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.parsing.redaction import redact_url
 
@@ -33,23 +33,11 @@ class BoundedProvider:
         parse_url(url)
         self.url, self._ids = url, itertools.count()
         try:
-            bundle = os.environ.get("REQUESTS_CA_BUNDLE")
-            self._client = httpx.Client(
-                headers={
-                    "content-type": "application/json",
-                    "user-agent": USER_AGENT,
-                    **ACCEPT_ENCODING,
-                },
-                verify=ssl.create_default_context(cafile=bundle) if bundle else True,
-                follow_redirects=True,
-                max_redirects=3,
-                timeout=_TIMEOUT_S,
-                limits=httpx.Limits(keepalive_expiry=30),
-            )
+            self._client = _make_client()
         except (ImportError, OSError, ValueError, httpx.InvalidURL) as error:
             raise ValueError(
-                f"cannot use the environment's proxy or CA settings ({type(error).__name__}); check"
-                " HTTPS_PROXY, ALL_PROXY, SSL_CERT_FILE and REQUESTS_CA_BUNDLE"
+                f"cannot use the environment's proxy settings ({type(error).__name__}); check"
+                " HTTPS_PROXY and ALL_PROXY"
             ) from None
 
     def close(self) -> None:
@@ -68,21 +56,20 @@ class BoundedProvider:
         except BodyError as error:
             raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.url)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
+            if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
+                # A failed TLS handshake through a proxy would stay in the pool for ever.
+                self._client.close()
+                self._client = _make_client()
             # Only the operating system's message is certain not to quote the peer.
             reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
             detail = redact_url(f"{type(error).__name__}{reason}", self.url)
-            raise RpcError(Cause.UNAVAILABLE, detail) from None
+            raise RpcError(Cause.UNAVAILABLE, detail + suggest_ca(error)) from None
         status = response.status_code
-        if status == 429:
-            wait_s = explain_status(429, b"", response.headers.get("retry-after", "")).retry_after_s
-            raise RpcError(Cause.RATE_LIMITED, "rate limited (status 429)", retry_after_s=wait_s)
-        if status == 413:
-            raise RpcError(Cause.TOO_LARGE, "the request is too large (status 413)")
         try:
             decoded = msgspec.json.decode(body)
         except (msgspec.MsgspecError, ValueError, RecursionError):
             decoded = None
-        if status in (401, 403) or not isinstance(decoded, dict):
+        if not isinstance(decoded, dict):
             detail = "the response is not JSON-RPC" if status == 200 else f"status {status}"
             raise RpcError(Cause.UNAVAILABLE, detail)
         return decoded
@@ -90,9 +77,41 @@ class BoundedProvider:
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
         deadline = time.monotonic() + _TIMEOUT_S
         with self._client.stream("POST", self.url, content=request) as response:
+            _check_status(response)
             body = Body(response, BODY_BYTES_MAX)
             for chunk in response.iter_raw():
                 body.add(chunk)
                 if time.monotonic() > deadline:
                     raise RpcError(Cause.UNAVAILABLE, f"no complete response within {_TIMEOUT_S} s")
         return response, body.finish()
+
+
+def _make_client() -> httpx.Client:
+    return httpx.Client(
+        headers={"content-type": "application/json", "user-agent": USER_AGENT, **ACCEPT_ENCODING},
+        verify=get_tls(),
+        follow_redirects=True,
+        max_redirects=3,
+        event_hooks={"response": [_drop_redirect_body]},
+        timeout=_TIMEOUT_S,
+        limits=httpx.Limits(keepalive_expiry=30),
+    )
+
+
+def _drop_redirect_body(response: httpx.Response) -> None:
+    """Keep httpx from reading and decompressing a redirect's body, which it does without limit."""
+    if response.has_redirect_location and isinstance(response.stream, httpx.SyncByteStream):
+        response.stream.close()
+        response.stream = httpx.ByteStream(b"")
+
+
+def _check_status(response: httpx.Response) -> None:
+    """Raise RpcError for a status whose meaning does not depend on the body."""
+    status = response.status_code
+    if status == 429:
+        wait_s = parse_retry_after_s(status, response.headers.get("retry-after", ""))
+        raise RpcError(Cause.RATE_LIMITED, "rate limited (status 429)", retry_after_s=wait_s)
+    if status == 413:
+        raise RpcError(Cause.TOO_LARGE, "the request is too large (status 413)")
+    if status in (401, 403):
+        raise RpcError(Cause.UNAVAILABLE, f"status {status}")

@@ -12,7 +12,13 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.config.settings import PREFIX, SettingsError, load_settings, load_source_settings
+from gossip_price.config.settings import (
+    COMMAND_VARIABLES,
+    PREFIX,
+    SettingsError,
+    load_settings,
+    load_source_settings,
+)
 from gossip_price.localnet.console import clean
 from gossip_price.parsing.problems import Problem
 
@@ -101,6 +107,8 @@ def describe_ignored(environ: Mapping[str, str], used: Collection[str]) -> str |
 
 
 def _describe_unknown(name: str) -> str:
+    if name in COMMAND_VARIABLES:
+        return "used only by the commands that have --url"
     # Without the prefix, which would make all names look alike.
     known = [one.removeprefix(PREFIX) for one in (*PASSED, *REMEDIES)]
     near = difflib.get_close_matches(name.upper().removeprefix(PREFIX), known, n=1)

@@ -20,7 +20,7 @@ from typing import Final
 
 import httpx
 
-from gossip_price.adapters.sources.fetch import make_client
+from gossip_price.adapters.node_transport import make_client
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
 from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address

@@ -7,9 +7,9 @@ from functools import cache
 from typing import Any
 from unittest.mock import patch
 
+from gossip_price.adapters.http_client import make_tls
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.adapters.sources import observer as observer_module
-from gossip_price.adapters.sources.fetch import make_tls
 from gossip_price.markets.sources import Source
 from gossip_price.proofs.types import SourcePrice
 from support.sources.canned_server import CannedServer, ManualClock, make_response

@@ -150,10 +150,10 @@ class KmsSigner(CheckedSigner):
         except (exceptions.ConnectionError, exceptions.HTTPClientError) as error:
             # Its message may quote the proxy's URL or a request header.
             where = show_url(self._uri.options.get("endpoint", "AWS"))
-            raise SignerError(
-                f"cannot reach {where} ({type(error).__name__}); check the region, the endpoint and"
-                " any proxy or network policy"
-            ) from None
+            fix = "check the region, the endpoint and any proxy or network policy"
+            if isinstance(error, exceptions.SSLError):
+                fix += ", and set AWS_CA_BUNDLE to trust a private CA"
+            raise SignerError(f"cannot reach {where} ({type(error).__name__}); {fix}") from None
         except (
             ResponseParserError,
             ValueError,

@@ -9,29 +9,26 @@ import asyncio
 import re
 import ssl
 from collections.abc import Mapping
-from contextlib import aclosing, suppress
+from contextlib import aclosing
 from datetime import UTC, datetime
 from functools import lru_cache
-from http.cookiejar import CookieJar, DefaultCookiePolicy
-from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import httpx
 
 from gossip_price.adapters.http_body import (
-    ACCEPT_ENCODING,
     DIGITS_MAX,
-    USER_AGENT,
     BodyError,
     BodyTooLargeError,
     find_cause,
     parse_retry_after_s,
     read_body,
     read_date,
+    read_error_body,
 )
+from gossip_price.adapters.http_client import LeanClient, make_tls, make_transport, suggest_ca
 from gossip_price.adapters.sources.response import show
 from gossip_price.pricing.quotes import SourceError
-from gossip_price.system.authorities import load_authorities
 
 #: The largest expected response, all markets of one exchange, is about 1.5 MB.
 BODY_BYTES_MAX: Final = 4 * 1024 * 1024
@@ -46,71 +43,15 @@ class Fetched(NamedTuple):
     age_s: int
 
 
-def make_tls(ca_file: Path | None = None) -> ssl.SSLContext:
-    """Return a TLS context that trusts the default CAs and those in the PEM file `ca_file`.
-
-    Raises OSError (including ssl.SSLError) if the file is unreadable or invalid.
-    """
-    context = httpx.create_ssl_context(trust_env=False)
-    if ca_file is not None:
-        load_authorities(context, ca_file)
-        # Certificates from corporate CAs often lack the key identifiers that Python 3.13 and later
-        # require in strict mode.
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
-
-
 def make_client(proxy: str | None = None, tls: ssl.SSLContext | None = None) -> httpx.AsyncClient:
     """Return an HTTP client for `fetch`. Raises ValueError if the `proxy` URL is invalid.
 
-    The client ignores proxy, certificate and netrc settings in the environment, so that a variable
+    The client ignores proxy and netrc settings in the environment, so that a variable
     meant for another program cannot change where prices come from. It does not follow redirects.
     The preset sources respond directly, so a redirect means a consent page, a captive portal or a
     moved endpoint, and an administrator should investigate.
     """
-    context = tls or make_tls()
-    proxy_config = None
-    if proxy is not None:
-        # httpx accepts a TLS context only for an https:// proxy.
-        try:
-            is_tls = httpx.URL(proxy).scheme == "https"
-            proxy_config = httpx.Proxy(proxy, ssl_context=context if is_tls else None)
-        except httpx.InvalidURL as error:
-            raise ValueError(f"invalid proxy URL: {error}") from None
-    # The default keep-alive of 5 s is too short to reuse a connection between short rounds.
-    limits = httpx.Limits(max_connections=64, max_keepalive_connections=16, keepalive_expiry=60)
-    return _Client(
-        httpx.AsyncHTTPTransport(verify=context, proxy=proxy_config, trust_env=False, limits=limits)
-    )
-
-
-class _Client(httpx.AsyncClient):
-    """A client that skips the cookie, redirect and authentication steps where it can."""
-
-    def __init__(self, transport: httpx.AsyncBaseTransport) -> None:
-        super().__init__(
-            headers={
-                "accept": "application/json",
-                **ACCEPT_ENCODING,
-                "user-agent": USER_AGENT,
-            },
-            # Reject cookies, because a server could set a new one each round and grow the jar
-            # without limit.
-            cookies=CookieJar(policy=DefaultCookiePolicy(allowed_domains=[])),
-            transport=transport,
-            trust_env=False,
-            follow_redirects=False,
-            timeout=None,  # httpx's timeout is per read; `fetch` limits the whole request
-        )
-        self.__transport = transport
-
-    async def send(
-        self, request: httpx.Request, *, stream: bool = False, **options: Any
-    ) -> httpx.Response:
-        """Send a request. A URL's user and password become basic authentication, as usual."""
-        if not stream or options or request.url.userinfo or self.is_closed:
-            return await super().send(request, stream=stream, **options)
-        return await self.__transport.handle_async_request(request)
+    return LeanClient(make_transport(proxy, tls or make_tls()))
 
 
 async def fetch(
@@ -134,9 +75,7 @@ async def fetch(
             request = client.build_request(method, address, headers=headers, json=payload)
             async with aclosing(await client.send(request, stream=True)) as response:
                 if response.status_code != 200:
-                    body = b""
-                    with suppress(SourceError):
-                        body = await _read_body(response)
+                    body = await read_error_body(response, BODY_BYTES_MAX, timeout_s)
                     retry_after = response.headers.get("retry-after", "")
                     raise explain_status(response.status_code, body, retry_after)
                 # Content-Type is ignored, because servers label JSON inconsistently. A body that is
@@ -157,7 +96,7 @@ async def fetch(
 def _explain(error: httpx.TransportError) -> str:
     """Describe a transport error by its underlying socket or TLS error, without the URL."""
     # Unlike httpx's message, the OS error names the address, which may be the proxy's.
-    message = str(find_cause(error))
+    message = str(find_cause(error)) + suggest_ca(error)
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 

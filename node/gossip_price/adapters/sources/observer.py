@@ -16,10 +16,11 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
+from gossip_price.adapters.http_client import make_tls
 from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import SourceClient
 from gossip_price.adapters.sources.failures import Failures
-from gossip_price.adapters.sources.fetch import make_client, make_tls
+from gossip_price.adapters.sources.fetch import make_client
 from gossip_price.adapters.sources.polling import Poller, Query
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.sources.stream import StreamClient

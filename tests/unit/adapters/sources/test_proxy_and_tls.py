@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters.sources.fetch import make_client
+from gossip_price.adapters.sources.fetch import fetch, make_client
 from gossip_price.markets.sources import Source
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.certificates import make_private_ca_certificates
@@ -28,12 +28,16 @@ async def test_source_is_requested_only_through_the_proxy(tmp_path: Path, is_tls
     assert seen.price == 30005 * 10**17, seen.detail
 
 
-async def test_private_ca_is_trusted_only_when_configured(tmp_path: Path) -> None:
+async def test_private_ca_is_trusted_only_when_configured(tmp_path: Path, monkeypatch) -> None:
     authority, certificate = make_private_ca_certificates(tmp_path)
     async with CannedServer.start(certificate) as server:
         source = Source("inside", server.serve("/p", RESPONSE), ("price",))
         refused, _, _ = await observe(source)
         seen, _, _ = await observe(source, ca_file=authority)
+        monkeypatch.setenv("SSL_CERT_FILE", str(authority))
+        async with make_client() as client:
+            assert b"3000.5" in (await fetch(client, source.url, 30)).body
+    assert "set SSL_CERT_FILE" in refused.detail
     assert (refused.price, refused.reason) == (0, "connection")
     assert "certificate verify failed" in refused.detail
     assert seen.price == 30005 * 10**17, seen.detail

@@ -285,7 +285,10 @@ WRONG: dict[str, tuple[object, str]] = {
         make_response(gzip.compress(b'{"price":3000}')[:-9], extra="content-encoding: gzip\r\n"),
         "encoding",
     ),
-    "another encoding": (make_response("{}", extra="content-encoding: br\r\n"), "encoding"),
+    "another encoding": (
+        make_response(b"\x8b\0\x80{}\3", extra="content-encoding: br\r\n"),
+        "encoding",
+    ),
     "not HTTP": (b"SSH-2.0-OpenSSH_9.2\r\n\r\n", "protocol"),
     "hangs up": (hang_up, "protocol"),
     "endless headers": (b"HTTP/1.1 200 OK\r\nx: " + b"x" * 200_000, "protocol"),

@@ -1,0 +1,133 @@
+"""Outgoing HTTP connections: the certificate authorities that they trust, and their proxy."""
+
+from __future__ import annotations
+
+import logging
+import os
+import ssl
+from functools import lru_cache
+from http.cookiejar import CookieJar, DefaultCookiePolicy
+from pathlib import Path
+from typing import Any, Final
+
+import httpx
+
+from gossip_price.adapters.http_body import ACCEPT_ENCODING, USER_AGENT, find_cause
+from gossip_price.system.authorities import load_authorities
+from gossip_price.system.user_files import UserFileError
+
+log = logging.getLogger(__name__)
+
+CA_FIX: Final = "; to trust a private CA, set SSL_CERT_FILE to its PEM file"
+_CA_FILES: Final = ("REQUESTS_CA_BUNDLE", "SSL_CERT_FILE")
+_CA_DIRECTORY: Final = "SSL_CERT_DIR"
+#: OpenSSL's codes for a certificate that leads to no trusted CA.
+_UNKNOWN_ISSUER: Final = (2, 18, 19, 20, 21)
+_FAILED_TUNNELS_MAX: Final = 16
+
+
+def make_tls(ca_file: Path | None = None) -> ssl.SSLContext:
+    """Return a TLS context that trusts the public CAs, the environment's and those in `ca_file`.
+
+    Private CAs add to the public ones, because one process may contact servers of both kinds.
+    Raises OSError if `ca_file` is unusable. An unusable variable causes only a warning, because it
+    may be meant for another program.
+    """
+    context = httpx.create_ssl_context(trust_env=False)
+    files = {path: name for name in _CA_FILES if (path := os.environ.get(name))}
+    for path, name in files.items():
+        try:
+            load_authorities(context, Path(path))
+        except UserFileError as error:
+            log.warning("%s is ignored: %s", name, error.reason)
+    if directory := os.environ.get(_CA_DIRECTORY):
+        context.load_verify_locations(capath=directory)
+    if ca_file is not None:
+        load_authorities(context, ca_file)
+    if files or directory or ca_file:
+        # Certificates from corporate CAs often lack the key identifiers that Python 3.13 and later
+        # require in strict mode.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
+
+
+def get_tls() -> ssl.SSLContext:
+    """Return a shared result of `make_tls`, which is slow. The caller must not change it."""
+    return _get_tls(*map(os.environ.get, (*_CA_FILES, _CA_DIRECTORY)))
+
+
+@lru_cache(maxsize=1)
+def _get_tls(*_cache_key: str | None) -> ssl.SSLContext:
+    return make_tls()
+
+
+def suggest_ca(error: BaseException) -> str:
+    """Return the text to append to the message of `error` if an unknown CA caused it."""
+    return CA_FIX if getattr(find_cause(error), "verify_code", 0) in _UNKNOWN_ISSUER else ""
+
+
+def make_transport(proxy: str | None, tls: ssl.SSLContext) -> Transport:
+    """Return a connection pool. Raises ValueError if the `proxy` URL is invalid."""
+    proxy_config = None
+    if proxy is not None:
+        # httpx accepts a TLS context only for an https:// proxy.
+        try:
+            is_tls = httpx.URL(proxy).scheme == "https"
+            proxy_config = httpx.Proxy(proxy, ssl_context=tls if is_tls else None)
+        except httpx.InvalidURL as error:
+            raise ValueError(f"invalid proxy URL: {error}") from None
+    # The default keep-alive of 5 s is too short to reuse a connection between short rounds.
+    limits = httpx.Limits(max_connections=64, max_keepalive_connections=16, keepalive_expiry=60)
+    return Transport(verify=tls, proxy=proxy_config, limits=limits)
+
+
+class Transport(httpx.AsyncHTTPTransport):
+    """A connection pool that recovers from failed TLS handshakes through a proxy.
+
+    httpcore counts such a tunnel as busy for ever, so a server's outage would fill the pool.
+    """
+
+    def __init__(self, *, proxy: httpx.Proxy | str | None, **options: Any) -> None:
+        super().__init__(proxy=proxy, **options)
+        self.__has_proxy, self.__failed_tunnels = proxy is not None, 0
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        """Send a request, and return the response with its body unread."""
+        if self.__failed_tunnels >= _FAILED_TUNNELS_MAX:
+            self.__failed_tunnels = 0
+            await self.aclose()  # empties the pool, which stays usable
+        if self.__has_proxy:
+            request.extensions["trace"] = self.__count_failure
+        return await super().handle_async_request(request)
+
+    async def __count_failure(self, event: str, _details: object) -> None:
+        self.__failed_tunnels += event == "proxy.start_tls.failed"
+
+
+class LeanClient(httpx.AsyncClient):
+    """A client that skips the cookie, redirect and authentication steps where it can."""
+
+    def __init__(self, transport: httpx.AsyncBaseTransport) -> None:
+        super().__init__(
+            headers={
+                "accept": "application/json",
+                **ACCEPT_ENCODING,
+                "user-agent": USER_AGENT,
+            },
+            # Reject cookies, because a server could set a new one each round and grow the jar
+            # without limit.
+            cookies=CookieJar(policy=DefaultCookiePolicy(allowed_domains=[])),
+            transport=transport,
+            trust_env=False,
+            follow_redirects=False,
+            timeout=None,  # httpx's timeout is per read; the caller limits the whole request
+        )
+        self.__transport = transport
+
+    async def send(
+        self, request: httpx.Request, *, stream: bool = False, **options: Any
+    ) -> httpx.Response:
+        """Send a request. A URL's user and password become basic authentication, as usual."""
+        if not stream or options or request.url.userinfo or self.is_closed:
+            return await super().send(request, stream=stream, **options)
+        return await self.__transport.handle_async_request(request)

@@ -317,7 +317,7 @@ class FaultNetwork:
         proven = {one.id: one for one in kept if one.id in logged}
         assert self.faults_ended_ms is not None
         params = make_epoch_params(self.documents[-1])
-        closed = self.faults_ended_ms // 1000 - params.interval - params.skew
+        closed = self.faults_ended_ms // 1000 - params.window
         for path in self.journals.values():
             if path.exists():
                 found = read_journal(path).proven

@@ -89,7 +89,7 @@ class JournalsChecker(RealChecker):
                 if len(members) < params.quorum:
                     text = f"journaled {id_.hex()[:8]} as proven with only {sorted(members)}"
                     self.add_violation(_NO_TIME, node, text, claim.round)
-                over_ms = (claim.round + params.interval + params.skew) * 1000
+                over_ms = (claim.round + params.window) * 1000
                 is_due = self._faults_ended_ms is not None and over_ms <= self._faults_ended_ms
                 if is_due and not stored.issuperset(list_row_ids(params, proven)):
                     text = f"{id_.hex()[:8]} is proven in the journal but not stored"

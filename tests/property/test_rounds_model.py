@@ -76,7 +76,7 @@ def test_round_is_never_both_too_early_and_over(
     now = Now(start * 1000 + offset_ms, 0)
     early, over = is_too_early(document, start, now), is_over(document, start, now)
     assert not (early and over)
-    within = -document.skew * 1000 <= offset_ms < (document.interval + document.skew) * 1000
+    within = -document.skew * 1000 <= offset_ms < document.voting_window * 1000
     assert within is not (early or over)
 
 

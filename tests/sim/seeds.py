@@ -19,6 +19,12 @@ FAILED: Final[dict[str, str]] = {
     "--seed 954700": "one signature of a member that signs three reports does not count",
     "--seed 2943": "all nodes with the newest network file are rolled back (simulator bug)",
     "--seed 1006": "unsigned rows that name a retired epoch are quarantined",
+    "--seed 1 --members 4 --interval 1s --faults jumpvolume": (
+        "a new journal forbids votes in several short rounds (simulator bug)"
+    ),
+    "--seed 12 --members 4 --interval 1s --faults kill,stop,volume,clock,disk,oldfile,slow,loss": (
+        "a clock that is ahead opens several short rounds early (checker bug)"
+    ),
     "--seed 126 --faults sources,slowsource,blind,kill,stop,clock": (
         "prices that were fetched before a step back are not signed for a future round"
     ),
@@ -30,6 +36,8 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "query the sources twice": 2,
     "ignore the deviation limit": 12,
     "wait for every member's observation": 3,
+    "keep only the previous round open": 43,
+    "end a round before its last fallback slot": 67,
     "propose a report with only edges": 7,
     "count an observer twice": 6,
     "accept another round's observations": 5,

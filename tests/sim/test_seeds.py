@@ -39,6 +39,21 @@ def test_member_catches_up_after_hours_offline(seed: int, behaviours: tuple[str,
     assert not outcome.violations, explain(outcome)
 
 
+@pytest.mark.parametrize(
+    "fixed",
+    [
+        Options(faults=("kill", "volume"), behaviours=("split", "flood")),
+        Options(faults=("clock", "jump", "disk"), behaviours=("split", "replay")),
+        Options(faults=("kill", "stop"), epochs=True),
+    ],
+    ids=["restarts", "clock steps", "epochs"],
+)
+def test_invariants_hold_while_rounds_overlap(fixed: Options) -> None:
+    outcome = run_plan(make_plan(6, fixed._replace(members=4, interval=1)))
+    assert outcome.plan.faults
+    assert not outcome.violations, explain(outcome)
+
+
 @pytest.mark.parametrize("pairs", [1, 3])
 @pytest.mark.parametrize("members", [4, 7])
 def test_every_round_is_stored_without_faults(members: int, pairs: int) -> None:

@@ -42,7 +42,8 @@ def compute_cut(document: Document, unix_s: int) -> int:
 
     A round of the active epoch `document` can be signed until its end plus the skew, and settles
     within the settle cap after that. The result is rounded down to DAY_SLOT_S so that the hashes
-    change only occasionally.
+    change only occasionally. Overtime is not added, because all releases must compute the same cut;
+    a report that is proven later changes the hash like one that arrives late.
     """
     lag_s = document.interval + document.skew + document.settle_cap
     return max(0, unix_s - lag_s) // DAY_SLOT_S * DAY_SLOT_S

@@ -32,6 +32,8 @@ MEMBERS_MAX: Final = 256
 MEMBER_PAIRS_MAX: Final = 50_000
 #: The shortest leader slot, in seconds. All sources are queried within half a slot.
 FALLBACK_DELAY_MIN: Final = 2
+#: The most intervals that voting in a round may last, which bounds the rounds that are open.
+VOTING_INTERVALS_MAX: Final = 32
 DAY_S: Final = 86_400
 SYMBOL_PATTERN: Final = re.compile(r"[A-Z0-9]{1,12}")
 PAIR_PATTERN: Final = re.compile(f"{SYMBOL_PATTERN.pattern}-{SYMBOL_PATTERN.pattern}")
@@ -115,6 +117,18 @@ class Document(
     def index_by_address(self) -> dict[bytes, int]:
         """Member index by 20-byte address."""
         return {address: index for index, address in enumerate(self.addresses)}
+
+    @cached_property
+    def overtime(self) -> int:
+        """Seconds for which voting outlasts the interval, so that fallbacks can act (PROP-6)."""
+        # The slot of rank N - q. If a quorum is online, so is that member or one before it.
+        last_slot = (len(self.members) - self.minimum_signers + 1) * self.fallback_delay
+        return max(0, min(last_slot, VOTING_INTERVALS_MAX * self.interval) - self.interval)
+
+    @cached_property
+    def voting_window(self) -> int:
+        """Seconds from the start of a round until it is no longer current."""
+        return self.interval + self.overtime + self.skew
 
     @cached_property
     def pair_set(self) -> frozenset[str]:

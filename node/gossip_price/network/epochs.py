@@ -165,8 +165,8 @@ class EpochChain:
 
 
 def get_end(document: Document, successor_start: int) -> int:
-    """Return when a replaced epoch stops being live: its end plus its skew and settle time."""
-    return successor_start + document.skew + document.settle
+    """Return when a replaced epoch stops being live: one settle time after its last votes."""
+    return successor_start + document.overtime + document.skew + document.settle
 
 
 def is_link(before: Document, after: Document) -> bool:

@@ -54,7 +54,7 @@ def draw_changes(members: int, interval: int, rng: Rng) -> tuple[Change, ...]:
     """Draw a random sequence of changes to the roster, interval, quorum or protocol version."""
     here = tuple(range(members))
     more = tuple(range(members + rng.between(1, 2)))
-    longer = rng.pick((60, 120, 600))
+    longer = rng.pick((60, 120, 600) if interval > 5 else (6, 10, 15))
     shapes: tuple[tuple[Change, ...], ...] = (
         (Change(more, interval),),
         (Change(more, interval), Change(here, interval)),

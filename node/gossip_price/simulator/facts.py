@@ -110,6 +110,12 @@ class EpochParams(NamedTuple):
     #: The `pairs` that are edges of bands.
     edges: frozenset[str] = frozenset()
 
+    @property
+    def window(self) -> int:
+        """How long after its start a round may be signed (PROP-6)."""
+        last_slot = (len(self.addresses) - self.quorum + 1) * self.fallback_delay
+        return min(max(self.interval, last_slot), 32 * self.interval) + self.skew
+
 
 class Alarms:
     """The times from which watchers want to be notified of each node's next loop iteration.

@@ -26,6 +26,11 @@ _FAULTS_MAX: Final = 7
 _PPM: Final = 100
 #: Share of seeds that simulate hours instead of minutes. Each costs as much as ten others.
 _LONG_PERMILLE: Final = 80
+#: Other seeds that end in this digit have rounds so short that fallbacks propose during later ones.
+_SHORT_DIGIT: Final = 9
+_SHORT_INTERVALS: Final = (1, 1, 2, 2, 3, 5)
+#: Shorter rounds are multiplied to fill this time, so that faults can outlast a voting window.
+_ROUND_SPAN_S: Final = 5
 #: Share of seeds whose settle cap is short enough to cut off late signers, and the possible
 #: differences between that cap and the settle time, in seconds.
 _CAPPED_PERMILLE: Final = 200
@@ -149,6 +154,12 @@ def make_plan(seed: int, options: Options = Options()) -> Plan:  # noqa: B008  #
     is_long = options.long or (is_free and Rng(seed, "long").chance(_LONG_PERMILLE))
     interval = options.interval or rng.pick((300, 600) if is_long else (15, 15, 15, 15, 30, 60))
     rounds = options.rounds or rng.between(8, 16)
+    if is_free and not (is_long or options.interval) and seed % 10 == _SHORT_DIGIT:
+        short_rng = Rng(seed, "short rounds")
+        members = options.members or short_rng.pick((members, members, 7, 10))
+        interval = short_rng.pick(_SHORT_INTERVALS)
+    if not options.rounds:
+        rounds = max(rounds, rounds * _ROUND_SPAN_S // interval)
     special = (*_STORAGE, *SCRIPTED, *_JUMPS, *_SIGNERS, *(() if is_long else ("away",)))
     any_fault = tuple(one for one in KINDS if one not in special)
     names = any_fault if options.faults is None else options.faults
@@ -315,8 +326,9 @@ def _draw_fault(kind: str, plan: Plan, honest: list[int], rng: Rng) -> Fault:
         # Start these faults early in a round, while nodes are voting.
         rounds = (start_ms - START_MS) // (plan.interval * 1000)
         start_ms = START_MS + rounds * plan.interval * 1000 + rng.below(5_000)
-    lasts_ms = rng.pick((500, 2_000, 6_000, plan.interval * 1000, plan.interval * 4_000))
-    if kind in ("nosigner", "novotes") and lasts_ms > plan.interval * 1000:
+    span_ms = max(plan.interval, _ROUND_SPAN_S) * 1000
+    lasts_ms = rng.pick((500, 2_000, 6_000, span_ms, 4 * span_ms))
+    if kind in ("nosigner", "novotes") and lasts_ms > span_ms:
         lasts_ms *= 2  # Peers need several rounds to notice.
     end_ms = min(start_ms + lasts_ms + rng.below(2_000), plan.faults_end_ms)
     start_ms = min(start_ms, end_ms - 100)

@@ -471,7 +471,7 @@ def _has(document: Document, address: str | None) -> bool:
 def _is_drained(observed: Observed, file: NetworkFile, last: Document, now: int) -> bool:
     """Return whether all rounds of epoch `last` have settled and a later epoch is proven."""
     after = next(document for document in file.epochs if document.epoch == last.epoch + 1)
-    settled_at = after.start + last.settle_cap + last.skew
+    settled_at = after.start + last.overtime + last.skew + last.settle_cap
     return observed.proven_epoch >= after.epoch and now >= settled_at
 
 

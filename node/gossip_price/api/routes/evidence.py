@@ -16,6 +16,7 @@ from gossip_price.api.http.parameters import Parameters
 from gossip_price.api.http.problems import ProblemError
 from gossip_price.formats.evidence import NO_EVIDENCE, PATH
 from gossip_price.formats.rfc3339 import format_s
+from gossip_price.network.document import VOTING_INTERVALS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.evidence import Entry, describe_round, merge
 
@@ -34,9 +35,12 @@ def make_evidence_routes(
         if recorder is None:
             raise _make_absent("only members query price sources; ask one of them")
         round_, entry = await _read(recorder, unix_s)
-        # The latest round explains nothing while the leader and the first fallback are at work.
-        is_young = now_s - round_ < 3 * get_chain().get_current(round_).fallback_delay
-        if is_latest and is_young and not entry.report and round_ != recorder.file.oldest:
+        # A round explains nothing while the leader and the first fallback are at work. If rounds
+        # are short, that is true of several.
+        for _ in range(VOTING_INTERVALS_MAX if is_latest else 0):
+            is_young = now_s - round_ < 3 * get_chain().get_current(round_).fallback_delay
+            if entry.report or not is_young or round_ == recorder.file.oldest:
+                break
             round_, entry = await _read(recorder, round_ - 1)
         document = get_chain().find(entry.epoch)
         if document is None or not (is_latest or unix_s < round_ + document.interval):

@@ -97,7 +97,7 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
     if wanted.fallback_delay > max(2, wanted.interval // 2):
         yield (
             f"fallbackDelay ({format_duration(wanted.fallback_delay)}) is over half the interval,"
-            " so a round may end before another member replaces an offline leader"
+            " so the next round starts before another member replaces an offline leader"
         )
     if wanted.protocol not in PROTOCOLS_KNOWN:
         yield f"this release does not implement protocol {wanted.protocol}, so it signs no prices"

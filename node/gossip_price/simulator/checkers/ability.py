@@ -70,7 +70,7 @@ class AbilityChecker(Checker):
         if self._is_exempt() or self._began_ms is None:
             return
         params = self.epochs[0]
-        window_s = params.interval + params.skew
+        window_s = params.window
         for start in range(params.start, at.true_ms // 1000 - window_s, params.interval):
             faults = self._list_faults(start * 1000, (start + window_s) * 1000)
             healthy = {self.node_by_address[one] for one in params.addresses}.difference(*faults)

@@ -222,7 +222,7 @@ class LivenessChecker(Checker):
         found = []
         for position, params in enumerate(self.epochs):
             after = self.epochs[position + 1].start if position + 1 < len(self.epochs) else end_s
-            last = min(after, end_s - params.interval - 2 * params.skew)
+            last = min(after, end_s - params.window - params.skew)
             found += [
                 (params, round_)
                 for round_ in range(params.start, last, params.interval)
@@ -235,7 +235,7 @@ class LivenessChecker(Checker):
     ) -> list[tuple[str, frozenset[int]]]:
         """Return the kind and affected nodes of each fault during a round's signing window."""
         start_ms = start * 1000 - _BEFORE_MS
-        end_ms = (start + params.interval + params.skew) * 1000
+        end_ms = (start + params.window) * 1000
         return [
             (kind, nodes)
             for begin, end, kind, nodes in self._disturbances
@@ -278,6 +278,6 @@ def compute_bound_ms(params: EpochParams) -> int:
     This is the sum of the signing window, the settle cap, one takeover delay per writer and some
     slack.
     """
-    proven_ms = (params.interval + params.skew) * 1000
+    proven_ms = params.window * 1000
     writers_ms = len(params.addresses) * _WRITER_STEP_MS
     return proven_ms + params.settle_cap * 1000 + writers_ms + _SLACK_MS

@@ -324,7 +324,7 @@ def _forget_oldest(ids: dict[bytes, _T]) -> None:
 
 def _is_stale(at: Moment, report: DecodedReport, params: EpochParams) -> bool:
     """Return whether a report is too old to sign and lacks a quorum of signatures."""
-    over_s = report.claim.round + params.interval + params.skew
+    over_s = report.claim.round + params.window
     return at.wall_ms >= over_s * 1000 and len(report.signers) < params.quorum
 
 

@@ -211,11 +211,7 @@ class VotesChecker(Checker):
             add_violation(f"signed a report {fault}")
         # The node's own clock must be within the round, give or take the skew.
         wall_s = at.wall_ms // 1000
-        if (
-            not claim.round - params.skew - 1
-            <= wall_s
-            <= claim.round + params.interval + params.skew
-        ):
+        if not claim.round - params.skew - 1 <= wall_s <= claim.round + params.window:
             add_violation("signed a report outside its round's signing window")
         if id_ not in self._derived:
             add_violation("signed a report that is not derived from valid observations")

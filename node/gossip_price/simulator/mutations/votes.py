@@ -18,6 +18,7 @@ from gossip_price.core.quorum import Tally
 from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.votes import Votes
 from gossip_price.engine import Stepper
+from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
 from gossip_price.proofs.types import Now
@@ -150,6 +151,19 @@ def sign_closed_rounds() -> AbstractContextManager[None]:
         changed(validation, "is_over", lambda *given: False),
         changed(RoundClock, "is_closed", lambda *given: False),
     )
+
+
+def close_older_rounds() -> AbstractContextManager[None]:
+    original = RoundClock.is_closed
+
+    def is_closed(self: Any, document: Document, start: int, now: Now) -> bool:
+        return start < self.highest - document.interval or original(self, document, start, now)
+
+    return changed(RoundClock, "is_closed", is_closed)
+
+
+def omit_overtime() -> AbstractContextManager[None]:
+    return changed(Document, "voting_window", property(lambda self: self.interval + self.skew))
 
 
 def sign_again_however_late() -> AbstractContextManager[None]:

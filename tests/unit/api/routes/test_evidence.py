@@ -95,6 +95,20 @@ async def test_chooses_the_round_or_says_why_there_is_none(tmp_path):
     assert (await member.get(1, "BTC-USD"))["parameter"] == "pair"
 
 
+async def test_latest_skips_all_short_rounds_that_await_a_fallback(tmp_path):
+    network = make_network(4, interval=1)
+    member = RecordingMember(tmp_path, network)
+    member.prove(network.signed(0))
+    for index in range(1, 6):
+        member.emit(Kind.OBSERVED, index, prices=(PRICE,))
+    member.prove(network.signed(2))
+    member.clock.wall_ms = network.round(5) * 1000
+    assert (await member.get(None))["round"] == network.round(2)
+    member.prove(network.signed(1))
+    assert (await member.get(None))["round"] == network.round(2)
+    assert "signed by members" in (await member.get(1))["summary"]
+
+
 async def test_route_is_rate_limited(tmp_path):
     member = RecordingMember(tmp_path, NETWORK, 0, limiter=KeyedBuckets(1, 1, 9, float))
     assert "GP_EVIDENCE_MAX_SIZE is 0" in (await member.get())["detail"]

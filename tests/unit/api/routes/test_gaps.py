@@ -145,6 +145,13 @@ async def test_lost_rounds_share_one_query_whose_result_expires(node):
     assert await list_rounds(node, to=format_s(START + 20)) == [10, 0]
 
 
+async def test_the_rest_of_a_partly_recovered_gap_is_served(node):
+    play(node, "+dd+")
+    assert await list_rounds(node) == ALL[4:]
+    node.settle(REPORTS[1])
+    assert await list_rounds(node) == ALL[4:]
+
+
 @pytest.mark.parametrize(("proven_s", "now_s"), [(10, 19), (15, 15)])
 async def test_a_stored_round_is_served_while_it_settles_late(node, proven_s, now_s):
     play(node, "+d")

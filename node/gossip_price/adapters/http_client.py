@@ -18,52 +18,70 @@ from gossip_price.system.user_files import UserFileError
 
 log = logging.getLogger(__name__)
 
-CA_FIX: Final = "; to trust a private CA, set SSL_CERT_FILE to its PEM file"
+CA_FIX: Final = "; set SSL_CERT_FILE to a PEM file that includes the server's CA"
+SOURCE_CA_FIX: Final = "; to trust a private CA, set price.ca or GP_SOURCE_CAFILE"
 _CA_FILES: Final = ("REQUESTS_CA_BUNDLE", "SSL_CERT_FILE")
-_CA_DIRECTORY: Final = "SSL_CERT_DIR"
 #: OpenSSL's codes for a certificate that leads to no trusted CA.
 _UNKNOWN_ISSUER: Final = (2, 18, 19, 20, 21)
 _FAILED_TUNNELS_MAX: Final = 16
 
 
 def make_tls(ca_file: Path | None = None) -> ssl.SSLContext:
-    """Return a TLS context that trusts the public CAs, the environment's and those in `ca_file`.
+    """Return a TLS context that trusts the public CAs and those in the PEM file `ca_file`.
 
-    Private CAs add to the public ones, because one process may contact servers of both kinds.
-    Raises OSError if `ca_file` is unusable. An unusable variable causes only a warning, because it
-    may be meant for another program.
+    Raises OSError (including ssl.SSLError) if the file is unreadable or invalid.
     """
     context = httpx.create_ssl_context(trust_env=False)
+    if ca_file is not None:
+        load_authorities(context, ca_file)
+        _allow_corporate_certificates(context)
+    return context
+
+
+def get_node_tls() -> ssl.SSLContext:
+    """Return a shared TLS context that trusts the public CAs and those that the environment names.
+
+    A variable may be meant for the chain alone or for another program. It therefore does not
+    replace the public CAs, and an unusable one causes only a warning.
+    """
     files = {path: name for name in _CA_FILES if (path := os.environ.get(name))}
-    for path, name in files.items():
+    return _make_node_tls(tuple(files.items()), os.environ.get("SSL_CERT_DIR"))
+
+
+@lru_cache(maxsize=1)
+def _make_node_tls(files: tuple[tuple[str, str], ...], directory: str | None) -> ssl.SSLContext:
+    context = make_tls()
+    for path, name in files:
         try:
             load_authorities(context, Path(path))
         except UserFileError as error:
             log.warning("%s is ignored: %s", name, error.reason)
-    if directory := os.environ.get(_CA_DIRECTORY):
+    if directory:
         context.load_verify_locations(capath=directory)
-    if ca_file is not None:
-        load_authorities(context, ca_file)
-    if files or directory or ca_file:
-        # Certificates from corporate CAs often lack the key identifiers that Python 3.13 and later
-        # require in strict mode.
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    if files or directory:
+        _allow_corporate_certificates(context)
     return context
 
 
-def get_tls() -> ssl.SSLContext:
-    """Return a shared result of `make_tls`, which is slow. The caller must not change it."""
-    return _get_tls(*map(os.environ.get, (*_CA_FILES, _CA_DIRECTORY)))
+def make_standard_tls(bundle: str | None = None) -> ssl.SSLContext:
+    """Return a TLS context in which `bundle`, SSL_CERT_FILE or SSL_CERT_DIR replaces all other CAs.
+
+    Users of other HTTP clients expect this, and may rely on it to pin one CA. Raises OSError.
+    """
+    context = ssl.create_default_context(cafile=bundle) if bundle else httpx.create_ssl_context()
+    if bundle or os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR"):
+        _allow_corporate_certificates(context)
+    return context
 
 
-@lru_cache(maxsize=1)
-def _get_tls(*_cache_key: str | None) -> ssl.SSLContext:
-    return make_tls()
+def _allow_corporate_certificates(context: ssl.SSLContext) -> None:
+    """Accept certificates without the key identifiers that Python 3.13 and later require."""
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
 
 
-def suggest_ca(error: BaseException) -> str:
-    """Return the text to append to the message of `error` if an unknown CA caused it."""
-    return CA_FIX if getattr(find_cause(error), "verify_code", 0) in _UNKNOWN_ISSUER else ""
+def suggest_ca(error: BaseException, fix: str = CA_FIX) -> str:
+    """Return `fix`, to append to the message of `error`, if an unknown CA caused it."""
+    return fix if getattr(find_cause(error), "verify_code", 0) in _UNKNOWN_ISSUER else ""
 
 
 def make_transport(proxy: str | None, tls: ssl.SSLContext) -> Transport:

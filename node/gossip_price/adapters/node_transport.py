@@ -10,7 +10,7 @@ import urllib.request
 
 import httpx
 
-from gossip_price.adapters.http_client import LeanClient, Transport, get_tls, make_transport
+from gossip_price.adapters.http_client import LeanClient, Transport, get_node_tls, make_transport
 from gossip_price.adapters.node_api import describe_failure, parse_url
 from gossip_price.parsing.redaction import redact_url
 from gossip_price.system.user_files import UserFileError, read_secret, require_regular
@@ -47,7 +47,7 @@ class NodeTransport(httpx.AsyncBaseTransport):
     """The connections to nodes. Raises ValueError as `read_node_proxy` does."""
 
     def __init__(self) -> None:
-        self._proxy, self._tls = read_node_proxy(), get_tls()
+        self._proxy, self._tls = read_node_proxy(), get_node_tls()
         self._direct = make_transport(None, self._tls)
         #: A pool for each node, because one node's failed tunnels close its whole pool.
         self._proxied: dict[str, Transport] = {}

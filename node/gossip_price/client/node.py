@@ -6,11 +6,12 @@ import re
 import urllib.request
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import cache
 from typing import Final
 
 import httpx
 
-from gossip_price.adapters.http_client import Transport, get_tls
+from gossip_price.adapters.http_client import Transport, make_standard_tls
 from gossip_price.adapters.node_api import NodeApi, NodeError, NodeTimeoutError, parse_url
 from gossip_price.client.errors import ClientError
 from gossip_price.verifier import UnprovenError
@@ -19,6 +20,8 @@ from gossip_price.verifier import UnprovenError
 BYTES_MAX: Final = 16 << 20
 #: How long to wait for a node whose previous request timed out.
 GRACE_S: Final = 0.25
+
+_get_ssl_context: Final = cache(make_standard_tls)
 
 
 class Node(NodeApi):
@@ -33,7 +36,7 @@ class Node(NodeApi):
         self.timed_out: set[str] = set()
         is_direct = urllib.request.proxy_bypass(parsed.host)
         proxy = None if is_direct else urllib.request.getproxies().get(parsed.scheme)
-        self._transport = Transport(verify=get_tls(), proxy=proxy)
+        self._transport = Transport(verify=_get_ssl_context(), proxy=proxy)
         headers = {"accept-encoding": "identity", "user-agent": "gossip-price-client"}
         super().__init__(url, self._transport.handle_async_request, timeout_s, BYTES_MAX, headers)
         self.name = f"node {number} ({self.origin})"

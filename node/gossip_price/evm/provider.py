@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import itertools
+import os
+import ssl
 import time
 from typing import Any, Final
 
@@ -17,7 +19,7 @@ from gossip_price.adapters.http_body import (
     BodyError,
     parse_retry_after_s,
 )
-from gossip_price.adapters.http_client import get_tls, suggest_ca
+from gossip_price.adapters.http_client import make_standard_tls, suggest_ca
 from gossip_price.adapters.node_api import parse_url
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
 from gossip_price.evm.rpc_errors import Cause, RpcError
@@ -33,11 +35,12 @@ class BoundedProvider:
         parse_url(url)
         self.url, self._ids = url, itertools.count()
         try:
-            self._client = _make_client()
+            self._tls = make_standard_tls(os.environ.get("REQUESTS_CA_BUNDLE"))
+            self._client = _make_client(self._tls)
         except (ImportError, OSError, ValueError, httpx.InvalidURL) as error:
             raise ValueError(
-                f"cannot use the environment's proxy settings ({type(error).__name__}); check"
-                " HTTPS_PROXY and ALL_PROXY"
+                f"cannot use the environment's proxy or CA settings ({type(error).__name__}); check"
+                " HTTPS_PROXY, ALL_PROXY, SSL_CERT_FILE and REQUESTS_CA_BUNDLE"
             ) from None
 
     def close(self) -> None:
@@ -59,7 +62,7 @@ class BoundedProvider:
             if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
                 # A failed TLS handshake through a proxy would stay in the pool for ever.
                 self._client.close()
-                self._client = _make_client()
+                self._client = _make_client(self._tls)
             # Only the operating system's message is certain not to quote the peer.
             reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
             detail = redact_url(f"{type(error).__name__}{reason}", self.url)
@@ -86,10 +89,10 @@ class BoundedProvider:
         return response, body.finish()
 
 
-def _make_client() -> httpx.Client:
+def _make_client(tls: ssl.SSLContext) -> httpx.Client:
     return httpx.Client(
         headers={"content-type": "application/json", "user-agent": USER_AGENT, **ACCEPT_ENCODING},
-        verify=get_tls(),
+        verify=tls,
         follow_redirects=True,
         max_redirects=3,
         event_hooks={"response": [_drop_redirect_body]},

@@ -13,7 +13,7 @@ import httpx
 import pytest
 
 from gossip_price.adapters.http_body import read_error_body
-from gossip_price.adapters.http_client import get_tls
+from gossip_price.adapters.http_client import get_node_tls
 from gossip_price.adapters.node_api import NodeApi, NodeError
 from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch, make_client
 from gossip_price.evm.provider import BoundedProvider
@@ -33,7 +33,7 @@ async def read(reader: str, *responses: bytes) -> object:
         writer.write_eof()
         await asyncio.Event().wait()
 
-    async with CannedServer.start() as server, make_client(tls=get_tls()) as client:
+    async with CannedServer.start() as server, make_client(tls=get_node_tls()) as client:
         url = server.serve("/p", *(partial(respond, one) for one in responses))
         if reader == "source":
             return json.loads((await fetch(client, url, 30)).body)

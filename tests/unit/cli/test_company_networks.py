@@ -14,9 +14,10 @@ from contextlib import aclosing, closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import certifi
+import httpx
 import pytest
 
-from gossip_price.adapters.http_client import CA_FIX
+from gossip_price.adapters.http_client import CA_FIX, make_standard_tls, suggest_ca
 from gossip_price.adapters.node_api import NodeError
 from gossip_price.adapters.node_transport import make_client
 from gossip_price.cli import push, run
@@ -192,17 +193,27 @@ async def test_variable_adds_to_the_public_cas(node, public, name, tmp_path, mon
     monkeypatch.setenv(name, str(tmp_path) if name == "SSL_CERT_DIR" else path)
 
     async def get(url):
-        client = Node(url, 1, 30)
-        try:
-            return await client.get_prices([PAIR])
-        finally:
-            await client.close()
+        async with make_client() as client:
+            return (await client.get(url)).content
 
     with serve(public) as other:
         assert await get(node.url) == await get(other.url) != b""
-    with pytest.raises(NodeError, match="Hostname mismatch") as caught:
+    with pytest.raises(httpx.ConnectError, match="Hostname mismatch") as caught:
         await get(node.url.replace("127.0.0.1", "localhost"))
-    assert CA_FIX not in str(caught.value)
+    assert not suggest_ca(caught.value)
+
+
+async def test_variable_pins_the_ca_of_chains_and_the_python_client(node, public, monkeypatch):
+    monkeypatch.setattr("gossip_price.client.node._get_ssl_context", make_standard_tls)
+    with serve(public) as other, closing(BoundedProvider(other.url)) as provider:
+        with pytest.raises(RpcError, match=CA_FIX):
+            provider.make_request("eth_chainId", [])
+        pinned, refused = Node(node.url, 1, 30), Node(other.url, 2, 30)
+        assert await pinned.get_prices([PAIR])
+        with pytest.raises(NodeError, match=CA_FIX):
+            await refused.get_prices([PAIR])
+        await pinned.close()
+        await refused.close()
 
 
 def test_chain_of_an_unknown_ca_is_refused_with_the_fix(node, public, monkeypatch):

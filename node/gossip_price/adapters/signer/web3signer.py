@@ -10,7 +10,7 @@ from typing import Final, NoReturn
 
 import msgspec
 
-from gossip_price.adapters.http_client import CA_FIX, make_tls
+from gossip_price.adapters.http_client import SOURCE_CA_FIX, make_tls
 from gossip_price.adapters.signer.remote import TIMEOUT_S, CheckedSigner, SignerSetupError
 from gossip_price.adapters.sources.fetch import fetch, make_client
 from gossip_price.crypto import compute_address
@@ -92,7 +92,7 @@ class Web3Signer(CheckedSigner):
         return fetched.body
 
     def _explain(self, error: SourceError) -> SignerError:
-        detail = redact_url(error.detail.removesuffix(CA_FIX), self._uri.target)
+        detail = redact_url(error.detail.removesuffix(SOURCE_CA_FIX), self._uri.target)
         if error.status in _FIXES:
             return SignerSetupError(f"{detail}; {_FIXES[error.status]}")
         if error.reason == "redirect":

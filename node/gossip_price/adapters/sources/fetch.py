@@ -26,7 +26,13 @@ from gossip_price.adapters.http_body import (
     read_date,
     read_error_body,
 )
-from gossip_price.adapters.http_client import LeanClient, make_tls, make_transport, suggest_ca
+from gossip_price.adapters.http_client import (
+    SOURCE_CA_FIX,
+    LeanClient,
+    make_tls,
+    make_transport,
+    suggest_ca,
+)
 from gossip_price.adapters.sources.response import show
 from gossip_price.pricing.quotes import SourceError
 
@@ -46,7 +52,7 @@ class Fetched(NamedTuple):
 def make_client(proxy: str | None = None, tls: ssl.SSLContext | None = None) -> httpx.AsyncClient:
     """Return an HTTP client for `fetch`. Raises ValueError if the `proxy` URL is invalid.
 
-    The client ignores proxy and netrc settings in the environment, so that a variable
+    The client ignores proxy, certificate and netrc settings in the environment, so that a variable
     meant for another program cannot change where prices come from. It does not follow redirects.
     The preset sources respond directly, so a redirect means a consent page, a captive portal or a
     moved endpoint, and an administrator should investigate.
@@ -96,7 +102,7 @@ async def fetch(
 def _explain(error: httpx.TransportError) -> str:
     """Describe a transport error by its underlying socket or TLS error, without the URL."""
     # Unlike httpx's message, the OS error names the address, which may be the proxy's.
-    message = str(find_cause(error)) + suggest_ca(error)
+    message = str(find_cause(error)) + suggest_ca(error, SOURCE_CA_FIX)
     return f"{type(error).__name__}: {message}" if message else type(error).__name__
 
 

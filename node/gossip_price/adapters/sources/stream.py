@@ -21,7 +21,7 @@ from websockets.exceptions import InvalidProxy, InvalidStatus, InvalidURI, WebSo
 from websockets.protocol import Event
 
 from gossip_price.adapters.http_body import USER_AGENT
-from gossip_price.adapters.http_client import suggest_ca
+from gossip_price.adapters.http_client import SOURCE_CA_FIX, suggest_ca
 from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.fetch import explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, show
@@ -374,5 +374,6 @@ def _explain(error: Exception) -> SourceError:
     if isinstance(error, InvalidProxy | InvalidURI):  # str(error) would include the URL
         return SourceError("request", f"{type(error).__name__}: {error.msg}")
     return SourceError(
-        "connection", f"{type(error).__name__}: {show(str(error))}{suggest_ca(error)}"
+        "connection",
+        f"{type(error).__name__}: {show(str(error))}{suggest_ca(error, SOURCE_CA_FIX)}",
     )

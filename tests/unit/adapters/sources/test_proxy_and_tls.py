@@ -10,6 +10,7 @@ import pytest
 
 from gossip_price.adapters.sources.fetch import fetch, make_client
 from gossip_price.markets.sources import Source
+from gossip_price.pricing.quotes import SourceError
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.certificates import make_private_ca_certificates
 from support.sources.price_observer import observe
@@ -36,8 +37,8 @@ async def test_private_ca_is_trusted_only_when_configured(tmp_path: Path, monkey
         seen, _, _ = await observe(source, ca_file=authority)
         monkeypatch.setenv("SSL_CERT_FILE", str(authority))
         async with make_client() as client:
-            assert b"3000.5" in (await fetch(client, source.url, 30)).body
-    assert "set SSL_CERT_FILE" in refused.detail
+            with pytest.raises(SourceError, match="GP_SOURCE_CAFILE"):
+                await fetch(client, source.url, 30)
     assert (refused.price, refused.reason) == (0, "connection")
     assert "certificate verify failed" in refused.detail
     assert seen.price == 30005 * 10**17, seen.detail

@@ -17,6 +17,7 @@ from support.localnet.guide import (
     NEWCOMER,
     Organisation,
     found_network,
+    introduce,
     propose_change,
     read_block,
 )
@@ -27,7 +28,7 @@ SOURCE = '{name: simulated, url: "http://127.0.0.1:9/{pair}", path: [price]}'
 async def test_member_runs_the_shared_file_and_adopts_a_change(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator, tmp_path: Path
 ) -> None:
-    everyone = [Organisation(name, tmp_path) for name in (*FOUNDERS, NEWCOMER)]
+    everyone = [Organisation(name, tmp_path) for name in FOUNDERS]
     acme = everyone[0]
     acme.variables["KUBECONFIG"] = str(cluster.write_kubeconfig("person"))
     acme.preamble = f'kubectl() {{ "{cluster.assets}/kubectl" -n {api.namespace} "$@"; }}'
@@ -40,13 +41,13 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
             shared["peers"]["bootstrap"]
         )
 
+    edits = {EXCHANGES_IN_SPEC: SOURCE, "minSources: 2": "minSources: 1"}
     # The other members are connected but sign nothing, so Ready lasts only until prices are due.
-    await asyncio.to_thread(found_network, everyone, {"--interval 1m": "--interval 1h"})
+    await asyncio.to_thread(found_network, everyone, edits | {"interval: 1m": "interval: 1h"}, {})
     member, *others = (
         json.loads((acme.directory / f"{name}.json").read_text()) for name in FOUNDERS
     )
     kubelet.list_peers = lambda _: {other["peerId"] for other in others}
-    edits = {EXCHANGES_IN_SPEC: SOURCE, "minSources: 2": "minSources: 1"}
     await asyncio.to_thread(acme.run, read_block("On Kubernetes", 0, edits))
     await wait_condition(api, "Reconciling", "True", "AddressMissing", name="acme")
     services = await api.list("services")
@@ -61,7 +62,8 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
     assert await has_shared_epochs()
     assert kubelet.nodes["acme-node-0"].identity.address == member["address"]
 
-    await asyncio.to_thread(propose_change, everyone, 60)
+    await asyncio.to_thread(introduce, Organisation(NEWCOMER, tmp_path), everyone)
+    await asyncio.to_thread(propose_change, everyone, read_block("Propose"), 60)
     await asyncio.to_thread(acme.run, read_block("Review and adopt", 2))
     await eventually("the nodes' file has epoch 2", has_shared_epochs)
     assert kubelet.started == ["acme-node-0"]

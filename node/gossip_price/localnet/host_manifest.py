@@ -47,7 +47,7 @@ class HostManifest:
         self._credentials = environ.get("CREDENTIALS_DIRECTORY")
         resource = read_resource(path)
         self.spec = Overrides(file=path).apply_to(resource, review=False).spec
-        self._written = list(_list_paths(resource["spec"] or {}))
+        self._written = list(_list_paths(resource["spec"]))
         self._differences: list[str] = []
 
     def make_source_variables(self) -> dict[str, str]:

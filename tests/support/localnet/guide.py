@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,25 +16,18 @@ from typing import Final
 
 from support.localnet.live_network import DEADLINE_S, ROOT, make_environment
 
-FOUNDERS: Final = ("acme", "globex", "initech")
-NEWCOMER: Final = "umbrella"
+FOUNDERS: Final = ("acme", "globex", "initech", "umbrella")
+NEWCOMER: Final = "hooli"
 #: The guide's price sources, which tests must replace: they are real exchanges.
 EXCHANGES: Final = ("coinbase", "kraken", "bitstamp")
 EXCHANGES_IN_SPEC: Final = ", ".join(f"{{name: {name}}}" for name in EXCHANGES)
-_PAGE: Final = ROOT / "docs" / "organisations.md"
 
 Edits = Mapping[str, str]
 
 
-def read_signer(name: str) -> str:
-    """Return the value of `$SIGNER` that the guide gives an organisation."""
-    (uri,) = re.findall(rf"{name.title()}: `([^`]+)`", _PAGE.read_text())
-    return str(uri)
-
-
-def read_block(heading: str, number: int = 0, edits: Edits | None = None) -> str:
+def read_block(heading: str, number: int = 0, edits: Edits | None = None, root: Path = ROOT) -> str:
     """Return a shell block of a section, with each key of `edits` replaced by its value."""
-    page = _PAGE.read_text()
+    page = (root / "docs" / "organisations.md").read_text()
     (section,) = re.findall(rf"^##+ {heading}\n(.*?)(?=^##+ |\Z)", page, re.MULTILINE | re.DOTALL)
     block: str = re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)[number]
     for old, new in (edits or {}).items():
@@ -77,7 +72,13 @@ class Organisation:
     def attempt(self, block: str, timeout_s: float = DEADLINE_S) -> tuple[int, str]:
         """Run a block and return its exit code and output."""
         output = self.parent / f"{self.name}.out"
-        return self.start(block, output).wait(timeout_s), output.read_text()
+        process = self.start(block, output)
+        try:
+            return process.wait(timeout_s), output.read_text()
+        finally:
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
 
     def run(self, block: str, timeout_s: float = DEADLINE_S) -> str:
         """Run a block that must succeed, and return its output."""
@@ -102,27 +103,35 @@ def run_everywhere(organisations: Sequence[Organisation], block: str) -> list[st
         return list(pool.map(lambda one: one.run(block), organisations))
 
 
-def found_network(everyone: Sequence[Organisation], edits: Edits) -> None:
-    """Follow "Found the network". The first three are the founders; the others only get keys."""
-    founders, acme = everyone[:3], everyone[0]
+def found_network(founders: Sequence[Organisation], manifest: Edits, addresses: Edits) -> None:
+    """Follow "Found the network", with edits to the manifest and to the bootstrap addresses."""
+    acme = founders[0]
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda one: one.run(read_block("Generate keys", one.key_block)), everyone))
-    for one in everyone:
-        one.send(f"{one.name}.json", everyone)
-    written = acme.run(read_block("Write the network file", edits=edits))
+        list(pool.map(lambda one: one.run(read_block("Generate keys", one.key_block)), founders))
+    for one in founders:
+        one.send(f"{one.name}.json", founders)
+    acme.run(read_block("Write the manifest", edits=manifest))
+    written = acme.run(read_block("Write the network file", edits=addresses))
+    acme.send("manifest.yaml", founders)
     acme.send("network.json", founders)
     _compare_fingerprints([written, *run_everywhere(founders, read_block("Review it"))])
 
 
-def propose_change(everyone: Sequence[Organisation], lead_s: int) -> str:
-    """Follow "Change the network" up to the adoption, and return the output of the proposal."""
-    founders, acme, newcomer = everyone[:3], everyone[0], everyone[3]
-    proposal = acme.run(read_block("Propose", edits={"--lead 1h": f"--lead {lead_s}s"}))
-    acme.send("proposed.json", founders)
-    acme.send("proposed.json", [newcomer], save_as="network.json")
-    reviews = run_everywhere(founders, read_block("Review and adopt"))
-    assert all("+ pair BTC-USD" in review for review in reviews)
-    _compare_fingerprints([proposal, *reviews, newcomer.run(read_block("Review it"))])
+def introduce(newcomer: Organisation, founders: Sequence[Organisation]) -> None:
+    """Generate a newcomer's keys, and exchange the public files with the founders."""
+    newcomer.run(read_block("Generate keys"))
+    newcomer.send(f"{newcomer.name}.json", founders)
+    founders[0].send("manifest.yaml", [newcomer])
+    for one in founders:
+        one.send(f"{one.name}.json", [newcomer])
+
+
+def propose_change(founders: Sequence[Organisation], block: str, lead_s: int) -> str:
+    """Have Acme propose with `block` and everyone review it. Return the proposal's output."""
+    assert "--lead 1h" in block
+    proposal = founders[0].run(block.replace("--lead 1h", f"--lead {lead_s}s"))
+    founders[0].send("proposed.json", founders)
+    _compare_fingerprints([proposal, *run_everywhere(founders, read_block("Review and adopt"))])
     return proposal
 
 

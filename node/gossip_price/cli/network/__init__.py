@@ -115,9 +115,7 @@ def run(options: argparse.Namespace) -> int:
         print(f"bootstrap  {address}")
     print(f"file       {options.data / NETWORK_FILE}")
     for name, value in make_bounds_variables(spec.price_bounds).items():
-        print(
-            f"bounds     set this on each node that you start manually: {name}={shlex.quote(value)}"
-        )
+        print(f"bounds     start each node with -f MANIFEST, or set {name}={shlex.quote(value)}")
     if members:
         print(f"fingerprint {compute_fingerprint(file)}")
         warn(list_risks(file, document))

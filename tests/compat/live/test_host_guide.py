@@ -1,0 +1,294 @@
+"""Four hosts follow the commands of docs/organisations.md. `pytest -s` prints a transcript."""
+
+from __future__ import annotations
+
+import json
+import math
+import shlex
+import shutil
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import Any, Final
+
+import httpx
+import pytest
+
+from compat.database import create_database, query
+from compat.source_tree import SourceTree, extract_release
+from gossip_price import __version__
+from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.keys import generate_secret
+from support.localnet.guide import (
+    EXCHANGES,
+    EXCHANGES_IN_SPEC,
+    FOUNDERS,
+    NEWCOMER,
+    found_network,
+    introduce,
+    propose_change,
+    read_block,
+    run_everywhere,
+)
+from support.localnet.live_network import DEADLINE_S, find_free_ports
+from support.localnet.systemd_host import Host
+from support.signers.fake_web3signer import FakeWeb3Signer
+
+#: Version 0.2.0 has no fallback leader in much shorter rounds.
+INTERVAL_S: Final = 5
+#: Nodes read the network file every 2 s.
+ADOPTION_S: Final = 4
+MEMBER: Final = "gossip-price-member"
+PASSWORD: Final = "correct horse battery staple"
+API_KEY: Final = "zqxj-api-key"
+PRICES: Final = "SELECT pair, round, sign_data FROM prices"
+
+
+class Hosts(ExitStack):
+    """The organisations, each with a directory, two loopback ports and a database."""
+
+    def __init__(self, directory: Path, postgres: EmbeddedPostgres) -> None:
+        super().__init__()
+        self._directory, self._postgres = directory, postgres
+        self._first_port = find_free_ports(2 * (len(FOUNDERS) + 1) + 1)
+        self._feed = {
+            "name": "simulated",
+            "url": f"http://127.0.0.1:{self._first_port}/v2/exchange-rates?currency={{base}}",
+            "path": ["data", "rates", "{quote}"],
+            "simulated": True,
+        }
+        self.everyone: list[Host] = []
+        self.databases: dict[str, str] = {}
+        #: The longest time from a node's start until it listened.
+        self.startup_s = 0.0
+        self._review_s = 2.0
+
+    def add(self, name: str) -> Host:
+        """Prepare a host, with the files that the guide has its user write in an editor."""
+        port = self._first_port + 1 + 2 * len(self.everyone)
+        one = self.enter_context(closing(Host(name, self._directory, port=port)))
+        self.everyone.append(one)
+        url = create_database(self._postgres, f"{name}_{time.monotonic_ns()}")
+        self.databases[name] = url
+        for file, text in {"database-url": url, "password": PASSWORD, "paid/key": API_KEY}.items():
+            path = one.directory / "secrets" / file
+            path.parent.mkdir(exist_ok=True)
+            path.touch(mode=0o600)
+            path.write_text(f"{text}\n")
+        return one
+
+    def found(self) -> None:
+        """Found the network. Globex signs with a keystore and Initech with a remote signer."""
+        acme, globex, initech, _ = map(self.add, FOUNDERS)
+        acme.start_service("feed", f"exec gossip-price feed --port {self._first_port}")
+        globex.key_block, initech.key_block = 1, 2
+        remote = self.enter_context(FakeWeb3Signer().serve())
+        initech.variables["SIGNER"] = remote.add_key(generate_secret())
+        paid = self._feed | {"headers": {"X-Key": {"secret": {"name": "paid", "key": "key"}}}}
+        manifest = {
+            EXCHANGES_IN_SPEC: json.dumps(paid),
+            "minSources: 2": "minSources: 1",
+            "interval: 1m": f"interval: {INTERVAL_S}s",
+            "settle: 10s": "settle: 1s",
+        }
+        addresses = {
+            f"{one.name}.example/tcp/8000": f"localhost/tcp/{one.port}" for one in self.everyone[:3]
+        }
+        found_network(self.everyone, manifest, addresses)
+        self.wait("the feed", lambda: "http://" in acme.read_log("feed"))
+
+    def start_release(self, one: Host, release: SourceTree) -> None:
+        """Run a member of `release` by that release's guide, in a directory of its own."""
+        old = one.root / "old"
+        old.mkdir()
+        for name in ("keys", "network.json"):
+            shutil.move(one.directory / name, old)
+        shutil.copy(one.directory / "secrets/password", old)
+        one.variables |= {"OLD": str(old), "OLD_UNIT": "old"}
+        signers = ("file:keys/signing.key", "keystore:keys/signing.json?password-file=password")
+        variables = (
+            f"PYTHONPATH={release.path / 'node'}",
+            f"DATABASE_URL={self.databases[one.name]}",
+            f"SIGNER={one.variables.get('SIGNER') or signers[one.key_block]}",
+        )
+        edits = {
+            ",".join(EXCHANGES): json.dumps([self._feed]),
+            "gossip-price node": "exec gossip-price node",
+        }
+        block = one.localise(read_block("On a host", 0, edits, release.path))
+        one.start_service("old", f'cd "$OLD"; export {shlex.join(variables)}\n{block}')
+
+    def start(self, one: Host, block: str) -> None:
+        """Run a block that starts the member, and wait until that listens."""
+        one.run(block)
+        began = time.monotonic()
+        self.wait_for_log(one, "listening")
+        self.startup_s = max(self.startup_s, time.monotonic() - began)
+
+    def change(self, block: str, spare_s: float = 0) -> tuple[str, int]:
+        """Propose, review and adopt an epoch, at least `spare_s` before it starts.
+
+        Returns the proposal's output and the epoch's start. As the guide says, a proposal whose
+        review took too long is made again.
+        """
+        founders, needed_s = self.everyone[: len(FOUNDERS)], ADOPTION_S + spare_s
+        for _ in range(5):
+            began = time.monotonic()
+            output = propose_change(founders, block, math.ceil(needed_s + self._review_s))
+            self._review_s = time.monotonic() - began
+            start = read_json(founders[0], "proposed.json")["epochs"][-1]["start"]
+            if time.time() + needed_s < start:
+                run_everywhere(founders, read_block("Review and adopt", 1))
+                return output, start
+            self._review_s *= 2
+        pytest.fail("no review ended within its lead time")
+
+    def wait_for_all_to_sign(self, since: float) -> int:
+        """Return a round, not before `since`, that everyone has signed with their current key."""
+        addresses = [read_json(one, f"{one.name}.json")["address"] for one in self.everyone]
+
+        def list_rounds() -> list[int]:
+            rows = [row for row in query(self.databases["acme"], PRICES) if row["round"] >= since]
+            return [row["round"] for row in rows if all(a in row["sign_data"] for a in addresses)]
+
+        self.wait("a round that everyone signed", list_rounds)
+        return min(list_rounds())
+
+    def wait_for_prices(self, expected: set[tuple[str, int]]) -> set[tuple[str, int]]:
+        """Wait until all databases but one have each pair and round. Return all stored ones.
+
+        A member needs several minutes to catch up on the rounds of its own restart.
+        """
+        missing = set(expected)
+        copies: Counter[tuple[str, int]] = Counter()
+
+        def is_complete() -> bool:
+            copies.clear()
+            for url in self.databases.values():
+                copies.update({(row["pair"], row["round"]) for row in query(url, PRICES)})
+            missing.difference_update(p for p in copies if copies[p] >= len(self.databases) - 1)
+            return not missing
+
+        self.wait(missing, is_complete)
+        return set(copies)
+
+    def check(self, one: Host) -> None:
+        """Wait until the guide's checks pass."""
+        block = read_block("Check the member")
+        self.wait(f"the checks of {one.name}", lambda: one.attempt(block)[0] == 0)
+
+    def wait_for_log(self, one: Host, text: str) -> None:
+        self.wait(f"{text!r} from {one.name}", lambda: text in one.read_log(MEMBER))
+
+    def wait(self, what: object, is_done: Callable[[], object]) -> None:
+        deadline = time.monotonic() + DEADLINE_S
+        while not is_done():
+            codes = {service.poll() for one in self.everyone for service in one.services.values()}
+            if codes != {None} or time.monotonic() > deadline:
+                logs = sorted([*self._directory.glob("*/*.log"), *self._directory.glob("*.out")])
+                tails = (f"{log}:\n{log.read_text()[-3000:]}" for log in logs)
+                pytest.fail("\n".join([f"waiting for {what}; exit codes: {codes}", *tails]))
+            time.sleep(0.3)
+
+
+def read_json(one: Host, name: str) -> Any:
+    return json.loads((one.directory / name).read_text())
+
+
+def read_version(one: Host) -> str:
+    url = f"http://127.0.0.1:{one.port + 1}/api/v1/network"
+    members = httpx.get(url, trust_env=False, timeout=DEADLINE_S).json()["members"]
+    return next(member["version"].partition("+")[0] for member in members if member["me"])
+
+
+def configure(one: Host) -> None:
+    one.run(read_block("On a host"))
+    if one.key_block:
+        one.run(read_block("On a host", one.key_block))
+
+
+@pytest.fixture
+def hosts(tmp_path: Path, postgres_server: EmbeddedPostgres) -> Iterator[Hosts]:
+    with Hosts(tmp_path, postgres_server) as hosts:
+        hosts.found()
+        yield hosts
+
+
+def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_path: Path) -> None:
+    acme, *others = everyone = hosts.everyone
+    release = extract_release("8ddf1a7", tmp_path / "release")
+    for one in others:
+        hosts.start_release(one, release)
+    configure(acme)
+    acme.run(read_block("Start the member"))
+    first = hosts.wait_for_all_to_sign(0)
+    assert list(map(read_version, others)) == ["0.2.0"] * 3
+    assert "manifest_" not in acme.read_log(MEMBER)
+
+    # For three members, the upgrade is also the restart that the new pair needs.
+    run_everywhere(everyone, read_block("Add a pair"))
+    hosts.start(acme, read_block("Restart the member"))
+    assert "manifest_differs" in acme.read_log(MEMBER)
+    for one in others:
+        restarted = time.time()
+        configure(one)
+        hosts.wait_for_all_to_sign(restarted)
+        one.run(read_block("Move from 0.2.0 to the unit"))
+        hosts.start(one, read_block("Start the member"))
+        assert read_version(one) == __version__
+    _, added = hosts.change(read_block("Add a pair", 1))
+    hosts.wait_for_all_to_sign(added)
+
+    code, refusal = acme.attempt(read_block("Remove a pair", edits={" --allow-removal": ""}))
+    assert (code, "would remove BTC-USD" in refusal) == (2, True)
+    _, removed = hosts.change(read_block("Remove a pair"))
+    hosts.wait_for_all_to_sign(removed)
+    hosts.wait_for_log(others[0], "BTC-USD, ETH-USD requested")
+    acme.send("proposed.yaml", others)
+    run_everywhere(everyone, read_block("Remove a pair", 1))
+
+    acme.run(read_block("Rotate a key"))
+    acme.send("acme.json", others)
+    output, both = hosts.change(read_block("Rotate a key", 1), spare_s=3 + 2 * hosts.startup_s)
+    assert "remaining" in output
+    hosts.start(acme, read_block("Rotate a key", 2))
+    hosts.wait_for_all_to_sign(both)
+    output, rotated = hosts.change(read_block("Rotate a key", 1))
+    assert "remaining" not in output
+    last = hosts.wait_for_all_to_sign(rotated)
+    members = read_json(acme, "network.json")["epochs"][-1]["members"]
+    assert read_json(acme, "old.json")["address"] not in {one["address"] for one in members}
+
+    ether = {("ETH-USD", one) for one in range(first, last + 1, INTERVAL_S)}
+    bitcoin = {("BTC-USD", one) for one in range(added, removed, INTERVAL_S)}
+    stored = hosts.wait_for_prices(ether | bitcoin)
+    assert {price for price in stored if price[0] == "BTC-USD"} == bitcoin
+    for one in everyone:
+        keys = [path.read_text().strip() for path in one.directory.glob("keys/*.key")]
+        public = one.read_public(MEMBER)
+        assert not any(s in public for s in (*keys, PASSWORD, API_KEY, hosts.databases[one.name]))
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(hosts.check, everyone))
+    print(f"\nAll {len(ether)} rounds are stored, {len(bitcoin)} of them with BTC-USD.")
+
+
+@pytest.mark.long
+def test_fifth_organisation_joins_without_a_restart(hosts: Hosts) -> None:
+    founders = list(hosts.everyone)
+    founders[1].variables["GP_TRANSPORT"] = "py-libp2p"
+    for one in founders:
+        configure(one)
+        hosts.start(one, read_block("Start the member"))
+    hosts.wait_for_all_to_sign(0)
+    newcomer = hosts.add(NEWCOMER)
+    introduce(newcomer, founders)
+    _, joined = hosts.change(read_block("Propose"))
+    founders[0].send("network.json", [newcomer])
+    newcomer.run(read_block("Review it"))
+    configure(newcomer)
+    hosts.start(newcomer, read_block("Start the member"))
+    hosts.wait_for_all_to_sign(joined)
+    hosts.check(newcomer)

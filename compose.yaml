@@ -146,9 +146,11 @@ services:
   verify:
     <<: *program
     profiles: [tools]
+    environment:
+      PGPASSWORD: reader
     command:
       - verify
-      - --database=postgresql://prices_reader:reader@postgres:5432/prices
+      - --database=postgresql://prices_reader@postgres:5432/prices
       - --network=/var/lib/gossip-price/network.json
 
 volumes:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
 import sys
@@ -214,14 +215,16 @@ def make_hints(
     `database` is a URL whose password is already masked. `program` is the result of
     `describe_program`.
     """
-    url = shlex.quote(database)
+    # A password in a command's arguments would be visible in the process list.
+    bare = re.sub(r":\*{3}(?=@)|(?<=[?&])password=\*{3}&|[?&]password=\*{3}$", "", database)
+    url = shlex.quote(bare)
     older = [one.hash for one in list_format1(file)]
     hashes = older + [one.hash for one in file.epochs]
     query = QUERY.format(epochs=", ".join(f"'0x{one.hex()}'" for one in hashes))
     if older and has_older_rows:
         query = query.replace("FROM prices", "FROM all_prices AS prices")
     network = shlex.quote(str(directory / NETWORK_FILE))
-    hidden = "  (replace *** with the password)" if "***" in database else ""
+    hidden = "  (set PGPASSWORD for the commands below)" if bare != database else ""
     return [
         f"data      {directory}",
         f"database  {database}{hidden}",

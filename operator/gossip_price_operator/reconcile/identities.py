@@ -361,12 +361,13 @@ def _make_lost_keys_wait(gathered: Gathered, inputs: Inputs, number: int, name: 
         detail += '; remedy: follow "Recover keys" in docs/keys.md while its pod is running'
         return Wait("IdentityMissing", detail, is_stalled=True)
     read = f"kubectl exec -n {namespace} deploy/{names.node(inputs.name, number)} -c node -- cat"
-    literals = " ".join(
-        f"--from-literal={key}=$({read} {KEYS_PATH}/{key})" for key in (SIGNING_KEY, IDENTITY_KEY)
-    )
+    # `echo` is a shell builtin, so no process has a key in its arguments. A failed read creates
+    # no Secret. There are no quotes or backslashes, which kubectl's JSON and YAML would escape.
     detail += (
         "; the keys can be recovered while its pod is running; remedy:"
-        f" kubectl create secret generic -n {namespace} {name} {literals}"
+        f" (s=$({read} {KEYS_PATH}/{SIGNING_KEY}) && i=$({read} {KEYS_PATH}/{IDENTITY_KEY})"
+        f" && (echo {SIGNING_KEY}=$s; echo {IDENTITY_KEY}=$i)"
+        f" | kubectl create secret generic -n {namespace} {name} --from-env-file=/dev/stdin)"
     )
     return Wait("IdentityMissing", detail, is_stalled=True)
 

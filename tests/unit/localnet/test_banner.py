@@ -103,8 +103,12 @@ def test_hints_are_shell_quoted_and_select_few_columns(network: LocalNetwork) ->
         " '/my data/network.json'"
     ) in hints
     assert "*" not in QUERY
-    hidden = make_hints(Path("/data"), "postgresql://u:***@h/d", PROGRAM, network.file)
-    assert "database  postgresql://u:***@h/d  (replace *** with the password)" in hidden
+    for masked in ("u:***@h/d?a=b", "u@h/d?password=***&a=b", "u@h/d?a=b&password=***"):
+        _, shown, *commands = make_hints(
+            Path("/d"), f"postgresql://{masked}", PROGRAM, network.file
+        )
+        assert shown.endswith(f"{masked}  (set PGPASSWORD for the commands below)")
+        assert all("postgresql://u@h/d?a=b" in shlex.split(one) for one in commands)
 
 
 def test_client_trusts_the_active_epoch_and_streams_a_pair_that_is_priced(

@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import logging
 import math
-import os
 import re
 import subprocess
 from collections.abc import Mapping
@@ -340,23 +339,34 @@ async def test_unreachable_api_server_aborts_reconciliation() -> None:
 # --- Lost or invalid Secrets ---
 
 
-def run_remedy(command: str, data: Mapping[str, str], directory: Path) -> dict[str, str]:
-    """Run a recovery command with a stub kubectl, and return the new Secret's data."""
+#: Records its arguments, and stands in for the pod's files and for the new Secret.
+KUBECTL = """#!/bin/sh
+echo "$@" >>arguments
+for last; do :; done
+case $1 in
+exec) /bin/cat "${last##*/}" ;;
+create) /bin/cat "${last#--from-env-file=}" >secret ;;
+esac
+"""
+
+
+def run_remedy(command: str, data: Mapping[str, str], directory: Path) -> dict[str, str] | None:
+    """Run a recovery command with a stub kubectl, and return the new Secret's data, if any."""
+    directory.mkdir()
     for name, value in data.items():
         (directory / name).write_bytes(base64.b64decode(value))
-    kubectl = """kubectl() {
-      for last; do :; done
-      case $1 in exec) cat "$FOLDER/${last##*/}" ;; create) printf '%s\\n' "$@" ;; esac
-    }"""
+    (directory / "kubectl").write_text(KUBECTL)
+    (directory / "kubectl").chmod(0o700)
+    # No other program is on the path, so no other process can get a key as an argument.
     done = subprocess.run(
-        ["sh", "-euc", f"{kubectl}\n{command}"],
-        env=os.environ | {"FOLDER": str(directory)},
-        check=True,
-        capture_output=True,
-        text=True,
+        ["/bin/sh", "-c", command], cwd=directory, env={"PATH": str(directory)}, check=False
     )
-    literals = re.findall(r"^--from-literal=(.*?)=(.*)$", done.stdout, re.MULTILINE)
-    return {name: base64.b64encode(value.encode()).decode() for name, value in literals}
+    assert not re.search("[0-9a-f]{64}", (directory / "arguments").read_text())
+    assert (directory / "secret").exists() == (done.returncode == 0)
+    if done.returncode:
+        return None
+    entries = (line.split("=") for line in (directory / "secret").read_text().splitlines())
+    return {name: base64.b64encode(value.encode()).decode() for name, value in entries}
 
 
 async def test_lost_secret_blocks_only_its_member_and_recovery_command_works(
@@ -379,10 +389,13 @@ async def test_lost_secret_blocks_only_its_member_and_recovery_command_works(
     assert reported["reason"] == "IdentityMissing"
     command = reported["message"].partition("remedy: ")[2]
     read = "kubectl exec -n prices deploy/eth-node-3 -c node -- cat /etc/gossip-price/keys"
-    assert command.startswith("kubectl create secret generic -n prices eth-node-3 --from-literal=")
-    assert f"--from-literal=signing.key=$({read}/signing.key)" in command
+    assert f"{read}/signing.key" in command
+    assert "kubectl create secret generic -n prices eth-node-3 " in command
+    for readable, value in secret["data"].items():
+        assert run_remedy(command, {readable: value}, tmp_path / readable) is None
     # The recovered Secret has the keys but none of the operator's labels or annotations.
-    data = run_remedy(command, secret["data"], tmp_path)
+    data = run_remedy(command, secret["data"], tmp_path / "both")
+    assert data is not None
     assert data.keys() == secret["data"].keys()
     rescued = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "eth-node-3"}}
     cluster.server.put({**rescued, "data": data}, manager="kubectl-create")
@@ -408,7 +421,7 @@ async def test_recovery_command_fits_in_a_message_with_long_names() -> None:
     }
     assert secret["data"]
     wait = identities._make_lost_keys_wait(Gathered("s" * 63, {}, [pod]), inputs, 3, "n" * 57)
-    assert "remedy: kubectl create secret" in wait.message
+    assert "kubectl create secret" in wait.message
     assert len(wait.message) < MESSAGE_LENGTH_MAX
 
 

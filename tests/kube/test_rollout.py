@@ -16,13 +16,14 @@ async def test_new_image_rolls_out_one_node_at_a_time(
 ) -> None:
     await api.create("pricenetworks", make_network())
     await wait_ready(cluster, api)
+    kubelet.start_steps = 2
     kubelet.started.clear()
     kubelet.active_history.clear()
     await api.change("pricenetworks", "eth", {"spec": {"nodes": {"image": "gossip-price/node:2"}}})
     await wait_ready(cluster, api)
     nodes = [name for name in kubelet.started if "-node-" in name]
     assert sorted(nodes) == [f"eth-node-{number}" for number in range(4)]
-    assert find_most_down(kubelet) <= 1  # the quorum is 3 of 4
+    assert find_most_down(kubelet) == 1  # the quorum is 3 of 4
 
 
 async def test_stuck_rollout_pauses_and_resumes_after_fix(

@@ -53,6 +53,7 @@ class FakeNode:
         self.kubelet = kubelet
         self.name = name
         self.problems: dict[str, str] = {}
+        self.steps = 0
         self.board = StatusBoard(
             Self(False, self.identity.peer_id, self.identity.address, advertise_protocol("test")),
             get_chain=lambda: kubelet.chains[network],
@@ -67,6 +68,11 @@ class FakeNode:
             f"{self.address}:8080", make_app(make_status_routes(self.board.describe))
         )
 
+    def advance_start(self) -> None:
+        self.steps += 1
+        if self.steps > self.kubelet.start_steps:
+            self.problems.pop("start", None)
+
     def settle(self, document: Document, round_: int, signers: int) -> None:
         prices = (2_000 * 10**18,) * len(document.pairs)
         fields: dict[str, Any] = {"epoch": document.hash, "round": round_, "prices": prices}
@@ -80,6 +86,7 @@ class Kubelet:
     - `broken_images`: pods with these images never start.
     - `broken_jobs`: whether Jobs with those images also never complete.
     - `old_images`: these images fail the image check.
+    - `start_steps`: for how many steps a new node is not ready.
     - `silent`: Deployment names of nodes that do not serve HTTP.
     - `is_market_open`: whether rounds produce prices.
     - `isolated`: Deployment names of nodes without peers.
@@ -93,6 +100,7 @@ class Kubelet:
         self.broken_images: set[str] = set()
         self.broken_jobs = True
         self.old_images: set[str] = set()
+        self.start_steps: float = 0
         self.silent: set[str] = set()
         self.is_market_open = True
         self.isolated: set[str] = set()
@@ -107,6 +115,8 @@ class Kubelet:
         self.stopped: list[str] = []
         #: (running members, minimum signers, members) of the active epoch, at each step.
         self.active_history: list[tuple[int, int, int]] = []
+        #: Every epoch that has been published, by its hash.
+        self.published: dict[bytes, Document] = {}
         self._templates: dict[str, str] = {}
         self._pushers: dict[str, AppServer] = {}
 
@@ -160,6 +170,7 @@ class Kubelet:
                 # Like a real node, keep the previous epochs if the file is invalid.
                 with suppress(DocumentError):
                     self.chains[network] = EpochChain(NetworkFile.parse(text).epochs)
+                    self.published |= {one.hash: one for one in self.chains[network].documents}
 
     async def _run_deployment(self, deployment: Object) -> None:
         name = deployment["metadata"]["name"]
@@ -178,6 +189,8 @@ class Kubelet:
         elif is_broken is (name in self.nodes):
             self._templates.pop(name)
             return
+        if not is_broken:
+            self.nodes[name].advance_start()
         ready = 0 if is_broken else int(not self.nodes[name].problems)
         await self._write(
             "deployments",
@@ -211,6 +224,8 @@ class Kubelet:
         volumes = {volume["name"]: volume for volume in template["spec"]["volumes"]}
         secret = await self.api.get("secrets", volumes["keys"]["secret"]["secretName"])
         node = FakeNode(self, name, network, secret)
+        if self.start_steps:
+            node.problems["start"] = "the node is starting"
         if name not in self.silent:
             await node.server.start()
         self.nodes[name] = node

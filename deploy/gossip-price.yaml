@@ -4458,6 +4458,10 @@ spec:
                 type: integer
                 format: int64
                 description: The generation that this status describes, or -1 before the first reconciliation.
+              operatorRevision:
+                type: string
+                description: The `pod-template-hash` label of the operator pod that wrote this status.
+                  It changes with the operator's image and settings, including the default images.
               conditions:
                 type: array
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,
@@ -4861,6 +4865,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: GPO_POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_TEMPLATE_HASH
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
             - name: GPO_LEASE
               value: gossip-price
             - name: GPO_LEASE_DURATION

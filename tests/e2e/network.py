@@ -21,8 +21,9 @@ from e2e.cluster import Cluster
 from e2e.database import Database
 from e2e.port_forward import PortForward
 from e2e.price_feed import make_source
-from e2e.programs import ROOT
+from e2e.programs import ROOT, run
 from e2e.waiting import eventually
+from support.kube.upgrade_wait import read_upgrade_wait
 
 INTERVAL_S: Final = 15
 SETTLE_S: Final = 5
@@ -92,6 +93,11 @@ class Network:
             )
         except AssertionError as error:
             raise AssertionError(f"{error}; {json.dumps(self.get().get('status'))}") from None
+
+    def wait_for_upgrade(self) -> None:
+        """Run the documented commands that wait for a new operator and its default images."""
+        commands = read_upgrade_wait(self.namespace, self.name)
+        run("sh", "-c", commands, environ={"KUBECONFIG": str(self.cluster.kubeconfig)})
 
     def wait_condition(
         self, name: str, status: str, reason: str | None = None, deadline_s: float = READY_S

@@ -13,7 +13,6 @@ from e2e.images import OPERATOR_NEXT
 from e2e.network import Network
 from e2e.release import CHART, Release
 from e2e.rounds import check_no_round_lost, get_round
-from e2e.waiting import eventually
 
 NEW_FIELD = "purpose"
 CRD = "pricenetworks.gossip-price.io"
@@ -27,7 +26,7 @@ def test_operator_upgrade_and_reinstall_restart_no_network_pod(
         main_network.kubectl("explain", f"pn.spec.{NEW_FIELD}")
 
     release.upgrade(make_next_chart(tmp_path), OPERATOR_NEXT)
-    wait_until_reconciled(main_network)
+    main_network.wait_for_upgrade()
     assert "A test field." in main_network.kubectl("explain", f"pn.spec.{NEW_FIELD}")
     main_network.patch_spec(purpose="to be upgraded")
     assert main_network.get()["spec"][NEW_FIELD] == "to be upgraded"
@@ -40,8 +39,7 @@ def test_operator_upgrade_and_reinstall_restart_no_network_pod(
     main_network.database.wait_for_price(after=get_round())  # Prices flow without the operator.
 
     release.install()
-    wait_until_reconciled(main_network)
-    main_network.wait()
+    main_network.wait_for_upgrade()
     assert describe_pods(main_network) == pods
     check_no_round_lost(main_network, "operator upgraded, uninstalled and reinstalled", first)
 
@@ -55,17 +53,6 @@ def describe_pods(network: Network) -> dict[str, tuple[str, int]]:
         )
         for pod in network.list_pods()
     }
-
-
-def wait_until_reconciled(network: Network) -> None:
-    """Delete the PodDisruptionBudget and wait until the operator recreates it."""
-    name = f"{network.name}-nodes"
-    network.kubectl("delete", "poddisruptionbudget", name)
-    eventually(
-        "the operator has recreated the disruption budget",
-        lambda: network.cluster.api.find("poddisruptionbudgets", name, network.namespace),
-        180,
-    )
 
 
 def make_next_chart(directory: Path) -> Path:

@@ -12,28 +12,18 @@ from e2e import measured
 from e2e.connections import try_to_reach
 from e2e.network import Network, is_pod_ready
 from e2e.programs import find_script, run
-from e2e.untrusted_pod import NAME, NAMESPACE, UntrustedPod
+from e2e.untrusted_pod import UntrustedPod
 from e2e.waiting import eventually
 from e2e.watching import Watch
 from gossip_price.network.document import NetworkFile
 
 _LATEST = "/api/v1/prices/latest?pair=ETH-USD"
-#: Requests a URL several times, each over a new connection, and prints the last response.
-_GET = """
-import sys, time, urllib.request
-
-for _ in range(int(sys.argv[2])):
-    body = urllib.request.urlopen(sys.argv[1], timeout=10).read()
-    time.sleep(0.1)
-print(body.decode())
-"""
 
 
 def get(network: Network, path: str, times: int = 1) -> str:
     """Request a path of the replicas' Service from another namespace. Any error fails the test."""
     url = f"http://{network.name}-replicas.{network.namespace}.svc:8080{path}"
-    command = ("python3", "-c", _GET, url, str(times))
-    return network.cluster.kubectl("-n", NAMESPACE, "exec", NAME, "--", *command)
+    return UntrustedPod(network.cluster).get(url, times)
 
 
 def read_file(network: Network) -> NetworkFile:

@@ -11,6 +11,15 @@ from e2e.images import NODE
 
 NAMESPACE = "untrusted"
 NAME = "untrusted"
+#: Requests a URL several times, each over a new connection, and prints the last response.
+_GET = """
+import sys, time, urllib.request
+
+for _ in range(int(sys.argv[2])):
+    body = urllib.request.urlopen(sys.argv[1], timeout=10).read()
+    time.sleep(0.1)
+print(body.decode())
+"""
 
 
 class UntrustedPod:
@@ -26,6 +35,11 @@ class UntrustedPod:
         self._cluster.apply(_make_pod())
         where = ("-n", NAMESPACE, "wait", f"pod/{NAME}", "--for=condition=Ready", "--timeout=2m")
         self._cluster.kubectl(*where)
+
+    def get(self, url: str, times: int = 1) -> str:
+        """Request a URL and return the last response. Any error fails the test."""
+        command = ("python3", "-c", _GET, url, str(times))
+        return self._cluster.kubectl("-n", NAMESPACE, "exec", NAME, "--", *command)
 
     def try_to_reach(self, endpoints: Iterable[Endpoint]) -> set[str]:
         """Connect to the endpoints, and return the outcomes: `reached`, `blocked` or both."""

@@ -4434,6 +4434,10 @@ spec:
                 type: integer
                 format: int64
                 description: The generation that this status describes, or -1 before the first reconciliation.
+              operatorRevision:
+                type: string
+                description: The `pod-template-hash` label of the operator pod that wrote this status.
+                  It changes with the operator's image and settings, including the default images.
               conditions:
                 type: array
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,

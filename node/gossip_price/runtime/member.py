@@ -57,6 +57,7 @@ from gossip_price.runtime.app import (
 )
 from gossip_price.runtime.evidence_site import EvidenceSite
 from gossip_price.runtime.health import NodeHealth
+from gossip_price.runtime.journal_wait import wait_for_journal
 from gossip_price.runtime.listener import NoSources, Reception
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.signing_key import open_signing_key
@@ -101,7 +102,8 @@ async def run_member(settings: Settings, review: ReviewEpochs = lambda *_: None)
     review(chain, read_wall_ms() // 1000)
     identity = read_key(settings.identity_key_file)
     async with open_signing_key(settings, stop) as key:
-        if key is not None:
+        await wait_for_journal(settings.journal_file, stop)
+        if key is not None and not stop.is_set():
             signer = LocalSigner(key) if isinstance(key, bytes) else key
             await _run(
                 settings, network, chain, identity=identity, signer=signer, stop=stop, review=review

@@ -40,6 +40,10 @@ def make_status_schema() -> Schema:
             "observedGeneration": _integer(
                 "The generation that this status describes, or -1 before the first reconciliation."
             ),
+            "operatorRevision": _text(
+                "The `pod-template-hash` label of the operator pod that wrote this status. It"
+                " changes with the operator's image and settings, including the default images."
+            ),
             "conditions": {
                 "type": "array",
                 "description": "Ready, Reconciling and Stalled follow the kstatus convention."

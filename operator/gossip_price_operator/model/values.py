@@ -178,6 +178,8 @@ class Inputs:
     has_supplied: bool = False
     #: The network file carries format 1 price bounds, which the spec must override.
     has_format1_bounds: bool = False
+    #: The pod template hashes of the existing Deployments.
+    deployed_templates: frozenset[str | None] = frozenset()
     replicas: Replicas = Replicas()
     #: The component to which each existing route points, by the route's kind.
     backends: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))

@@ -79,7 +79,12 @@ async def run(settings: Settings) -> None:
         ) as session,
     ):
         reconciler = Reconciler(
-            kube, HealthReader(session), settings.defaults, ip_family=settings.ip_family
+            kube,
+            HealthReader(session),
+            settings.defaults,
+            ip_family=settings.ip_family,
+            # The name has no GPO_ prefix, so that older images still run with the current chart.
+            revision=os.environ.get("POD_TEMPLATE_HASH", ""),
         )
         workers = Workers(reconciler.reconcile, settings.resync, watcher=metrics)
         leadership = Leadership(

@@ -128,7 +128,10 @@ _FAILURES_BEFORE_REPORT: Final = 3
 
 
 class Reconciler:
-    """Reconciles PriceNetworks. `wall_s` returns the Unix time for epochs and conditions."""
+    """Reconciles PriceNetworks. `wall_s` returns the Unix time for epochs and conditions.
+
+    `revision` identifies this operator's image and settings in the status, unless it is empty.
+    """
 
     def __init__(
         self,
@@ -137,12 +140,14 @@ class Reconciler:
         defaults: Defaults,
         *,
         ip_family: str = "ip4",
+        revision: str = "",
         wall_s: Callable[[], float] = time.time,
     ) -> None:
         self._kube = kube
         self._health = health
         self._defaults = defaults
         self._ip_family = ip_family
+        self._revision = revision
         self._wall_s = wall_s
         self._capabilities: tuple[float, Capabilities] | None = None
 
@@ -287,6 +292,7 @@ class Reconciler:
                 defaults=self._defaults,
                 database=Database(secret_name=""),
                 capabilities=capabilities,
+                deployed_templates=frozenset(map(get_template_hash, gathered.find(k.DEPLOYMENT))),
                 has_supplied=is_supplied(record),
                 has_format1_bounds=bool(find_price_bounds(file))
                 and network.spec.document_ref is None,
@@ -511,6 +517,8 @@ class Reconciler:
     async def _write_status(self, resource: Manifest, view: View) -> Mapping[str, Any]:
         before = resource.get("status") or {}
         status = compute_status(view, int(self._wall_s()), before)
+        if self._revision:
+            status["operatorRevision"] = self._revision
         if status == before:
             return status
         metadata = resource["metadata"]

@@ -33,13 +33,18 @@ from gossip_price_operator.resources.keys import (
     SIGNING_KEY,
     make_identity_annotations,
 )
-from gossip_price_operator.resources.metadata import add_template_hash, make_metadata
+from gossip_price_operator.resources.metadata import (
+    add_template_hash,
+    get_template_hash,
+    make_metadata,
+)
 from gossip_price_operator.resources.network_file import FILE_KEY
 from gossip_price_operator.resources.pods import (
     NODE_GRACE_S,
     escape,
     fit_resources,
     make_container_security,
+    make_drain,
     make_http_probes,
     make_override,
     make_pod_template,
@@ -63,12 +68,25 @@ _PROGRESS_DEADLINE_S: Final = 600
 
 
 def make_node(inputs: Inputs, number: int) -> Manifest:
-    """Return the Deployment of node `number`, which must have an identity in `inputs.nodes`."""
+    """Return the Deployment of node `number`, which must have an identity in `inputs.nodes`.
+
+    A node that an operator before 0.3.0 deployed gets its preStop hook with its next change,
+    because an operator upgrade must restart no pod.
+    """
+    node = _make_deployment(inputs, number, drains=True)
+    if get_template_hash(node) in inputs.deployed_templates:
+        return node
+    earlier = _make_deployment(inputs, number, drains=False)
+    return earlier if get_template_hash(earlier) in inputs.deployed_templates else node
+
+
+def _make_deployment(inputs: Inputs, number: int, *, drains: bool) -> Manifest:
     part = inputs.spec.nodes
     name = names.node(inputs.name, number)
     given = _make_sources_volume(inputs.spec.price)
     identity, entry = inputs.nodes[number], inputs.spec.keys.get(number)
     signer = None if entry is None else entry.signer_uri
+    override = _make_node_override(inputs, entry)
     container = {
         "name": "node",
         "image": inputs.node_image,
@@ -87,13 +105,14 @@ def make_node(inputs: Inputs, number: int) -> Manifest:
             *({"name": v["name"], "mountPath": SOURCES_PATH, "readOnly": True} for v in given),
         ],
         **make_http_probes(),
+        **(make_drain(override, "node") if drains else {}),
     }
     if signer is not None or make_transport_variables(inputs.spec.transport, number):
         # Lets the status quote a refusal of the signer, or an older image's of GP_TRANSPORT.
         container["terminationMessagePolicy"] = "FallbackToLogsOnError"
     template = make_pod_template(
         inputs,
-        _make_node_override(inputs, entry),
+        override,
         component=names.NODE,
         number=number,
         container=container,

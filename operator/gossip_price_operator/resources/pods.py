@@ -24,7 +24,11 @@ from gossip_price_operator.resources.metadata import inherit
 
 #: An arbitrary non-root UID that does not need to exist on the host or in the image.
 USER: Final = 65532
-#: A node shuts down within 3 s. The rest of the grace period allows for a slow disk.
+#: A deleted pod keeps serving for this long, until proxies have stopped sending it requests.
+_DRAIN_S: Final = 5
+#: A node then shuts down within this time.
+_SHUTDOWN_S: Final = 3
+#: Covers both, and allows for a slow disk.
 NODE_GRACE_S: Final = 30
 #: Decrypting a keystore with geth's standard scrypt parameters briefly takes 256 MiB.
 _KEYSTORE_MEMORY: Final = "512Mi"
@@ -87,6 +91,23 @@ def make_http_probes() -> Manifest:
         "livenessProbe": probe("/livez", 20, 3),
         "readinessProbe": probe("/readyz", 5, 2),
     }
+
+
+def make_drain(override: Manifest, container: str) -> Manifest:
+    """Return the container fields that delay SIGTERM until the pod receives no more requests.
+
+    There are none if the user's `override` has its own hook, which cannot be merged with another,
+    or a grace period that would leave no time to shut down.
+    """
+    pod = override["spec"]
+    for given in pod.get("containers") or ():
+        match given:
+            case {"name": name, "lifecycle": {"preStop": _}} if name == container:
+                return {}
+    if pod.get("terminationGracePeriodSeconds") in range(_DRAIN_S + _SHUTDOWN_S):
+        return {}
+    # The `sleep` action is disabled by default in Kubernetes 1.29.
+    return {"lifecycle": {"preStop": {"exec": {"command": ["sleep", str(_DRAIN_S)]}}}}
 
 
 def make_ports(*, p2p: int) -> list[Manifest]:

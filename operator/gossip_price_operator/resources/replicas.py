@@ -37,6 +37,7 @@ from gossip_price_operator.resources.node import (
 from gossip_price_operator.resources.pods import (
     NODE_GRACE_S,
     make_container_security,
+    make_drain,
     make_http_probes,
     make_override,
     make_pod_template,
@@ -55,8 +56,6 @@ PRIVATE_RANGES: Final = "10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,f
 #: The journal's limit is well below its volume's, at which the kubelet would evict the pod.
 _JOURNAL_SIZE: Final = "256Mi"
 _JOURNAL_VOLUME_SIZE: Final = "512Mi"
-#: A deleted pod keeps serving for this long, until proxies have stopped sending it requests.
-_DRAIN_S: Final = 5
 #: Makes a replica label its prices as simulated. It is never queried, and stands in for the real
 #: sources, which may have credentials.
 _SIMULATED: Final = make_coinbase_like("simulated", "http://unused.invalid", simulated=True)
@@ -98,9 +97,10 @@ def _make_stateful_set(inputs: Inputs, part: ReadReplicasPart, reader: Database)
     name = names.replicas(inputs.name)
     # A pod reads its key at startup, so a regenerated Secret must replace it.
     keys = {names.SECRETS_HASH: compute_hash(inputs.replicas.peer_ids)}
+    override = merge(make_override(part), {"metadata": {"annotations": keys}})
     template = make_pod_template(
         inputs,
-        merge(make_override(part), {"metadata": {"annotations": keys}}),
+        override,
         component=names.REPLICA,
         container={
             "name": "replica",
@@ -113,7 +113,7 @@ def _make_stateful_set(inputs: Inputs, part: ReadReplicasPart, reader: Database)
             "securityContext": make_container_security(),
             # Lets the status quote the error of a replica that exits.
             "terminationMessagePolicy": "FallbackToLogsOnError",
-            "lifecycle": {"preStop": {"exec": {"command": ["sleep", str(_DRAIN_S)]}}},
+            **make_drain(override, "replica"),
             "volumeMounts": [
                 {"name": "keys", "mountPath": KEYS_PATH, "readOnly": True},
                 {"name": "network", "mountPath": NETWORK_PATH, "readOnly": True},

@@ -77,12 +77,9 @@ def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_
     before = verify_database(network.database, document, tmp_path)
 
     deploy(cluster, CHART, images.NODE.tag)
-
-    def is_upgraded():
-        running = [pod["spec"]["containers"][0]["image"] for pod in network.list_pods("node")]
-        return running == [str(images.NODE)] * 4
-
-    eventually("all nodes run the current image", is_upgraded, 600)
+    network.wait_for_upgrade()
+    running = [pod["spec"]["containers"][0]["image"] for pod in network.list_pods("node")]
+    assert running == [str(images.NODE)] * 4
     network.database.wait_for_price(after=int(time.time()))
     network.apply(manifest)
     network.wait()

@@ -282,6 +282,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: GPO_POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_TEMPLATE_HASH
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
             - name: GPO_LEASE
               value: oracle
             - name: GPO_LEASE_DURATION

@@ -1245,7 +1245,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 06a099ecf715b5d8
+    gossip-price.io/template-hash: 875f6c00651519ef
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1376,6 +1376,12 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - '5'
         terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
@@ -1464,7 +1470,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: 146ec545e3877389
+    gossip-price.io/template-hash: 946501fb802644ca
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1595,6 +1601,12 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - '5'
         terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
@@ -1683,7 +1695,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: e412ea51f80af566
+    gossip-price.io/template-hash: 4c2c63570ada2599
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1814,6 +1826,12 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - '5'
         terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
@@ -1902,7 +1920,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: d3e6a30e4b908ec8
+    gossip-price.io/template-hash: 2c22393293e1e3ef
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2033,6 +2051,12 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
           failureThreshold: 2
+        lifecycle:
+          preStop:
+            exec:
+              command:
+              - sleep
+              - '5'
         terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys

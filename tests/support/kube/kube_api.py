@@ -13,6 +13,7 @@ Object = dict[str, Any]
 PATHS: Final[Mapping[str, str]] = {
     "pricenetworks": "apis/gossip-price.io/v1alpha1",
     "deployments": "apis/apps/v1",
+    "replicasets": "apis/apps/v1",
     "statefulsets": "apis/apps/v1",
     "jobs": "apis/batch/v1",
     "cronjobs": "apis/batch/v1",

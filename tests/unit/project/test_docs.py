@@ -41,3 +41,15 @@ def test_index_lists_every_page() -> None:
 
 def test_command_reference_is_current() -> None:
     assert (DOCS / "cli.md").read_text() == render_page(), "run `make docs`"
+
+
+def test_no_command_has_a_secret_in_its_arguments() -> None:
+    """Other users of a host can read the arguments of every process."""
+    exposed = re.compile(
+        r"--from-literal=(?!username=)|--private-key|--password[ =]"
+        r"|(--database|psql)[ =]\W?(postgres(ql)?://\w+:[^@\s]+@|\$\(cat)"
+    )
+    patterns = ("node/**/*.py", "operator/**/*.py", "scripts/*", "examples/*", "charts/**/*.txt")
+    files = [file for pattern in patterns for file in ROOT.glob(pattern) if file.is_file()]
+    files += [*PAGES, ROOT / "compose.yaml"]
+    assert [file for file in files if exposed.search(file.read_text())] == []

@@ -1,6 +1,9 @@
-"""A node's signer at startup. Every case ends before the node opens a socket of its own."""
+"""A node's signer and journal at startup. Every case ends before the node opens a socket."""
 
 import asyncio
+import re
+import signal
+from contextlib import closing
 from dataclasses import dataclass
 
 import pytest
@@ -14,6 +17,7 @@ from gossip_price.crypto import get_address
 from gossip_price.localnet.data_directory import DataDirectory
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.epochs import EpochChain
+from gossip_price.runtime import journal_wait
 from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.spec.parse import make_price_variables, make_resource, parse_network
 from gossip_price.spec.parts import PricePart
@@ -106,3 +110,23 @@ async def test_shutdown_does_not_wait_for_the_signer(node, service):
     asyncio.get_running_loop().call_later(0.05, (stop := asyncio.Event()).set)
     async with open_signing_key(settings, stop) as key:
         assert key is None
+
+
+@pytest.mark.parametrize(
+    ("action", "result"),
+    [("release", "2: journal "), ("keep", "1: journal .*in use by another"), ("stop", "0: ")],
+)
+def test_node_waits_for_its_journal(start, node, tmp_path, monkeypatch, action, result):
+    # The journal has another key, so a node that gets the lock exits with code 2.
+    held = SqliteJournal(
+        tmp_path / "journal", address=get_address(OTHER), network_id=node.network_id, now_ms=0
+    )
+    act = {"release": held.close, "keep": str, "stop": lambda: signal.raise_signal(signal.SIGTERM)}
+
+    def act_soon(*_, **__):
+        asyncio.get_running_loop().call_later(0.01, act[action])
+
+    monkeypatch.setattr(journal_wait.log, "warning", act_soon)
+    monkeypatch.setattr(journal_wait, "_TIMEOUT_S", 0.05 if action == "keep" else 600)
+    with closing(held):
+        assert re.match(result, start(GP_SIGNER=write_keystore(tmp_path, node.secret)))

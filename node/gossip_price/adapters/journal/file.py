@@ -253,6 +253,15 @@ def advance_meta(connection: sqlite3.Connection, name: str, value: int) -> None:
     )
 
 
+def is_in_use(path: Path) -> bool:
+    """Return whether another process has locked the journal. Opening it reports other failures."""
+    try:
+        os.close(_acquire_lock(path))
+    except JournalError as error:
+        return isinstance(error.__cause__, BlockingIOError)
+    return False
+
+
 def _acquire_lock(path: Path) -> int:
     """Lock `<path>.lock` and return its descriptor. The kernel unlocks it on process exit."""
     lock = path.with_name(path.name + ".lock")

@@ -1,0 +1,14 @@
+"""The documented commands that wait for an upgrade."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+_PAGE = Path(__file__).parents[3] / "docs" / "operations.md"
+
+
+def read_upgrade_wait(namespace: str, name: str) -> str:
+    """Return the guide's shell commands for the given network."""
+    section = _PAGE.read_text().split("### Wait for an upgrade")[1]
+    commands = section.split("```")[1].removeprefix("sh")
+    return commands.replace("pn/eth-usd", f"pn/{name} --namespace {namespace}")

@@ -254,6 +254,8 @@ class Workload:
     is_format1: bool = False
     #: The pairs that have their own list of sources in the node's settings.
     restricted_pairs: frozenset[str] = frozenset()
+    #: A source in the node's settings has `scale` or `inverted`.
+    rescales_prices: bool = False
 
     @property
     def is_ready(self) -> bool:

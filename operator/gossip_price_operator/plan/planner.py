@@ -559,15 +559,20 @@ def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
 def _find_retiring_wait(
     desired: Desired, observed: Observed, file: NetworkFile, numbers: Sequence[int], now: int
 ) -> Wait | None:
-    """Return a wait while the nodes still sign a removed pair that had its own list of sources.
+    """Return a wait while the nodes still sign a removed pair that may need their old settings.
 
-    An updated node would ask every source for it, and its last price could be that of a namesake.
+    Without the pair's own list of sources, its last price could be that of a namesake. Without a
+    source's `scale` or `inverted`, it would be in another unit.
     """
-    restricted = {pair for number in numbers for pair in observed.nodes[number].restricted_pairs}
-    if not restricted or desired.spec.document_ref is not None:
+    if desired.spec.document_ref is not None:
         return None
-    signed = {pair for one in EpochChain(file.epochs).list_ahead(now) for pair in one.pairs}
-    if not (retiring := sorted((restricted & signed) - {*desired.spec.pairs})):
+    nodes, live = [observed.nodes[n] for n in numbers], EpochChain(file.epochs).list_ahead(now)
+    signed = {pair for one in live for pair in one.pairs}
+    affected = {pair for node in nodes for pair in node.restricted_pairs}
+    # If the spec also adds a pair, waiting could apply the old scale to that one.
+    if any(node.rescales_prices for node in nodes) and live[0].pair_set >= {*desired.spec.pairs}:
+        affected = signed
+    if not (retiring := sorted((affected & signed) - {*desired.spec.pairs})):
         return None
     message = (
         f"{format_nodes(numbers)}: will be updated once an epoch without {format_pairs(retiring)}"

@@ -80,14 +80,23 @@ def _is_format1(deployment: Manifest, file: NetworkFile | None) -> bool:
     return bool(list_format1(file)) and names.ADDRESS not in annotations
 
 
+def _read_variable(deployment: Manifest, name: str) -> str:
+    containers = deployment["spec"]["template"]["spec"]["containers"]
+    variables = (one for container in containers for one in container.get("env") or ())
+    return next((one.get("value", "") for one in variables if one["name"] == name), "")
+
+
 def _read_restricted_pairs(deployment: Manifest) -> frozenset[str]:
-    for container in deployment["spec"]["template"]["spec"]["containers"]:
-        for variable in container.get("env") or ():
-            if variable["name"] == "GP_PRICE_BOUNDS" and "sources" in variable.get("value", ""):
-                with suppress(ValueError):  # another client has changed it
-                    bounds = parse_bounds(variable["value"])
-                    return frozenset(pair for pair in bounds if bounds[pair].sources)
+    if "sources" in (text := _read_variable(deployment, "GP_PRICE_BOUNDS")):
+        with suppress(ValueError):  # another client has changed it
+            bounds = parse_bounds(text)
+            return frozenset(pair for pair in bounds if bounds[pair].sources)
     return frozenset()
+
+
+def _rescales_prices(deployment: Manifest) -> bool:
+    sources = _read_variable(deployment, "GP_SOURCES")
+    return '"scale":' in sources or '"inverted":' in sources  # rendered only if they are set
 
 
 def find_outdated_image(
@@ -122,6 +131,7 @@ def observe(ctx: Context) -> Observed:
                 read_workload(live, pods.get(number, ())),
                 is_format1=_is_format1(live, ctx.file),
                 restricted_pairs=_read_restricted_pairs(live),
+                rescales_prices=_rescales_prices(live),
             )
             for number, live in list_nodes(gathered)
         },

@@ -16,7 +16,13 @@ from gossip_price_operator.model.values import Wait
 from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.resources.image_check import make_image_check
 from support.kube.fake_api_server import FakeCluster
-from support.kube.operator_cases import START, make_desired, make_inputs, observe_running
+from support.kube.operator_cases import (
+    START,
+    make_desired,
+    make_health,
+    make_inputs,
+    observe_running,
+)
 from support.kube.pusher_cases import make_pusher, make_pusher_secret
 
 OLD, NEW = "node:old", "node:new"
@@ -168,6 +174,28 @@ async def test_nodes_keep_the_sources_of_a_removed_pair_until_its_last_round() -
     assert list_restarts(cluster) == []
     cluster.now_s += 1_200
     await cluster.reconcile(8)
+    assert len(list_restarts(cluster)) == 4
+
+
+@pytest.mark.parametrize("setting", [{"scale": "0.001"}, {"inverted": True}])
+async def test_reverted_pair_keeps_its_scale_until_its_last_round(setting: dict[str, Any]) -> None:
+    cluster = await start(NEW, PLAIN)
+    await change(cluster, 8, price={"sources": [SOURCE | setting]}, **BOTH)
+    assert cluster.conditions["Reconciling"]["reason"] == "EpochStarting"
+    cluster.server.writes.clear()
+    await change(cluster, pairs=["ETH-USD"], **PLAIN)
+    for epoch in (2, 3):  # with the pair, and without it
+        assert list_restarts(cluster) == []
+        cluster.now_s += 1_200
+        health = replace(make_health(cluster.now_s), known_epoch=epoch)
+        cluster.health = dict.fromkeys(range(4), health)
+        await cluster.reconcile(8)
+    assert len(list_restarts(cluster)) == 4
+
+
+async def test_old_scale_is_not_kept_for_a_new_pair() -> None:
+    cluster = await start(NEW, SCALED)
+    await change(cluster, 8, pairs=["BTC-USD"], **PLAIN)
     assert len(list_restarts(cluster)) == 4
 
 

@@ -1,4 +1,4 @@
-"""Random seeds, the recursion limit, garbage collection and test order for every suite."""
+"""Random seeds, the recursion limit, garbage collection, CAs and test order for every suite."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import random
 import sys
 from typing import Final
 
+import certifi
 import pytest
 
 from support.project.property_settings import PROFILE, load_profile
@@ -30,6 +31,17 @@ def _seed_random():
 def _restore_recursion_limit():
     """py-evm and eth-account raise it so high that deeply nested JSON would crash the process."""
     sys.setrecursionlimit(1_000)
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _shorten_public_authorities(tmp_path_factory):
+    """Keep one public CA. No test needs them, and loading all costs each HTTP client 50 ms."""
+    first, end, _ = certifi.contents().partition("-----END CERTIFICATE-----\n")
+    path = tmp_path_factory.mktemp("certifi") / "cacert.pem"
+    path.write_text(first + end)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(certifi, "where", lambda: str(path))
+        yield
 
 
 @pytest.hookimpl(trylast=True)

@@ -26,6 +26,29 @@ groups:
         }}{{ else }}watch namespace {{ $labels.watched_namespace }}{{ end }}.
       description: Search the operator's log for that name to find the error.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceOperatorFailing.md
+  - alert: GossipPriceClaimTerminating
+    expr: max by (job, network) (gossip_price_operator_claim_terminating) == 1 or NaN * max without (alertname,
+      alertstate, severity, network_job) (ALERTS{alertname="GossipPriceClaimTerminating",alertstate="firing"})
+      and on (job) ALERTS{alertname="GossipPriceOperatorAbsent"}
+    for: 2m
+    labels:
+      severity: critical
+    annotations:
+      summary: A volume of network {{ $labels.network }} will be deleted when its pod stops.
+      description: Do not restart the pod. Set the PersistentVolume's reclaim policy to Retain, and run
+        gossip-price backup. The ClaimsIntact condition names the volume.
+      runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceClaimTerminating.md
+  - alert: GossipPriceHistoryLost
+    expr: max by (job, network) (gossip_price_operator_history_lost) == 1 or NaN * max without (alertname,
+      alertstate, severity, network_job) (ALERTS{alertname="GossipPriceHistoryLost",alertstate="firing"})
+      and on (job) ALERTS{alertname="GossipPriceOperatorAbsent"}
+    for: 2m
+    labels:
+      severity: critical
+    annotations:
+      summary: Network {{ $labels.network }} has lost its stored prices or its dumps.
+      description: Restore them, or acknowledge the loss with the command in the HistoryIntact condition.
+      runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceHistoryLost.md
   - alert: GossipPriceBackupOverdue
     expr: time() - max by (job, network) (gossip_price_operator_backup_overdue_timestamp_seconds) > 0
       or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceBackupOverdue",alertstate="firing"})

@@ -315,11 +315,13 @@ ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
     ),
     "Operator": (
         Panel(
-            "Networks not ready or stalled",
+            "Networks that need attention",
             "Does a PriceNetwork need attention? This covers all networks.",
             {
                 "{{network}} not ready": "1 - gossip_price_operator_network_ready > 0",
                 "{{network}} stalled": "gossip_price_operator_network_stalled == 1",
+                "{{network}} claim terminating": "gossip_price_operator_claim_terminating == 1",
+                "{{network}} history lost": "gossip_price_operator_history_lost == 1",
             },
             width=_COLUMNS,
         ),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -63,6 +64,8 @@ def test_network_is_restored_into_another_namespace(
     # The restored members sign no round in which the original ones could have voted.
     assert min(price.round for price in stored if price.created > stopped_at) > stopped_at
     target.wait_condition("ReplicasReady", "True")  # with new identities
+    target.wait_condition("HistoryIntact", "True")
+    assert not target.kubectl("get", "events", "--field-selector=reason=HistoryLost", "-o=name")
     assert "kept the database" in run_command(target, "restore", archive)
 
 
@@ -83,7 +86,9 @@ def test_lost_database_volume_is_restored_from_scheduled_dump(
     assert ".dump" in run_command(network, "backup", network.name, "--list")
     run_command(network, "backup", network.name, "--scheduled", "--output", archive)
     network.patch_spec(paused=False)
+    network.wait_condition("HistoryIntact", "False", "HistoryLost")
     run_command(network, "restore", archive, "--database-only")
+    network.wait_condition("HistoryIntact", "True")
 
     assert rows <= read_rows(network)
     check_no_round_lost(network, "a database restored from a scheduled dump", first)
@@ -91,3 +96,30 @@ def test_lost_database_volume_is_restored_from_scheduled_dump(
     network.patch_spec(backup=None)
     eventually("the status has no backup", lambda: "backup" not in network.get()["status"])
     network.kubectl("delete", "pvc", f"{network.name}-backup")
+
+
+@pytest.mark.long
+def test_runbook_saves_the_volume_of_a_deleted_claim(two_pairs: Network) -> None:
+    network, first = two_pairs, get_round()
+    network.database.wait_for_price()
+    rows, name = read_rows(network), f"{network.name}-postgres"
+    volume = network.kubectl("get", "pvc", name, "-o=jsonpath={.spec.volumeName}").strip()
+
+    def patch_volume(**spec: object) -> None:
+        network.kubectl("patch", "pv", volume, "--type=merge", "-p", json.dumps({"spec": spec}))
+
+    network.kubectl("delete", "pvc", name, "--wait=false")
+    assert volume in network.wait_condition("ClaimsIntact", "False")["message"]
+    patch_volume(persistentVolumeReclaimPolicy="Retain")
+    network.patch_spec(paused=True)
+    network.wait_condition("Reconciling", "True", "Paused")
+    network.kubectl("delete", "pod", f"{name}-0")
+    network.wait_condition("HistoryIntact", "False", "HistoryLost")
+    patch_volume(claimRef={"uid": None, "resourceVersion": None})
+    network.patch_spec(paused=False)
+    network.wait_condition("HistoryIntact", "True")
+    network.wait()
+
+    assert rows <= read_rows(network)
+    check_no_round_lost(network, "a volume bound to a new claim", first)
+    patch_volume(persistentVolumeReclaimPolicy="Delete")

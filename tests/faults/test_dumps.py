@@ -194,6 +194,30 @@ async def test_job_keeps_the_newest_dumps_and_those_of_other_databases(pod: PodK
     assert query(pod, ROWS) == rows
 
 
+async def test_dumps_of_a_lost_database_stay_and_only_their_restore_ends_the_loss(
+    pod: PodKubectl, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await store(pod, 20)
+    (dumps := pod.server.directory / "dumps").mkdir()
+    good, database = dumps / run_job(pod, dumps).stdout.split()[-1], ManagedDatabase(pod, "eth")
+    lost = str(database.find_store_id())
+    (older := dumps / f"eth-20200101T000000Z-{lost[:8]}.dump").touch()
+    query(pod, "DROP DATABASE prices WITH (FORCE)", "postgres")
+    assert database.find_store_id() is None
+    assert pod.server.probe("startupProbe").returncode == 0
+    assert run_job(pod, dumps).returncode != 0  # before the migration
+    await store(pod, 1)
+    new = dumps / run_job(pod, dumps).stdout.split()[-1]
+    assert set(dumps.iterdir()) == {older, good, new}
+
+    changes: list[str] = []
+    monkeypatch.setattr(Restore, "_annotate", lambda _, change: changes.append(change))
+    monkeypatch.setattr(Restore, "_check_epochs", lambda *_: None)
+    for dump in (new, good):
+        Restore(pod, "eth", print, 1)._replace(database, make_dump(dump.read_bytes()), ID)
+    assert [change.split()[0] for change in changes] == [f"gossip-price.io/restored=0x{lost}"]
+
+
 async def test_first_dump_displaces_no_dump_and_waits_for_another(pod: PodKubectl) -> None:
     await migrate(pod.server.get_url("owner"))
     (dumps := pod.server.directory / "dumps").mkdir()

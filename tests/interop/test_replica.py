@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import ANY
 
 import pytest
 
@@ -53,7 +54,8 @@ def test_a_replica_serves_from_an_empty_journal_and_writes_nothing(
             with Client([early.url], first) as client:
                 assert client.latest("BTC-USD").epoch != first
             status = early.wait_for("/api/v1/status").json()
-            assert status["database"] == {"reachable": True, "problem": None}
+            assert status["database"] == {"reachable": True, "problem": None, "storeId": ANY}
+            assert len(status["database"]["storeId"]) == 66
             assert status["sources"]["available"] is False
             network.wait_for_stored(1, after=network.mark())
 

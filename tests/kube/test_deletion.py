@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from support.kube.kube_api import OWN, Api, eventually
+from support.kube.kube_api import OWN, Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_kubelet import Kubelet
 from support.kube.kube_networks import make_network, wait_condition, wait_ready
@@ -65,6 +65,7 @@ async def test_deletion_without_operator_retains_keys_and_data_for_adoption(
     await api.create("pricenetworks", make_network())
     network = await wait_ready(cluster, api)
     assert network["status"]["networkId"] == network_id
+    assert get_condition(network, "Ready")["reason"] == "Ready"
     assert (await api.get("configmaps", "eth-epochs"))["data"].keys() == file.keys()
     assert (await api.get("secrets", "eth-postgres"))["data"] == password
     for name, held in keys.items():

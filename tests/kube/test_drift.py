@@ -208,12 +208,14 @@ async def test_server_side_apply_preserves_fields_of_other_managers(
     assert changed["spec"]["minReadySeconds"] == 7
     assert "node:2" in changed["spec"]["template"]["spec"]["containers"][0]["image"]
     applied = 0
+    # This annotation is patched, so that no apply of any release removes it.
+    history = {"f:metadata": {"f:annotations": {"f:gossip-price.io/history": {}}}}
     for plural in ("deployments", "statefulsets", "services", "configmaps", "networkpolicies"):
         for found in await api.list(plural):
             ours = {
                 entry["operation"]
                 for entry in found["metadata"]["managedFields"]
-                if entry["manager"] == "gossip-price-operator"
+                if entry["manager"] == "gossip-price-operator" and entry["fieldsV1"] != history
             }
             assert ours <= {"Apply"}, found["metadata"]["name"]
             applied += len(ours)

@@ -24,6 +24,8 @@ ALL = (
     "PricesFlowing",
     "Degraded",
     "StorageSufficient",
+    "ClaimsIntact",
+    "HistoryIntact",
 )
 
 #: Matches the CRD's peer ID pattern but does not encode a valid key.

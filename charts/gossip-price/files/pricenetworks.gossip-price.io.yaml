@@ -2102,7 +2102,7 @@ spec:
                           message: size must be a positive Kubernetes quantity, such as 1Gi
                       parameters:
                         type: object
-                        description: 'PostgreSQL parameters, such as `shared_buffers: 512MB`. Changing
+                        description: 'PostgreSQL parameters, such as `shared_buffers: 256MB`. Changing
                           them restarts the server.'
                         maxProperties: 128
                         additionalProperties:
@@ -4442,9 +4442,10 @@ spec:
                 type: array
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,
                   BootstrapReady, NodesReady, PeersConnected, PricesFlowing and Degraded give detail.
-                  StorageSufficient warns of volumes that will fill. RouteReady describes `ingress` and
-                  `httpRoute`, and ReplicasReady `readReplicas`. PushersReady summarises `pushers` and
-                  does not affect Ready.
+                  StorageSufficient warns of volumes that will fill. ClaimsIntact and HistoryIntact report
+                  data that is being deleted or is lost. RouteReady describes `ingress` and `httpRoute`,
+                  and ReplicasReady `readReplicas`. PushersReady summarises `pushers` and does not affect
+                  Ready.
                 maxItems: 32
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:

@@ -101,6 +101,13 @@ class StatusDatabase(ResponseBody):
 
     reachable: bool | None
     problem: str | None
+    store_id: Annotated[
+        Hash | None,
+        Meta(
+            description="The random ID that the database got when it was created, which a restore"
+            " preserves. Null unless it is reachable. Earlier releases omit it."
+        ),
+    ] = None
 
 
 class StatusSources(ResponseBody):

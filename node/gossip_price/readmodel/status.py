@@ -107,6 +107,7 @@ class StatusBoard:
         self._described: dict[str, StatusPrice] = {}
         self._proven_epoch: Document | None = None
         self._store_up: bool | None = None
+        self._store_id: str | None = None
         self._store_problem: str | None = None
         self.restore(settled)
 
@@ -140,6 +141,7 @@ class StatusBoard:
                 self._prices.add_report(pairs, diagnostic.prices, settled)
             case DiagnosticKind.STORE_UP | DiagnosticKind.STORE_DOWN:
                 self._store_up = diagnostic.kind is DiagnosticKind.STORE_UP
+                self._store_id = "0x" + diagnostic.id.hex() if self._store_up else None
                 self._store_problem = (
                     None if self._store_up else diagnostic.reason[:PROBLEM_CHARS_MAX]
                 )
@@ -203,7 +205,9 @@ class StatusBoard:
             prices=self._describe_prices(pairs),
             settled_round=self._prices.round,
             sources=_describe_sources(self._get_seen(), is_available=self._me.address is not None),
-            database=StatusDatabase(reachable=self._store_up, problem=self._store_problem),
+            database=StatusDatabase(
+                reachable=self._store_up, problem=self._store_problem, store_id=self._store_id
+            ),
             degraded=[
                 StatusDegraded(**one) for one in (*self._find_degraded(), *self._find_duplicate())
             ],

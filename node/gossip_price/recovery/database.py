@@ -59,6 +59,7 @@ ALTER DATABASE prices RENAME TO {old};
 ALTER DATABASE {name} RENAME TO prices;
 COMMIT;
 """
+_READ_STORE_ID: Final = "SELECT 'store', encode(store_id, 'hex') FROM meta"
 _READ_TABLES: Final = r"""
 SELECT query FROM (VALUES {queries}) AS queries (relation, query)
 WHERE to_regclass(relation) IS NOT NULL \gexec
@@ -110,13 +111,19 @@ class ManagedDatabase:
             _LIVE,
             pg_database="SELECT 'comment', shobj_description(oid, 'pg_database') FROM pg_database"
             " WHERE datname = current_database()",
-            meta="SELECT 'store', encode(store_id, 'hex') FROM meta",
+            meta=_READ_STORE_ID,
             prices="SELECT 'round', round FROM prices ORDER BY round LIMIT 1",
             packed_reports="SELECT 'round', 0 FROM packed_reports LIMIT 1",
             format1_prices="SELECT 'round', 0 FROM format1_prices LIMIT 1",
         )
         first = min((int(value) for key, value in rows if key == "round"), default=None)
         return LiveState(dict(rows).get("store"), dict(rows)["comment"], first)
+
+    def find_store_id(self, name: str = _LIVE) -> str | None:
+        """Return a database's store ID, or None if it has no schema or is too damaged to read."""
+        with suppress(KubectlError):
+            return dict(self._read_tables(name, meta=_READ_STORE_ID)).get("store")
+        return None
 
     def load(self, dump: Dump) -> Loaded:
         """Load a dump into a new database. It is dropped if the load fails."""

@@ -32,6 +32,9 @@ _FILE_KEY: Final = "network.json"
 _BOUND: Final = (
     LAST_APPLIED,
     names.RESTORING,
+    names.RESTORED,
+    names.ACKNOWLEDGE_LOSS,
+    names.HISTORY,
     f"{names.GROUP}/applied-hash",
     "argocd.argoproj.io/tracking-id",
     "argocd.argoproj.io/instance",

@@ -194,7 +194,11 @@ class Restore:
             raise RecoveryError(
                 f"the dump {holds}, and this network is {network_id}; the database is unchanged"
             )
+        before, after = database.find_store_id(), database.find_store_id(loaded.name)
         old = database.swap(loaded)
+        # A dump of the database that replaced a lost one does not end the report of that loss.
+        if after not in (None, before):
+            self._annotate(f"{names.RESTORED}=0x{after} {old}")
         self.say("restored the database")
         for problem in loaded.skipped_grants:
             self.say(f"warning: skipped privileges in the dump: {problem}")
@@ -235,7 +239,7 @@ class Restore:
         return network_id
 
     def _annotate(self, change: str) -> None:
-        """Hold or release the first scheduled dump, which would save a still empty database."""
+        """Report the restore's progress to the operator, if the user may edit the PriceNetwork."""
         try:
             self.kubectl.run("annotate", "--overwrite", NETWORKS, self.name, change)
         except KubectlError as error:

@@ -25,8 +25,15 @@ COMPONENT: Final = "app.kubernetes.io/component"
 MANAGED_BY: Final = "app.kubernetes.io/managed-by"
 #: Annotation with the peer ID, on an identity Secret and on its node's Deployment.
 PEER_ID: Final = f"{GROUP}/peer-id"
-#: Annotation on a PriceNetwork whose database is about to be restored. It delays the first dump.
+#: Annotation on a PriceNetwork whose database is about to be restored. It delays the first dump
+#: and the report of a lost database.
 RESTORING: Final = f"{GROUP}/restoring"
+#: Annotation on a PriceNetwork with the store ID that was last restored, a space and a unique text.
+RESTORED: Final = f"{GROUP}/restored"
+#: Annotation on a PriceNetwork with the comma-separated codes of the losses that a user accepts.
+ACKNOWLEDGE_LOSS: Final = f"{GROUP}/acknowledge-loss"
+#: Annotation on the epoch ConfigMaps that records which database and volumes hold the history.
+HISTORY: Final = f"{GROUP}/history"
 
 
 def make_name(network: str, suffix: str, length_max: int = NAME_LENGTH_MAX) -> str:

@@ -33,7 +33,7 @@ class Managed(PodPart):
     )
     parameters: Parameters = Field(
         default_factory=dict,
-        description="PostgreSQL parameters, such as `shared_buffers: 512MB`. Changing them restarts"
+        description="PostgreSQL parameters, such as `shared_buffers: 256MB`. Changing them restarts"
         " the server.",
     )
 

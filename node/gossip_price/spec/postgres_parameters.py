@@ -38,8 +38,14 @@ FIXED: Final = {
 }  # fmt: skip
 _NAME: Final = re.compile(r"[A-Za-z]\w{0,62}(\.[A-Za-z]\w{0,62})?", re.ASCII)
 _VALUE_LENGTH_MAX: Final = 1024
-_SIZE: Final = re.compile(r" *([0-9]{1,15}(?:\.[0-9]*)?) *(B|kB|MB|GB|TB)? *")
-_UNITS: Final = {"B": 1, "kB": 2**10, "MB": MIB, "GB": 2**30, "TB": 2**40, None: MIB}
+_SIZE: Final = re.compile(
+    r" *\+?(?:(?P<hex>0[xX][0-9a-fA-F]{1,15})|(?P<octal>0[0-7]{1,20})"
+    r"|(?P<decimal>(?:[0-9]{1,15}(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][-+]?[0-9]{1,2})?))"
+    r" *(?P<unit>B|kB|MB|GB|TB)? *"
+)
+_UNITS: Final = {"B": 1, "kB": 2**10, "MB": MIB, "GB": 2**30, "TB": 2**40}
+_BLOCK_BYTES: Final = 8192
+_SHARED_BUFFERS_DEFAULT: Final = 128 * MIB
 
 
 def _format_value(value: object) -> str:
@@ -71,8 +77,21 @@ def _check_names(given: dict[str, str]) -> dict[str, str]:
 
 def read_wal_bytes(parameters: dict[str, str]) -> int:
     """Return `max_wal_size` in bytes, or its default if it is not set to a size."""
-    match = _SIZE.fullmatch(parameters.get("max_wal_size", ""))
-    return WAL_BYTES if match is None else int(float(match[1]) * _UNITS[match[2]])
+    return _read_size(parameters.get("max_wal_size", ""), MIB) or WAL_BYTES
+
+
+def read_shared_buffers(parameters: dict[str, str]) -> int:
+    """Return `shared_buffers` in bytes, or its default if it is not set to a size."""
+    return _read_size(parameters.get("shared_buffers", ""), _BLOCK_BYTES) or _SHARED_BUFFERS_DEFAULT
+
+
+def _read_size(text: str, default_unit: int) -> int | None:
+    if (match := _SIZE.fullmatch(text)) is None:
+        return None
+    unit = _UNITS.get(match["unit"], default_unit)
+    if match["decimal"]:
+        return int(float(match["decimal"]) * unit)
+    return (int(match["hex"], 16) if match["hex"] else int(match["octal"], 8)) * unit
 
 
 #: The schema has no type, because a CRD has none for "string, number or boolean".

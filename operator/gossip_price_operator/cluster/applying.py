@@ -105,6 +105,7 @@ class Writer:
         self._pinned = pinned
         self._is_first = is_first
         self._end_s = _get_time() + _WRITE_BUDGET_S
+        self._protected: dict[Key, str] = {}
         self.waits: list[Wait] = []
         self.recheck_s: float | None = None
 
@@ -113,6 +114,20 @@ class Writer:
         other = copy(self)
         other.waits, other.recheck_s = [], None
         return other
+
+    def protect(self, key: Key, claim: str) -> None:
+        """Neither apply nor delete a pod or workload, because it mounts this terminating claim."""
+        self._protected[key] = claim
+
+    def _is_protected(self, key: Key) -> bool:
+        """Return whether a write must be skipped for a terminating claim, and report it if so."""
+        if (claim := self._protected.get(key)) is not None:
+            message = (
+                f"{_format_key(key)} is left unchanged, because stopping its pod would complete the"
+                f" deletion of claim {claim}; remedy: follow the ClaimsIntact condition"
+            )
+            self.waits.append(Wait("ClaimTerminating", message, is_stalled=True))
+        return claim is not None
 
     async def apply(self, rendered: Manifest) -> bool:
         """Apply an object if it differs, and return whether it is up to date. Raises KubeError."""
@@ -127,7 +142,7 @@ class Writer:
         if live is not None and not is_ours(live):
             self.waits.append(_make_name_taken_wait(key))
             return False
-        if not self._may_apply(key, digest):
+        if self._is_protected(key) or not self._may_apply(key, digest):
             return False
         manifest = self._pin(key, add_applied_hash(rendered, digest), live)
         attempt = [digest, _get_version(live)]
@@ -194,6 +209,8 @@ class Writer:
     async def delete(self, live: Manifest, why: str) -> None:
         """Delete an object by UID. A pod must also be unchanged, as it may have become ready."""
         key, metadata = get_key(live), live["metadata"]
+        if self._is_protected(key):
+            return
         version = metadata["resourceVersion"] if key[0] == k.POD else None
 
         async def delete() -> bool:

@@ -49,6 +49,7 @@ def make_status_schema() -> Schema:
                 "description": "Ready, Reconciling and Stalled follow the kstatus convention."
                 " PostgresReady, BootstrapReady, NodesReady, PeersConnected, PricesFlowing and"
                 " Degraded give detail. StorageSufficient warns of volumes that will fill."
+                " ClaimsIntact and HistoryIntact report data that is being deleted or is lost."
                 " RouteReady describes `ingress` and `httpRoute`, and ReplicasReady `readReplicas`."
                 " PushersReady summarises `pushers` and does not affect Ready.",
                 "maxItems": 32,

@@ -329,6 +329,8 @@ class NodeHealth:
     degraded: tuple[MemberProblem, ...] = ()
     protocol: int = PROTOCOL_VERSION
     disagreement: Disagreement | None = None
+    #: Identifies the database to which the node is connected.
+    store_id: str | None = None
 
 
 class JobState(Enum):
@@ -452,3 +454,7 @@ class Outcome:
     is_stalled: bool = False
     #: With `spec.backup`, the Unix times of the last dump (0 if none) and of the next deadline.
     backup_times: tuple[int, int] | None = None
+    #: ClaimsIntact is False.
+    is_claim_terminating: bool = False
+    #: HistoryIntact is False.
+    is_history_lost: bool = False

@@ -80,6 +80,19 @@ _STALLED: Final = Declared(
     "Whether a network is stalled and needs user action (1) or not (0).",
     ("network",),
 )
+_TERMINATING: Final = Declared(
+    "gauge",
+    "gossip_price_operator_claim_terminating",
+    "Whether a volume claim that a network uses is being deleted (1) or not (0).",
+    ("network",),
+)
+_LOST: Final = Declared(
+    "gauge",
+    "gossip_price_operator_history_lost",
+    "Whether a network has an unacknowledged loss of its database or dumps (1) or not (0).",
+    ("network",),
+)
+_STATES: Final = (_READY, _STALLED, _TERMINATING, _LOST)
 _BACKUP_SUCCESS: Final = Declared(
     "gauge",
     "gossip_price_operator_backup_last_success_timestamp_seconds",
@@ -100,8 +113,7 @@ FAMILIES: Final = (
     _ERRORS,
     _REQUESTS,
     _WATCH_UP,
-    _READY,
-    _STALLED,
+    *_STATES,
     *_BACKUP,
 )
 
@@ -110,7 +122,6 @@ class OperatorMetrics:
     """Records the operator's metrics in a Prometheus registry."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
-        ready, stalled = ((one.name, one.description, one.labels) for one in (_READY, _STALLED))
         self._durations = Histogram(
             _RECONCILE_SECONDS.name,
             _RECONCILE_SECONDS.description,
@@ -125,8 +136,9 @@ class OperatorMetrics:
         self._watch_up = Gauge(
             _WATCH_UP.name, _WATCH_UP.description, _WATCH_UP.labels, registry=registry
         )
-        self._ready = Gauge(*ready, registry=registry)
-        self._stalled = Gauge(*stalled, registry=registry)
+        self._states = {
+            one: Gauge(one.name, one.description, one.labels, registry=registry) for one in _STATES
+        }
         self._backup = [
             Gauge(one.name, one.description, one.labels, registry=registry) for one in _BACKUP
         ]
@@ -158,8 +170,10 @@ class OperatorMetrics:
             self._forget(network)
             return
         self._begin(network)
-        self._ready.labels(network).set(outcome.is_ready)
-        self._stalled.labels(network).set(outcome.is_stalled)
+        self._states[_READY].labels(network).set(outcome.is_ready)
+        self._states[_STALLED].labels(network).set(outcome.is_stalled)
+        self._states[_TERMINATING].labels(network).set(outcome.is_claim_terminating)
+        self._states[_LOST].labels(network).set(outcome.is_history_lost)
         for at, series in enumerate(self._backup):
             if outcome.backup_times is None:
                 series.remove(network)
@@ -184,7 +198,7 @@ class OperatorMetrics:
     def _forget(self, network: str) -> None:
         if network in self._networks:
             self._networks.discard(network)
-            for series in (self._errors, self._ready, self._stalled, *self._backup):
+            for series in (self._errors, *self._states.values(), *self._backup):
                 series.remove(network)
 
 

@@ -11,6 +11,7 @@ from gossip_price_operator.cluster.applying import Key, Memory, Writer
 from gossip_price_operator.cluster.gather import (
     Gathered,
 )
+from gossip_price_operator.model.history import Claim
 from gossip_price_operator.model.values import (
     Blocker,
     Inputs,
@@ -19,6 +20,7 @@ from gossip_price_operator.model.values import (
     Wait,
 )
 from gossip_price_operator.status.backup import ObservedBackup
+from gossip_price_operator.status.history import Losses
 from gossip_price_operator.status.pusher import ObservedPusher
 from gossip_price_operator.status.replica import ObservedReplicas
 from gossip_price_operator.status.route import ObservedRoute
@@ -57,6 +59,9 @@ class Context:
     replicas: ObservedReplicas | None = None
     pushers: Sequence[ObservedPusher] = ()
     routes: Sequence[ObservedRoute] = ()
+    #: The claims in use that are being deleted.
+    terminating: Sequence[Claim] = ()
+    losses: Losses | None = None
 
     @property
     def may_write(self) -> bool:

@@ -31,6 +31,7 @@ from gossip_price_operator.reconcile.external_database import (
     decode,
     find_reader_problem,
 )
+from gossip_price_operator.resources.format1_postgres import is_format1_server
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.postgres import (
     REPORT_LOG,
@@ -68,7 +69,8 @@ async def ensure_database(
     volume, server = gathered.get(k.VOLUME_CLAIM, name), gathered.get(k.STATEFUL_SET, name)
     secret = gathered.get(k.SECRET, name)
     held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
-    if secret is None and may_create:
+    is_irreplaceable = volume is not None and server is not None and is_format1_server(server)
+    if secret is None and may_create and not is_irreplaceable:
         passwords = {role: secrets.token_urlsafe(24) for role in ROLES}
         made = make_postgres_secret(inputs, passwords)
         secret = await writer.create_unowned(made, "the database has no passwords yet")
@@ -76,6 +78,14 @@ async def ensure_database(
     running = workload.image if workload and workload.ready and workload.is_ready else None
     database = make_managed_database(inputs.name, secret, volume, running)
     database = _choose_template(database, inputs, managed, gathered)
+    if secret is None and is_irreplaceable:
+        message = (
+            f"Secret {name} does not exist, and a database created in format 1 cannot adopt new"
+            " passwords; remedy: restore it from a backup, or create it with the keys username,"
+            " password, database and url; the running pod has /etc/postgres/password"
+        )
+        wait = Wait("DatabaseSecretMissing", message, is_stalled=True)
+        return Storage(replace(database, is_format1=True, owner_key=None), held, (wait,))
     if secret is None:
         return Storage(database, held)  # Postgres must not start before its passwords exist
     database = await _add_reader(kube, inputs, database, secret)

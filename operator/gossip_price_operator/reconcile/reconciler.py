@@ -64,6 +64,7 @@ from gossip_price_operator.reconcile.backup_jobs import observe_backup
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.reconcile.database_access import ensure_database
 from gossip_price_operator.reconcile.first_dump import ensure_first_dump
+from gossip_price_operator.reconcile.history import protect_terminating, track_history
 from gossip_price_operator.reconcile.identities import ensure_identities
 from gossip_price_operator.reconcile.image_checks import (
     ensure_image_checks,
@@ -111,6 +112,7 @@ from gossip_price_operator.resources.postgres import make_managed_database
 from gossip_price_operator.resources.replicas import list_replica_pods
 from gossip_price_operator.status.backup import read_backup_times
 from gossip_price_operator.status.events import make_consumer_events, make_events
+from gossip_price_operator.status.history import CLAIMS_INTACT, HISTORY_INTACT, is_false
 from gossip_price_operator.status.pusher import PUSHERS_READY
 from gossip_price_operator.status.replica import REPLICAS_READY
 from gossip_price_operator.status.route import ROUTE_READY
@@ -164,9 +166,8 @@ class Reconciler:
             network = parse_network(resource)
         except SpecError as error:
             detail = "; ".join(str(problem) for problem in error.problems)
-            await self._report_blocked(resource, Blocker("InvalidSpec", detail))
-            times = read_backup_times(resource.get("status"))
-            return Outcome(exists=True, is_settled=True, is_stalled=True, backup_times=times)
+            status = await self._report_blocked(resource, Blocker("InvalidSpec", detail))
+            return _make_outcome(status, is_settled=True)
         try:
             outcome = await self._run_steps(resource, network, memory, slot)
         except UnreachableError:
@@ -185,6 +186,7 @@ class Reconciler:
     ) -> Outcome:
         # Observe the Kubernetes objects, the generated Secrets and the nodes' own status.
         ctx = await self._gather(resource, network, memory)
+        ctx.terminating = await protect_terminating(self._kube, ctx)
         await self._ensure_secrets(ctx)
         async with slot.lend():  # an unresponsive node must not delay other networks
             ctx.health, ctx.replica_health, pusher_health = await asyncio.gather(
@@ -243,6 +245,7 @@ class Reconciler:
         ctx.routes = await routes.reconcile()
         backup = observe_backup(resource, ctx.gathered, ctx.pod_errors)
         ctx.backup = replace(backup, refusal=await ensure_first_dump(ctx, observed, backup))
+        ctx.losses = await track_history(ctx, observed, backup.last_success)
         await ensure_inherited(ctx)
         # Report the result.
         waits = (*ctx.waits, *plan.waits, *ctx.writer.waits)
@@ -255,13 +258,10 @@ class Reconciler:
         are_parts_ready &= all(
             ctx.inputs.choose_backend(kind) == at for kind, at in backends.items()
         )
-        return Outcome(
-            exists=True,
+        return _make_outcome(
+            status,
             is_settled=plan.is_done and is_true(status, "Ready") and are_parts_ready,
             recheck_s=min(rechecks, default=None),
-            is_ready=is_true(status, "Ready"),
-            is_stalled=is_true(status, "Stalled"),
-            backup_times=read_backup_times(status),
         )
 
     # --- Reading ---
@@ -497,10 +497,13 @@ class Reconciler:
             routes=ctx.routes,
             replicas=ctx.replicas,
             backup=ctx.backup,
+            namespace=ctx.inputs.namespace,
+            terminating=ctx.terminating,
+            losses=ctx.losses,
         )
         return await self._write_status(ctx.resource, view)
 
-    async def _report_blocked(self, resource: Manifest, problem: Blocker) -> None:
+    async def _report_blocked(self, resource: Manifest, problem: Blocker) -> Mapping[str, Any]:
         """Write a status that reports why the network cannot be reconciled."""
         metadata = resource["metadata"]
         view = View(
@@ -512,7 +515,7 @@ class Reconciler:
             plan=None,
             blockers=(problem,),
         )
-        await self._write_status(resource, view)
+        return await self._write_status(resource, view)
 
     async def _write_status(self, resource: Manifest, view: View) -> Mapping[str, Any]:
         before = resource.get("status") or {}
@@ -549,6 +552,21 @@ class Reconciler:
                 log.debug("cannot create event: %s", error, extra=detail)
             level = warning_level if event["type"] == "Warning" else logging.INFO
             log.log(level, "%s", event["message"], extra=detail)
+
+
+def _make_outcome(
+    status: Mapping[str, Any], *, is_settled: bool, recheck_s: float | None = None
+) -> Outcome:
+    return Outcome(
+        exists=True,
+        is_settled=is_settled,
+        recheck_s=recheck_s,
+        is_ready=is_true(status, "Ready"),
+        is_stalled=is_true(status, "Stalled"),
+        backup_times=read_backup_times(status),
+        is_claim_terminating=is_false(status, CLAIMS_INTACT),
+        is_history_lost=is_false(status, HISTORY_INTACT),
+    )
 
 
 def _make_failure_blocker(error: Exception) -> Blocker:

@@ -498,6 +498,25 @@ OPERATOR_ALERTS: Final = add_hold(
         "Search the operator's log for that name to find the error.",
     ),
     Alert(
+        "GossipPriceClaimTerminating",
+        "The volume claim of a database, a journal or the scheduled dumps is being deleted.",
+        "max by ($by, network) (gossip_price_operator_claim_terminating{$m}) == 1",
+        "2m",
+        "critical",
+        "A volume of network {{ $labels.network }} will be deleted when its pod stops.",
+        "Do not restart the pod. Set the PersistentVolume's reclaim policy to Retain, and run"
+        " gossip-price backup. The ClaimsIntact condition names the volume.",
+    ),
+    Alert(
+        "GossipPriceHistoryLost",
+        "A network's database or its scheduled dumps were lost or replaced.",
+        "max by ($by, network) (gossip_price_operator_history_lost{$m}) == 1",
+        "2m",
+        "critical",
+        "Network {{ $labels.network }} has lost its stored prices or its dumps.",
+        "Restore them, or acknowledge the loss with the command in the HistoryIntact condition.",
+    ),
+    Alert(
         "GossipPriceBackupOverdue",
         "No scheduled dump has succeeded in the time that the schedule allows.",
         "time() - max by ($by, network)"

@@ -23,6 +23,12 @@ def is_format1_secret(secret: Mapping[str, Any] | None) -> bool:
     return keys == {"username", PASSWORD_KEY, "database", "url"}
 
 
+def is_format1_server(server: Manifest) -> bool:
+    """Return whether a database's StatefulSet runs with that release's role."""
+    variables = server["spec"]["template"]["spec"]["containers"][0].get("env") or ()
+    return {"name": "POSTGRES_USER", "value": _USER} in variables
+
+
 def make_environment(secret_path: str) -> list[Manifest]:
     """Return the variables that create the same role if the volume is ever empty."""
     return [

@@ -219,6 +219,18 @@ def make_postgres(inputs: Inputs, managed: Managed) -> Manifest:
     )
 
 
+def find_memory_limit(managed: Managed) -> int:
+    """Return the server's memory limit in bytes after `podTemplate`, or 0 if it has none."""
+    server = {"name": "postgres", "resources": managed.resources or RESOURCES}
+    template = merge({"spec": {"containers": [server]}}, make_override(managed))
+    try:
+        return parse_quantity(
+            str(template["spec"]["containers"][0]["resources"]["limits"]["memory"])
+        )
+    except (LookupError, TypeError, ValueError):  # the API server reports a malformed override
+        return 0
+
+
 def mounts_shared_memory(container: Manifest) -> bool:
     """Return whether a container has more than the 64 MB of /dev/shm that runtimes provide."""
     paths = (one.get("mountPath") for one in container.get("volumeMounts") or ())

@@ -28,6 +28,7 @@ from gossip_price_operator.model.conditions import format_time
 from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
+from gossip_price_operator.status.history import DATA_CONDITIONS
 from gossip_price_operator.status.pusher import PUSHERS_READY
 from gossip_price_operator.status.replica import REPLICAS_READY
 from gossip_price_operator.status.route import AWAITING_REPLICAS, ROUTE_READY
@@ -45,6 +46,7 @@ _HEALTHY_STATUS: Final[Mapping[str, str]] = {
     BACKUP_SUCCEEDED: "True",
     ROUTE_READY: "True",
     REPLICAS_READY: "True",
+    **dict.fromkeys(DATA_CONDITIONS, "True"),
 }
 #: Conditions of optional parts, which do not affect Ready.
 _PARTS: Final = (PUSHERS_READY, ROUTE_READY, REPLICAS_READY)
@@ -152,6 +154,8 @@ def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
         return False
     is_good = status == _HEALTHY_STATUS[name]
     if status == old.get("status"):
+        if name in DATA_CONDITIONS:  # the message names the affected volumes
+            return not is_good and item["message"] != old["message"]
         return not is_good and name in _REASON_MATTERS and item["reason"] != old["reason"]
     # A condition that starts out healthy needs no event.
     is_first = not old or (old["status"] == "Unknown" and name in _FALSE_IS_GOOD)
@@ -162,11 +166,12 @@ def _describe_change(
     item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
 ) -> _EventData:
     name, status = item["type"], item["status"]
+    affected = item["message"] if name in DATA_CONDITIONS else ""
     return _EventData(
         item["reason"],
         f"{name}: {item['message']}",
         # Use the previous transition time, which stays the same if this write is retried.
-        since=f"{name} {status} {old.get('lastTransitionTime')}",
+        since=f"{name} {status} {old.get('lastTransitionTime')}{affected}",
         at=None if status == old.get("status") else item["lastTransitionTime"],
         is_warning=status != _HEALTHY_STATUS[name] and not _is_expected(item, old, conditions),
     )
@@ -238,14 +243,14 @@ def _is_expected(
     item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
 ) -> bool:
     """Return whether an unhealthy condition is normal for a new or updating network."""
-    if item["type"] in _FALSE_IS_GOOD:
+    if item["type"] in (*_FALSE_IS_GOOD, *DATA_CONDITIONS):
         return False
     if item["type"] in _PARTS:
         return item["reason"] in (*_PROGRESS_REASONS, AWAITING_REPLICAS)
     if not old or item["reason"] in _PROGRESS_REASONS:
         return True
     # If only Ready is False, the operator is still carrying out a requested change.
-    ignored = {"Ready", "Reconciling", STORAGE_SUFFICIENT, *_PARTS}
+    ignored = {"Ready", "Reconciling", STORAGE_SUFFICIENT, *_PARTS, *DATA_CONDITIONS}
     if any(one["type"] == "Reconciling" and one["reason"] in _NODE_CHANGES for one in conditions):
         ignored.add("NodesReady")
     is_bad = any(

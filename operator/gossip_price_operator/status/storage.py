@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import Final, TypeVar
 
 from gossip_price.network.document import NetworkFile
-from gossip_price.parsing.quantities import format_quantity, parse_quantity
+from gossip_price.parsing.quantities import MIB, format_quantity, parse_quantity
 from gossip_price.spec.parts import NetworkSpec, NodesPart
 from gossip_price.spec.pods import Storage
 from gossip_price.spec.postgres import Managed
+from gossip_price.spec.postgres_parameters import read_shared_buffers
 from gossip_price.spec.sizing import JOURNAL_DAYS, Shape
 from gossip_price.spec.space_warnings import WARNING_DAYS, find_volume_warnings
 from gossip_price_operator.model.conditions import (
@@ -19,6 +20,7 @@ from gossip_price_operator.model.conditions import (
     make_condition_factory,
 )
 from gossip_price_operator.model.values import Observed, Volume
+from gossip_price_operator.resources.postgres import find_memory_limit
 from gossip_price_operator.status.postgres import describe_full_database, is_database_full
 
 STORAGE_SUFFICIENT: Final = "StorageSufficient"
@@ -29,6 +31,8 @@ def check_storage(
     spec: NetworkSpec, file: NetworkFile | None, observed: Observed | None = None
 ) -> Condition:
     """Report volumes that are full or being resized, or too small for what the network will write.
+
+    A managed database with too little memory for its buffers is reported too.
 
     With `documentRef`, the newest epoch of `file` defines the network instead of the spec.
     """
@@ -43,8 +47,10 @@ def check_storage(
     else:
         message = "the network file has not been read yet"
         return Condition(STORAGE_SUFFICIENT, Truth.UNKNOWN, "Creating", message)
-    if warnings := find_volume_warnings(spec, shape):
-        return Condition(STORAGE_SUFFICIENT, Truth.FALSE, "VolumeTooSmall", "; ".join(warnings))
+    volumes, memory = find_volume_warnings(spec, shape), _check_memory(spec.postgres.managed)
+    if volumes or memory:
+        reason = "VolumeTooSmall" if volumes else "MemoryTooSmall"
+        return Condition(STORAGE_SUFFICIENT, Truth.FALSE, reason, "; ".join(volumes + memory))
     database = (
         "the size of the external database is not checked"
         if spec.postgres.managed is None
@@ -52,6 +58,21 @@ def check_storage(
     )
     message = f"the journal volumes hold {JOURNAL_DAYS} days, and {database}{larger}"
     return Condition(STORAGE_SUFFICIENT, Truth.TRUE, "Sufficient", message)
+
+
+def _check_memory(managed: Managed | None) -> list[str]:
+    """Warn if the buffers take more than half of the memory, as /dev/shm may take the rest."""
+    if managed is None:
+        return []
+    buffers, limit = read_shared_buffers(managed.parameters), find_memory_limit(managed)
+    if not limit or 2 * buffers <= limit:
+        return []
+    return [
+        f"shared_buffers takes {buffers / limit:.0%} of the database's memory limit, so Postgres"
+        " may be killed as its buffers fill; remedy: set shared_buffers to"
+        f" {max(1, limit // 4 // MIB)}MB in spec.postgres.managed.parameters, or"
+        f" spec.postgres.managed.resources.limits.memory to {format_quantity(4 * buffers)}"
+    ]
 
 
 def _list_journals(spec: NetworkSpec, observed: Observed) -> list[Volume]:

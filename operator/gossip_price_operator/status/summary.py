@@ -32,6 +32,12 @@ from gossip_price_operator.status.backup import (
     describe_backup,
     mark_backup_unchecked,
 )
+from gossip_price_operator.status.history import (
+    DATA_CONDITIONS,
+    check_claims,
+    check_history,
+    keep_unchecked,
+)
 from gossip_price_operator.status.node import (
     check_bootstrap,
     check_members,
@@ -88,10 +94,15 @@ def compute_status(
     domain = _compute_conditions(view, spec, document, price, now)
     domain = add_policy_hints(view.name, spec, domain)
     overdue = _find_overdue(view, domain, now, previous)
+    data = [
+        check_claims(view.terminating),
+        check_history(view.name, view.namespace, view.losses, now, previous),
+    ]
     conditions = [
-        *_summarize(plan, domain, overdue),
+        *_summarize(plan, domain, overdue, data),
         *domain,
         check_storage(spec, observed.file, observed),
+        *data,
     ]
     conditions += check_routes(spec, view.routes, view.replicas.ready if view.replicas else 0)
     conditions += check_replicas(view.replicas, document.epoch if document else 0)
@@ -146,6 +157,7 @@ def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -
             for name in (*_DOMAIN, STORAGE_SUFFICIENT)
         ),
     ]
+    conditions += [keep_unchecked(name, previous, reason) for name in DATA_CONDITIONS]
     conditions += mark_backup_unchecked(previous, reason)
     pushers = mark_unchecked(previous.get("pushers") or (), reason)
     if pushers:
@@ -202,7 +214,7 @@ def _find_overdue(
 
 
 def _summarize(
-    plan: Plan, domain: Sequence[Condition], overdue: Sequence[Condition]
+    plan: Plan, domain: Sequence[Condition], overdue: Sequence[Condition], data: Sequence[Condition]
 ) -> list[Condition]:
     """Return Ready, Reconciling and Stalled, of which exactly one is True."""
     if stalls := [wait for wait in plan.waits if wait.is_stalled]:
@@ -216,7 +228,7 @@ def _summarize(
     elif unknown:
         ready = _quote("Ready", Truth.UNKNOWN, unknown)
     else:
-        return _summarize_ready(domain)
+        return _summarize_ready(domain, data)
     if overdue:
         return [ready, *_summarize_overdue(overdue)]
     return [ready, _quote("Reconciling", Truth.TRUE, waits, false, unknown), _NOT_STALLED]
@@ -240,11 +252,13 @@ def _summarize_stalled(stalls: Sequence[Wait], domain: Iterable[Condition]) -> l
     ]
 
 
-def _summarize_ready(domain: Sequence[Condition]) -> list[Condition]:
+def _summarize_ready(domain: Sequence[Condition], data: Sequence[Condition]) -> list[Condition]:
     due = (one.message for one in domain if one.reason == FIRST_PRICE_DUE)
     reason, message = "Ready", next(due, "prices are being signed and stored")
     (degraded,) = (one for one in domain if one.type == "Degraded")
-    if degraded.truth is Truth.TRUE:
+    if problems := _select(data, Truth.FALSE):
+        reason, message = problems[0].reason, f"{message}, but {problems[0].message}"
+    elif degraded.truth is Truth.TRUE:
         reason, message = "Degraded", f"{message}, but {degraded.message}"
     return [
         Condition("Ready", Truth.TRUE, reason, message),

@@ -7,8 +7,10 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 
 from gossip_price.spec.parts import NetworkSpec
+from gossip_price_operator.model.history import Claim
 from gossip_price_operator.model.values import Blocker, Identity, Observed, Plan
 from gossip_price_operator.status.backup import ObservedBackup
+from gossip_price_operator.status.history import Losses
 from gossip_price_operator.status.pusher import ObservedPusher
 from gossip_price_operator.status.replica import ObservedReplicas
 from gossip_price_operator.status.route import ObservedRoute
@@ -35,3 +37,7 @@ class View:
     backup: ObservedBackup | None = None
     routes: Sequence[ObservedRoute] = ()
     replicas: ObservedReplicas | None = None
+    namespace: str = "default"
+    #: The claims in use that are being deleted.
+    terminating: Sequence[Claim] = ()
+    losses: Losses | None = field(default_factory=Losses)

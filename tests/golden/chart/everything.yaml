@@ -443,6 +443,32 @@ spec:
       for: 5m
       labels:
         severity: warning
+    - alert: GossipPriceClaimTerminating
+      annotations:
+        description: Do not restart the pod. Set the PersistentVolume's reclaim policy
+          to Retain, and run gossip-price backup. The ClaimsIntact condition names the
+          volume.
+        runbook_url: https://docs.example/runbooks/GossipPriceClaimTerminating.md
+        summary: A volume of network {{ $labels.network }} will be deleted when its
+          pod stops.
+      expr: max by (job, network) (gossip_price_operator_claim_terminating{job="oracle/oracle"})
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{job="oracle/oracle",alertname="GossipPriceClaimTerminating",alertstate="firing"})
+        and on (job) ALERTS{job="oracle/oracle",alertname="GossipPriceOperatorAbsent"}
+      for: 2m
+      labels:
+        severity: critical
+    - alert: GossipPriceHistoryLost
+      annotations:
+        description: Restore them, or acknowledge the loss with the command in the HistoryIntact
+          condition.
+        runbook_url: https://docs.example/runbooks/GossipPriceHistoryLost.md
+        summary: Network {{ $labels.network }} has lost its stored prices or its dumps.
+      expr: max by (job, network) (gossip_price_operator_history_lost{job="oracle/oracle"})
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{job="oracle/oracle",alertname="GossipPriceHistoryLost",alertstate="firing"})
+        and on (job) ALERTS{job="oracle/oracle",alertname="GossipPriceOperatorAbsent"}
+      for: 2m
+      labels:
+        severity: critical
     - alert: GossipPriceBackupOverdue
       annotations:
         description: Run kubectl describe pricenetwork. The BackupSucceeded condition

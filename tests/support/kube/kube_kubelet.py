@@ -28,6 +28,7 @@ from gossip_price.network.keys import parse_secret
 from gossip_price.network.protocols import advertise_protocol
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
+from gossip_price_operator.model import names
 from gossip_price_operator.resources.keys import read_identity
 from support.kube.kube_api import Api, Object
 
@@ -63,7 +64,8 @@ class FakeNode:
             get_seen=lambda: kubelet.seen,
             find_degraded=lambda: kubelet.degraded,
         )
-        self.board.observe(Diagnostic(DiagnosticKind.STORE_UP, id=bytes(32)))
+        store = kubelet.stores.get(network, bytes(32))
+        self.board.observe(Diagnostic(DiagnosticKind.STORE_UP, id=store))
         self.server = AppServer(
             f"{self.address}:8080", make_app(make_status_routes(self.board.describe))
         )
@@ -110,6 +112,8 @@ class Kubelet:
         self.is_paused = False
         self.chains: dict[str, EpochChain] = {}
         self.nodes: dict[str, FakeNode] = {}
+        #: The store ID of each network's database. Migrating a new claim changes it.
+        self.stores: dict[str, bytes] = {}
         #: Deployment names in the order their pods were started.
         self.started: list[str] = []
         self.stopped: list[str] = []
@@ -152,6 +156,13 @@ class Kubelet:
         for job in await self.api.list("jobs"):
             await self._run_job(job)
         self._agree()
+
+    def connect_database(self, network: str, store: bytes) -> None:
+        """Have a network's nodes report that they reach the database with this store ID."""
+        self.stores[network] = store
+        for node in self.nodes.values():
+            if node.network == network:
+                node.board.observe(Diagnostic(DiagnosticKind.STORE_UP, id=store))
 
     def list_peers(self, node: FakeNode) -> set[str]:
         return {
@@ -330,6 +341,10 @@ class Kubelet:
             common["reason"] = "PodFailurePolicy"
             ended = [{"type": "FailureTarget", **common}, {"type": "Failed", **common}]
             status = {"startTime": now, "failed": 1, "conditions": ended}
+        if (labels := job["metadata"].get("labels", {})).get(_COMPONENT) == "migration":
+            claim = await self.api.find("persistentvolumeclaims", names.postgres(labels[_INSTANCE]))
+            uid = "" if claim is None else claim["metadata"]["uid"]
+            self.connect_database(labels[_INSTANCE], hashlib.sha256(uid.encode()).digest())
         await self._patch_status("jobs", job, status)
 
     async def _write(self, plural: str, workload: Object, counts: Object) -> None:

@@ -52,6 +52,8 @@ _USED: Final = ("journal_used_bytes", "a", "")
 _JOURNAL: Final = {("journal_capacity_bytes", "a", ""): "900000000+0x70"}
 _LAG: Final = ("maintenance_lag_seconds", "a", 'task="compaction"')
 _OLD_NODE: Final = ("maintenance_blocked", "a", 'reason="old_node"')
+_TERMINATING: Final = ("operator_claim_terminating", "a", 'network="prices/eth"')
+_HISTORY_LOST: Final = ("operator_history_lost", "a", 'network="prices/eth"')
 _BACKUP_DUE: Final = ("operator_backup_overdue_timestamp_seconds", "a", 'network="prices/eth"')
 _STALE: Final = ("push_problem", "a", 'reason="stale_prices"')
 _REMOVED: Final = ("push_warning", "a", 'reason="pair_removed"')
@@ -698,6 +700,14 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         Case("overdue", {_BACKUP_DUE: "600+0x30"}, at=17, fires=({"network": "prices/eth"},)),
         Case("not yet due", {_BACKUP_DUE: "600+0x30"}, at=10),
         Case("a late dump succeeds", {_BACKUP_DUE: "600+0x12 90000+0x10"}, at=17),
+    ),
+    "GossipPriceClaimTerminating": (
+        Case("terminating", {_TERMINATING: "1+0x10"}, at=3, fires=({"network": "prices/eth"},)),
+        Case("a journal is replaced", {_TERMINATING: "0 1 0+0x8"}, at=3),
+    ),
+    "GossipPriceHistoryLost": (
+        Case("lost", {_HISTORY_LOST: "1+0x10"}, at=3, fires=({"network": "prices/eth"},)),
+        Case("restored", {_HISTORY_LOST: "1+0x4 0+0x20"}, at=20),
     ),
     "GossipPriceNetworkStalled": (
         Case(

@@ -16,7 +16,7 @@ QUIET: Final = {
     "Pairs with problems",
     "Source outage duration",
     "Failing readiness checks",
-    "Networks not ready or stalled",
+    "Networks that need attention",
 }
 
 

@@ -194,3 +194,17 @@ def test_long_migration_error_is_cut_between_words() -> None:
     log = f"gossip-price migrate: Postgres at prices-db.db-cnpg.svc:5432: {cause}\n"
     container = {"name": "migrate", "state": {"terminated": {"exitCode": 1, "message": log}}}
     assert find_pod_problem({"status": {"containerStatuses": [container]}}) == f"Error: … {cause}"
+
+
+async def test_deleted_format1_secret_leaves_the_server_running() -> None:
+    cluster = FakeCluster()
+    await cluster.start()
+    secret = cluster.server.objects[k.SECRET, NAME]
+    secret["data"] = dict.fromkeys(("username", "password", "database", "url"), "eA==")
+    await cluster.start()
+    del cluster.server.objects[k.SECRET, NAME]
+    await cluster.reconcile()
+    assert cluster.conditions["Stalled"]["reason"] == "DatabaseSecretMissing"
+    assert {write.split()[-2] for write in cluster.server.writes} == {"Event", "PriceNetwork"}
+    cluster.server.put(secret)
+    assert (await cluster.reconcile()).is_ready

@@ -137,3 +137,33 @@ async def test_misspelt_parameter_is_reported_and_its_pod_is_replaced() -> None:
     live["status"]["updateRevision"] = "2"
     await cluster.reconcile()
     assert "delete Pod pod" in cluster.server.writes
+
+
+def set_limit(memory: str | None) -> dict[str, Any]:
+    container = {"name": "postgres", "resources": {"limits": {"memory": memory}}}
+    return {"podTemplate": {"spec": {"containers": [container]}}}
+
+
+ONE_GIB = ("1GB", " 1024 MB", "1048576kB", "1073741824B", ".0009765625TB", "+1e0GB")
+
+
+@pytest.mark.parametrize(
+    ("value", "managed", "share"),
+    [
+        *((value, {}, "100%") for value in (*ONE_GIB, 131072, "0x20000", "0400000")),
+        ("512MB", {}, None),
+        ("plenty", {}, None),
+        ("1GB", {"resources": {"limits": {"memory": "4Gi"}}}, None),
+        ("1GB", {"resources": {"requests": {"memory": "1Gi"}}}, None),
+        ("1GB", set_limit("512Mi"), "200%"),
+        ("1GB", set_limit(None), None),
+        ("768MB", {"storage": {"size": "1Mi"}}, "75%"),
+    ],
+)
+def test_buffers_above_half_of_the_memory_limit_are_reported(
+    value: object, managed: dict[str, Any], share: str | None
+) -> None:
+    postgres = {"managed": {"parameters": {"Shared_Buffers": value}, **managed}}
+    condition = check_storage(make_inputs({"postgres": postgres}).spec, None)
+    assert (condition.reason == "Sufficient") == (share is None)
+    assert share is None or f"shared_buffers takes {share} of" in condition.message

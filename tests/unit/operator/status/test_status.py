@@ -35,6 +35,7 @@ NOW = START + 100
 ALL = {
     "Ready", "Reconciling", "Stalled", "PostgresReady", "BootstrapReady", "NodesReady",
     "PeersConnected", "PricesFlowing", "Degraded", "StorageSufficient",
+    "ClaimsIntact", "HistoryIntact",
 }  # fmt: skip
 DESIRED = make_desired(make_inputs())
 

@@ -110,7 +110,7 @@ def run(options: argparse.Namespace) -> int:
         deviation_bp = 0
         if options.file is not None:
             manifest = HostManifest(options.file, os.environ)
-            given |= manifest.make_source_variables()
+            given |= manifest.make_source_variables() | manifest.find_source_files(given)
             known, deviation_bp = manifest.spec.pairs, manifest.spec.price.max_deviation
         settings = load_source_settings(given)
         configured = settings

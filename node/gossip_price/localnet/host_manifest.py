@@ -56,6 +56,11 @@ class HostManifest:
         bounds = make_bounds_variables(spec.price_bounds)
         return make_price_variables(point_to_files(spec.price, self._locate)) | bounds
 
+    def find_source_files(self, given: Mapping[str, Any]) -> dict[str, str]:
+        """Return the variables of the proxy and CA files that exist here and are not `given`."""
+        files, overridden = self._make_file_variables(), _list_set(given)
+        return {n: at for n, at in files.items() if n not in overridden and os.access(at, os.F_OK)}
+
     def load_settings(self, given: Mapping[str, Any]) -> Settings:
         """Return the manifest's settings, overridden by the raw ones `given`.
 
@@ -98,7 +103,7 @@ class HostManifest:
                 self._warn("manifest_differs", detail)
 
     def _make_variables(self, given: Mapping[str, Any]) -> dict[str, str]:
-        spec, price = self.spec, self.spec.price
+        spec = self.spec
         # A listener asks no source, but needs to know whether they are simulated.
         variables = self.make_source_variables() | make_api_variables(spec.api)
         variables |= make_transport_variables(spec.transport, None)
@@ -110,6 +115,10 @@ class HostManifest:
             variables |= make_bounds_variables(spec.price_bounds, even_if_empty=True)
         variables |= make_history_variables(spec.history)
         variables |= make_evidence_variables(spec.nodes.evidence_size)
+        return variables | self._make_file_variables()
+
+    def _make_file_variables(self) -> dict[str, str]:
+        price, variables = self.spec.price, {}
         if price.proxy is not None and (secret := price.proxy.secret) is not None:
             variables["GP_SOURCE_PROXY_FILE"] = self._locate(f"{secret.name}/{secret.key}")
         if price.ca is not None:

@@ -191,3 +191,12 @@ def test_manifest_of_another_network_is_refused() -> None:
     read(networkId=FIRST.network_id).review(EpochChain((FIRST,)), FIRST.start)
     with pytest.raises(DocumentError, match=r"spec\.networkId"):
         read(networkId="0x" + "ab" * 32).review(EpochChain((FIRST,)), FIRST.start)
+
+
+def test_sources_reads_the_proxy_secret_where_the_node_would(capsys) -> None:
+    manifest = read(price={"sources": [SOURCE], "proxy": SECRET_PROXY})
+    assert manifest.find_source_files({}) == {}  # as on the laptop of a cluster's administrator
+    write("etc/secrets/proxy/url", "no URL")
+    assert manifest.find_source_files({"GP_SOURCE_PROXY": PROXY}) == {}
+    assert run(["sources", "-f", "etc/m.yaml"]) == 2
+    assert "GP_SOURCE_PROXY_FILE" in capsys.readouterr().err

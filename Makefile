@@ -22,7 +22,7 @@ TAG ?= $(VERSION)
 # Tests marked `long` run only in test-long, or when ARGS selects tests by name.
 MARKERS ?= $(if $(filter -k%,$(ARGS)),,not long)
 # These run in test-interop instead of test, which has a time budget.
-DEFERRED := $(addprefix tests/integration/,test_absence_alerts.py test_alerts.py test_contract_walk.py test_explain.py test_inhibition.py test_libp2p_hostile.py)
+DEFERRED := $(addprefix tests/integration/,test_absence_alerts.py test_alerts.py test_contract_walk.py test_explain.py test_inhibition.py test_libp2p_hostile.py test_node_wiring.py)
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -51,8 +51,8 @@ test-install: .venv/.ready ## install the package outside the checkout, then sto
 test-compat: .venv/.ready ## run earlier releases against this one (needs the full git history)
 	@exec .venv/bin/python -m pytest -n 2 --dist loadfile tests/compat/live -m '$(MARKERS)' $(ARGS)
 
-test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, the database code against PgBouncer, the API behind nginx, the alerts and the Grafana dashboard on Prometheus, inhibition on Alertmanager, the documented clients and pusher, and explain after a restart
-	@scripts/check-prerequisites pooler proxy js >/dev/null
+test-interop: .venv/.ready ## test both transports against go-libp2p and hostile peers, the database code against PgBouncer, the API behind nginx and Varnish, the systemd units, the alerts and the Grafana dashboard on Prometheus, inhibition on Alertmanager, the documented clients and pusher, explain after a restart, and a node's wiring
+	@scripts/check-prerequisites pooler proxy systemd js >/dev/null
 	@scripts/check-test-tools
 	@scripts/check-browser >/dev/null
 	@scripts/build-go-peers

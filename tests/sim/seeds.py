@@ -17,13 +17,14 @@ FAILED: Final[dict[str, str]] = {
     "--seed 930205": "members new to an epoch write after the existing members",
     "--seed 944178": "a Byzantine leader ignores malformed observations (simulator bug)",
     "--seed 954700": "one signature of a member that signs three reports does not count",
+    "--seed 939": "a start with a clock far behind forbids votes for the skew (simulator bug)",
     "--seed 2943": "all nodes with the newest network file are rolled back (simulator bug)",
     "--seed 1006": "unsigned rows that name a retired epoch are quarantined",
     "--seed 1 --members 4 --interval 1s --faults jumpvolume": (
         "a new journal forbids votes in several short rounds (simulator bug)"
     ),
     "--seed 12 --members 4 --interval 1s --faults kill,stop,volume,clock,disk,oldfile,slow,loss": (
-        "a clock that is ahead opens several short rounds early (checker bug)"
+        "a slow clock opens several short rounds early (checker bug)"
     ),
     "--seed 126 --faults sources,slowsource,blind,kill,stop,clock": (
         "prices that were fetched before a step back are not signed for a future round"

@@ -54,6 +54,12 @@ def test_invariants_hold_while_rounds_overlap(fixed: Options) -> None:
     assert not outcome.violations, explain(outcome)
 
 
+def test_round_may_be_observed_again_if_the_clock_stepped_back_during_its_fetch() -> None:
+    fixed = Options(members=4, interval=1, faults=("clock", "jump", "jumpboot"), byzantine=False)
+    outcome = run_plan(make_plan(120, fixed))
+    assert not outcome.violations, explain(outcome)
+
+
 @pytest.mark.parametrize("pairs", [1, 3])
 @pytest.mark.parametrize("members", [4, 7])
 def test_every_round_is_stored_without_faults(members: int, pairs: int) -> None:

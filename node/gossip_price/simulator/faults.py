@@ -516,8 +516,9 @@ def schedule_fault(world: World, fault: Fault, watchers: tuple[Watcher, ...]) ->
     elif kind.disables == "clock":
         # The node must sign the second round that starts after the correction (VOTE-3).
         after_ms = document.interval * 1000
-        if fault.kind == "jumpvolume":
-            # Its new journal forbids votes for the skew (VOTE-4), by a clock that is slightly off.
+        if fault.kind == "jumpvolume" or (fault.kind == "jumpboot" and fault.value < 0):
+            # Its journal is or seems new, which forbids votes for the skew (VOTE-4). The rest
+            # allows for its clock's usual error.
             after_ms = max(after_ms, document.skew * 1000 + 500)
     is_tolerated = abs(fault.value) <= (document.interval + document.skew) * 1000
     if kind.disables and not (kind.disables == "clock" and is_tolerated):

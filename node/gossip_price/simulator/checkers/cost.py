@@ -136,6 +136,8 @@ class CostChecker(Checker):
             self._done = {one for one in self._done if one[1] != node or one[0] in _VOTING}
         self._errors_ms[node] = error_ms
         self._record_once(at, node, "fetched prices", epoch, round_)
+        # Each fetch allows one observation, even if an earlier fetch ended only after the step.
+        self._done.discard(("sent an observation", node, self._incarnations[node], epoch, round_))
 
     def sign_requested(self, at: Moment, node: int, digest: bytes, purpose: str) -> None:
         key = (node, self._incarnations[node], digest)

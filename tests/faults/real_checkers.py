@@ -18,10 +18,10 @@ from gossip_price.simulator.facts import LoggedEvent, Moment, Proven, Row
 
 _NO_TIME: Final = Moment(0, 0, 0)
 #: Statements allowed on the write path: the schema query that opens a connection, the UPDATE that
-#: claims an unused database, the idle probe (which reads no table), and INSERTs.
+#: claims an unused database, the idle probe (which reads the store ID), and INSERTs.
 _SCHEMA_QUERY: Final = re.compile(r"\s*SELECT \(SELECT version_num FROM alembic_version\)")
 _CLAIM: Final = re.compile(r"\s*UPDATE meta SET network_id")
-_PROBE: Final = "SHOW server_version"
+_PROBE: Final = "SELECT store_id FROM meta"
 _INSERT: Final = re.compile(r"\s*INSERT INTO (prices|epochs) \(")
 #: The audit's statements, which look for the packed tier, read digests or rows with their ctid, and
 #: quarantine invalid rows, in transactions.
@@ -207,7 +207,7 @@ class StoredChecker(RealChecker):
 
 
 class StatementsChecker(RealChecker):
-    """Checks that only the audit reads tables once a connection has been set up."""
+    """Checks that only the audit reads prices once a connection has been set up."""
 
     name = "statements"
 

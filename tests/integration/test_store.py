@@ -416,10 +416,10 @@ async def test_store_reconnects_after_a_bug_in_connection_monitoring(
 ) -> None:
     watch, failures = PostgresStore._watch, [AttributeError("simulated bug")]
 
-    async def fail_once(store: PostgresStore, connection: Any) -> str:
+    async def fail_once(store: PostgresStore, *arguments: Any) -> str:
         if failures:
             raise failures.pop()
-        return await watch(store, connection)
+        return await watch(store, *arguments)
 
     monkeypatch.setattr(PostgresStore, "_watch", fail_once)
     store, events = await open_store(postgres_url)
@@ -427,6 +427,16 @@ async def test_store_reconnects_after_a_bug_in_connection_monitoring(
     assert await events.next() == ("down", "simulated bug")
     assert (await events.next())[0] == "up"
     assert len(await store.insert(NETWORK.many_rows(1))) == 1
+
+
+async def test_health_check_detects_a_database_replaced_in_place(
+    postgres_url: str, sql: asyncpg.Connection, open_store: Open
+) -> None:
+    _, events = await open_store(postgres_url, probe_s=0.01)
+    await events.next()
+    await sql.execute("UPDATE meta SET store_id = $1", bytes(32))
+    assert await events.next() == ("down", "the database was replaced by another")
+    assert await events.next() == ("up", bytes(32))
 
 
 async def test_health_check_detects_a_frozen_server(

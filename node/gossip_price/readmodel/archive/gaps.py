@@ -102,7 +102,9 @@ class Gaps:
     def find_overdue_end(self, gaps: Sequence[range]) -> int:
         """Return the end of the newest of `gaps` without rounds that are merely slow, or 0."""
         now_s = self._wall_ms() // 1000
-        time_s = now_s - self._get_chain().get_current(now_s).skew
+        document = self._get_chain().get_current(now_s)
+        # The first fallback leader proposes after two slots.
+        time_s = now_s - 2 * document.fallback_delay - document.skew
         return next((due.stop for gap in reversed(gaps) if (due := self._trim(gap, time_s))), 0)
 
     async def find_stored_end(self, gaps: Sequence[range], timeout_s: float | None = None) -> int:

@@ -189,7 +189,7 @@ async def test_history_ends_at_a_gap_while_the_database_is_down(node, restarts):
     if restarts:
         node.restart()
     node.table.is_up = False
-    node.wall_ms += 5_000  # The next round is slow, which is no reason to fail.
+    node.wall_ms += 10_000  # A fallback leads the next round, which is no reason to fail.
     assert await list_rounds(node) == [40, 30, "503"]
     assert await list_rounds(node, to=format_s(START + 20)) == [10, 0]
     for path in (f"{URL}/at?pair={PAIR}&time={format_s(START + 20)}", HERMES.format(START + 20)):

@@ -12,7 +12,12 @@ from pathlib import Path
 from typing import Any, Final
 
 from gossip_price.config.settings import Settings, SettingsError, parse_settings
-from gossip_price.localnet.overrides import Overrides, compare_fields, read_resource
+from gossip_price.localnet.overrides import (
+    Overrides,
+    assume_enough_nodes,
+    compare_fields,
+    read_resource,
+)
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
@@ -46,7 +51,7 @@ class HostManifest:
         self._path = path
         self._credentials = environ.get("CREDENTIALS_DIRECTORY")
         resource = read_resource(path)
-        self.spec = Overrides(file=path).apply_to(resource, review=False).spec
+        self.spec = Overrides(file=path).apply_to(assume_enough_nodes(resource), review=False).spec
         self._written = list(_list_paths(resource["spec"]))
         self._differences: list[str] = []
 

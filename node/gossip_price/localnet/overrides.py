@@ -21,7 +21,7 @@ import msgspec
 from pydantic import ValidationError
 
 from gossip_price.localnet.modes import add_mode
-from gossip_price.network.document import MEMBER_PAIRS_MAX, Document
+from gossip_price.network.document import MEMBER_PAIRS_MAX, MEMBERS_MAX, Document
 from gossip_price.network.pairs import format_pairs, make_sample_pairs
 from gossip_price.network.transports import TransportChoice, TransportName
 from gossip_price.parsing.durations import format_duration
@@ -152,6 +152,19 @@ def read_resource(path: Path) -> dict[str, Any]:
         f"cannot be read ({reason}); pass a PriceNetwork manifest such as examples/network.yaml"
     )
     raise SpecError([Problem(f"-f {path}", None, message, is_sentence=True)])
+
+
+def assume_enough_nodes(resource: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return a manifest for a network whose file lists the members, and which need not count them.
+
+    Its threshold would otherwise be checked against the default of four nodes.
+    """
+    match resource:
+        case {"spec": {"nodes": {"count": _}}}:
+            pass
+        case {"spec": {"consensus": {"minimumSigners": int(count)}}} if 0 < count <= MEMBERS_MAX:
+            return merge_overrides(resource, {"spec.nodes.count": count})
+    return resource
 
 
 @dataclass(frozen=True)

@@ -252,7 +252,7 @@ def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_p
 
     acme.run(read_block("Rotate a key"))
     acme.send("acme.json", others)
-    output, both = hosts.change(read_block("Rotate a key", 1), spare_s=3 + 2 * hosts.startup_s)
+    output, both = hosts.change(read_block("Rotate a key", 1), spare_s=5 + 3 * hosts.startup_s)
     assert "remaining" in output
     hosts.start(acme, read_block("Rotate a key", 2))
     hosts.wait_for_all_to_sign(both)

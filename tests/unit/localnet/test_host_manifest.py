@@ -200,3 +200,9 @@ def test_sources_reads_the_proxy_secret_where_the_node_would(capsys) -> None:
     assert manifest.find_source_files({"GP_SOURCE_PROXY": PROXY}) == {}
     assert run(["sources", "-f", "etc/m.yaml"]) == 2
     assert "GP_SOURCE_PROXY_FILE" in capsys.readouterr().err
+
+
+def test_threshold_needs_no_node_count(caplog) -> None:
+    seven = make_network(7).document
+    read(consensus={"minimumSigners": 5}).review(EpochChain([seven]), seven.start)
+    assert take_warnings(caplog) == []

@@ -50,8 +50,9 @@ def test_adopts_pairs_bands_and_timing_once(adopt, capsys):
     assert "no change" in capsys.readouterr().out
 
 
-def test_omitted_fields_members_and_threshold_stay(adopt, capsys):
-    assert adopt({"nodes": {"count": 7}, "consensus": {"minimumSigners": 5}}) == (0, FIRST)
+@pytest.mark.parametrize("nodes", [{}, {"count": 7}])
+def test_omitted_fields_members_and_threshold_stay(adopt, capsys, nodes):
+    assert adopt({"nodes": nodes, "consensus": {"minimumSigners": 5}}) == (0, FIRST)
     assert "minimumSigners is 5, but the threshold will be 3" in capsys.readouterr().err
 
 

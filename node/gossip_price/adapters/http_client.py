@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import ssl
+import sys
 from functools import lru_cache
 from http.cookiejar import CookieJar, DefaultCookiePolicy
 from pathlib import Path
@@ -15,8 +15,6 @@ import httpx
 from gossip_price.adapters.http_body import ACCEPT_ENCODING, USER_AGENT, find_cause
 from gossip_price.system.authorities import load_authorities
 from gossip_price.system.user_files import UserFileError
-
-log = logging.getLogger(__name__)
 
 CA_FIX: Final = "; set SSL_CERT_FILE to a PEM file that includes the server's CA"
 SOURCE_CA_FIX: Final = "; to trust a private CA, set price.ca or GP_SOURCE_CAFILE"
@@ -55,7 +53,8 @@ def _make_node_tls(files: tuple[tuple[str, str], ...], directory: str | None) ->
         try:
             load_authorities(context, Path(path))
         except UserFileError as error:
-            log.warning("%s is ignored: %s", name, error.reason)
+            # Most commands that contact nodes have no log.
+            sys.stderr.write(f"gossip-price: warning: {name} is ignored: {error.reason}\n")
     if directory:
         context.load_verify_locations(capath=directory)
     if files or directory:

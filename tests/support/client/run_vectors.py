@@ -42,7 +42,7 @@ async def _run(file, vector, is_used):
             body = "".join(f"event: prices\ndata:{one}\n\n" for one in (body, node["prices"]))
         return httpx.Response(200, stream=httpx.ByteStream(body.encode("latin-1")))
 
-    with patch.object(httpx, "AsyncHTTPTransport", lambda **_: httpx.MockTransport(respond)):
+    with patch("gossip_price.client.node.Transport", lambda **_: httpx.MockTransport(respond)):
         client = AsyncClient("http://127.0.0.1:1", file["trust"], max_age=1e10, timeout=600)
     async with client:
         if is_used:

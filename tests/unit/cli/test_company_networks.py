@@ -222,10 +222,10 @@ def test_chain_of_an_unknown_ca_is_refused_with_the_fix(node, public, monkeypatc
         provider.make_request("eth_chainId", [])
 
 
-def test_unusable_ca_file_is_reported_and_adds_no_trust(call, monkeypatch, caplog):
+def test_unusable_ca_file_is_reported_and_adds_no_trust(call, monkeypatch):
     monkeypatch.setenv("SSL_CERT_FILE", "key")
-    assert CA_FIX in call("status")
-    assert "SSL_CERT_FILE is ignored: a certificate is missing" in caplog.text
+    assert CA_FIX in (output := call("status"))
+    assert "SSL_CERT_FILE is ignored: a certificate is missing" in output
 
 
 async def test_pusher_streams_through_a_tls_proxy_from_a_file(node, tmp_path, monkeypatch):

@@ -51,9 +51,11 @@ async def test_deleted_claim_keeps_its_pod_and_its_loss_needs_an_acknowledgement
     assert await api.get("pods", POD) == pod
 
     await operator.stop()
+    assert await api.find("secrets", NAME) is None
     await api.change(CLAIMS, NAME, {"metadata": {"finalizers": None}})
     await operator.start()
     await wait_condition(api, "Ready", "True", "HistoryLost")
+    assert await api.find("secrets", NAME) is not None
     lost = await wait_condition(api, "HistoryIntact", "False", "HistoryLost")
     assert {"HistoryLost", "MemoryTooSmall"} <= await list_warnings(api)
     await wait_metric(api, operator, "history_lost", 1)

@@ -33,6 +33,8 @@ class Location(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     store: str | None = None
     #: Nodes have reported another store ID. This is remembered for when they report none.
     is_replaced: bool = False
+    #: `store` was restored, and nodes may still report the database that it replaced.
+    is_awaited: bool = False
     #: Counts acknowledgements and restores, so that losing the same data again gives a new code.
     serial: int = 0
 
@@ -44,7 +46,7 @@ class Location(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
 
     def start_over(self, store: str | None = None) -> Location:
         """Return a location that expects only `store`, or else whatever is found next."""
-        return Location(store=store, serial=self.serial + 1)
+        return Location(store=store, is_awaited=store is not None, serial=self.serial + 1)
 
 
 class HistoryRecord(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -77,7 +79,7 @@ def follow(known: Location, found: Found, acknowledged: Collection[str]) -> tupl
         if found.stores != {known.store}:
             return replace(known, is_replaced=True), True
         if found.is_used:
-            return replace(known, claim=found.claim, is_replaced=False), False
+            return replace(known, claim=found.claim, is_replaced=False, is_awaited=False), False
     # A claim that the spec no longer names was given up on purpose.
     claim = known.claim if known.claim and known.claim.name == found.claim_name else None
     if known.is_replaced or (claim is not None and not claim.has_same_volume(found.claim)):

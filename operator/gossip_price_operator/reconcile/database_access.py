@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from gossip_price.spec.postgres import Managed
 from gossip_price_operator.cluster import kube as k
-from gossip_price_operator.cluster.applying import Key, Writer
+from gossip_price_operator.cluster.applying import Key
 from gossip_price_operator.cluster.gather import Gathered, gather_named
 from gossip_price_operator.cluster.kube import Kube
 from gossip_price_operator.cluster.workloads import get_labels, is_crash_looping, read_workload
@@ -26,6 +26,7 @@ from gossip_price_operator.model.values import (
     Manifest,
     Wait,
 )
+from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.reconcile.external_database import (
     ExternalDatabase,
     decode,
@@ -57,10 +58,9 @@ class Storage:
     waits: tuple[Wait, ...] = ()
 
 
-async def ensure_database(
-    kube: Kube, writer: Writer, gathered: Gathered, inputs: Inputs, *, may_create: bool
-) -> Storage:
+async def ensure_database(kube: Kube, ctx: Context) -> Storage:
     """Resolve the network's database, generating a managed database's passwords if needed."""
+    writer, gathered, inputs, may_create = ctx.writer, ctx.gathered, ctx.inputs, ctx.may_write
     managed = inputs.spec.postgres.managed
     if managed is None:
         return await _resolve_external(ExternalDatabase(kube, writer, gathered, inputs, may_create))
@@ -70,7 +70,8 @@ async def ensure_database(
     secret = gathered.get(k.SECRET, name)
     held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
     is_irreplaceable = volume is not None and server is not None and is_format1_server(server)
-    if secret is None and may_create and not is_irreplaceable:
+    is_terminating = any(claim.name == name for claim in ctx.terminating)
+    if secret is None and may_create and not (is_irreplaceable or is_terminating):
         passwords = {role: secrets.token_urlsafe(24) for role in ROLES}
         made = make_postgres_secret(inputs, passwords)
         secret = await writer.create_unowned(made, "the database has no passwords yet")
@@ -86,6 +87,13 @@ async def ensure_database(
         )
         wait = Wait("DatabaseSecretMissing", message, is_stalled=True)
         return Storage(replace(database, is_format1=True, owner_key=None), held, (wait,))
+    if secret is None and may_create and is_terminating:
+        message = (
+            f"Secret {name} is not generated again yet, because new passwords need a restart that"
+            f" would complete the deletion of claim {name}; remedy: follow the ClaimsIntact"
+            " condition"
+        )
+        return Storage(database, held, (Wait("ClaimTerminating", message, is_stalled=True),))
     if secret is None:
         return Storage(database, held)  # Postgres must not start before its passwords exist
     database = await _add_reader(kube, inputs, database, secret)

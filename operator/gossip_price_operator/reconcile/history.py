@@ -6,15 +6,17 @@ as the network's ID does, even if the PriceNetwork is deleted and created again.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from typing import Final
 
 import msgspec
 
 from gossip_price.spec.object_names import ACKNOWLEDGE_LOSS, HISTORY, RESTORED
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Key, get_key
-from gossip_price_operator.cluster.gather import gather_named
+from gossip_price_operator.cluster.gather import Gathered, gather, gather_named
 from gossip_price_operator.cluster.workloads import get_labels
 from gossip_price_operator.model import names
 from gossip_price_operator.model.history import Claim, Found, HistoryRecord, follow
@@ -22,19 +24,25 @@ from gossip_price_operator.model.values import JobState, Manifest, Observed
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.status.history import Losses
 
+log = logging.getLogger(__name__)
+
+#: The kinds of the workloads that mount the database and the dumps.
+_DATA_KINDS: Final = (k.STATEFUL_SET, k.CRON_JOB)
+
 
 async def protect_terminating(kube: k.Kube, ctx: Context) -> tuple[Claim, ...]:
     """Return the terminating claims in use, and forbid the writes that could stop their pods.
 
     Only its pod keeps such a claim, and with it the volume, from being deleted.
     """
-    mounts = list(_list_mounts(ctx))
-    await gather_named(kube, ctx.gathered, ((k.VOLUME_CLAIM, name) for name, _ in mounts))
-    terminating = {}
+    mounts = list(_list_mounts(ctx.gathered))
+    if database := _get_database_claim(ctx):
+        mounts.append((database, (k.STATEFUL_SET, database)))
+    if dumps := _get_dumps_claim(ctx):
+        mounts.append((dumps, (k.CRON_JOB, names.backup(ctx.inputs.name))))
+    terminating = await _select_terminating(kube, ctx.resource, ctx.gathered, mounts)
     for name, user in mounts:
-        live = _find_claim(ctx, name)
-        if live is not None and live["metadata"].get("deletionTimestamp"):
-            terminating[name] = _read_claim(live)
+        if name in terminating:
             ctx.writer.protect(user, name)
     if ctx.inputs.spec.paused and names.RESTORING in _get_annotations(ctx.resource):
         # This is the documented way to replace the database's volume.
@@ -42,13 +50,35 @@ async def protect_terminating(kube: k.Kube, ctx: Context) -> tuple[Claim, ...]:
     return tuple(terminating.values())
 
 
-def _list_mounts(ctx: Context) -> Iterator[tuple[str, Key]]:
-    """Yield each claim's name with each object that mounts it, now or according to the spec."""
-    if database := _get_database_claim(ctx):
-        yield database, (k.STATEFUL_SET, database)
-    if dumps := _get_dumps_claim(ctx):
-        yield dumps, (k.CRON_JOB, names.backup(ctx.inputs.name))
-    for live in (*ctx.gathered.objects.values(), *ctx.gathered.pods):
+async def fetch_terminating(kube: k.Kube, resource: Manifest) -> tuple[Claim, ...] | None:
+    """Return the terminating claims in use without reading the spec, or None if that fails."""
+    metadata, kinds = resource["metadata"], (k.VOLUME_CLAIM, k.DEPLOYMENT, *_DATA_KINDS)
+    try:
+        gathered = await gather(kube, metadata["namespace"], metadata["name"], kinds)
+        found = await _select_terminating(kube, resource, gathered, _list_mounts(gathered))
+    except Exception:  # the caller may be reporting this very failure, and must still do so
+        log.debug("cannot read the volume claims", exc_info=True)
+        return None
+    return tuple(found.values())
+
+
+async def _select_terminating(
+    kube: k.Kube, resource: Manifest, gathered: Gathered, mounts: Iterable[tuple[str, Key]]
+) -> dict[str, Claim]:
+    """Return the terminating claims among `mounts` by name, with the journals last."""
+    ranked = sorted((kind not in _DATA_KINDS, name) for name, (kind, _) in mounts)
+    await gather_named(kube, gathered, ((k.VOLUME_CLAIM, name) for _, name in ranked))
+    return {
+        name: _read_claim(live)
+        for _, name in ranked
+        if (live := _find_claim(resource, gathered, name))
+        and live["metadata"].get("deletionTimestamp")
+    }
+
+
+def _list_mounts(gathered: Gathered) -> Iterator[tuple[str, Key]]:
+    """Yield each claim's name with each object that mounts it."""
+    for live in (*gathered.objects.values(), *gathered.pods):
         if get_labels(live).get(names.COMPONENT) not in (names.NODE, names.POSTGRES, names.BACKUP):
             continue
         spec = live.get("spec") or {}
@@ -81,10 +111,11 @@ async def track_history(ctx: Context, observed: Observed, last_dump: str) -> Los
         if ctx.may_write and _read_record([live]) != record:
             changes = {"annotations": {HISTORY: msgspec.json.encode(record).decode()}}
             await ctx.writer.patch_metadata(live, changes, "it records where the history is")
+    is_reconnecting = database.is_awaited and database.is_replaced
     return Losses(
         database if is_database_lost else None,
         dumps if are_dumps_lost else None,
-        is_restoring=names.RESTORING in annotations,
+        is_restoring=names.RESTORING in annotations or is_reconnecting,
     )
 
 
@@ -97,7 +128,7 @@ def _read_record(holders: Iterable[Manifest]) -> HistoryRecord:
 
 def _find_database(ctx: Context, observed: Observed) -> Found:
     name = _get_database_claim(ctx)
-    live = _find_claim(ctx, name)
+    live = _find_claim(ctx.resource, ctx.gathered, name)
     stores = {one.store_id for one in ctx.health.values() if one.store_id is not None}
     # Each claim and each external URL has a migration Job of its own.
     is_migrated = observed.migration is JobState.DONE
@@ -106,7 +137,7 @@ def _find_database(ctx: Context, observed: Observed) -> Found:
 
 def _find_dumps(ctx: Context, last_dump: str) -> Found:
     name = _get_dumps_claim(ctx)
-    if (live := _find_claim(ctx, name)) is None:
+    if (live := _find_claim(ctx.resource, ctx.gathered, name)) is None:
         return Found(name, None, is_used=False)
     return Found(name, _read_claim(live), last_dump >= live["metadata"]["creationTimestamp"])
 
@@ -120,14 +151,14 @@ def _get_dumps_claim(ctx: Context) -> str | None:
     return None if backup is None else backup.claim_name or names.backup(ctx.inputs.name)
 
 
-def _find_claim(ctx: Context, name: str | None) -> Manifest | None:
+def _find_claim(resource: Manifest, gathered: Gathered, name: str | None) -> Manifest | None:
     """Return a claim, unless it is being deleted with an earlier network of this name."""
-    live = ctx.gathered.get(k.VOLUME_CLAIM, name or "")
+    live, network = gathered.get(k.VOLUME_CLAIM, name or ""), resource["metadata"]
     if live is None or not (deleted := live["metadata"].get("deletionTimestamp")):
         return live
     owners = live["metadata"].get("ownerReferences") or ()
-    is_foreign = any(one["kind"] == names.KIND and one["uid"] != ctx.inputs.uid for one in owners)
-    return None if is_foreign or deleted < ctx.resource["metadata"]["creationTimestamp"] else live
+    is_foreign = any(one["kind"] == names.KIND and one["uid"] != network["uid"] for one in owners)
+    return None if is_foreign or deleted < network["creationTimestamp"] else live
 
 
 def _read_claim(live: Manifest) -> Claim:

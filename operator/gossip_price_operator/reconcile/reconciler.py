@@ -64,7 +64,11 @@ from gossip_price_operator.reconcile.backup_jobs import observe_backup
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.reconcile.database_access import ensure_database
 from gossip_price_operator.reconcile.first_dump import ensure_first_dump
-from gossip_price_operator.reconcile.history import protect_terminating, track_history
+from gossip_price_operator.reconcile.history import (
+    fetch_terminating,
+    protect_terminating,
+    track_history,
+)
 from gossip_price_operator.reconcile.identities import ensure_identities
 from gossip_price_operator.reconcile.image_checks import (
     ensure_image_checks,
@@ -324,9 +328,7 @@ class Reconciler:
         )
         ctx.inputs = replace(ctx.inputs, nodes=identities.nodes, bootstraps=identities.bootstraps)
         ctx.lost, ctx.network_id = identities.lost, identities.network_id
-        storage = await ensure_database(
-            self._kube, ctx.writer, ctx.gathered, ctx.inputs, may_create=ctx.may_write
-        )
+        storage = await ensure_database(self._kube, ctx)
         ctx.inputs = replace(ctx.inputs, database=storage.database)
         ctx.inputs = replace(ctx.inputs, replicas=await ensure_replica_keys(self._kube, ctx))
         ctx.can_migrate = not (storage.held or storage.waits)
@@ -514,6 +516,7 @@ class Reconciler:
             observed=Observed(),
             plan=None,
             blockers=(problem,),
+            terminating=await fetch_terminating(self._kube, resource),
         )
         return await self._write_status(resource, view)
 

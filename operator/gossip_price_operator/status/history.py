@@ -34,9 +34,11 @@ class Losses:
     is_restoring: bool = False
 
 
-def check_claims(terminating: Sequence[Claim]) -> Condition:
+def check_claims(terminating: Sequence[Claim] | None, previous: Mapping[str, Any]) -> Condition:
     """Return ClaimsIntact for the claims that are being deleted, the most important first."""
     make = make_condition_factory(CLAIMS_INTACT)
+    if terminating is None:
+        return keep_unchecked(CLAIMS_INTACT, previous, "LookFailed")
     if not terminating:
         return make(Truth.TRUE, "Intact", "no volume claim in use is being deleted")
     listed, others = terminating[:_LISTED_MAX], terminating[_LISTED_MAX:]

@@ -33,7 +33,7 @@ from gossip_price_operator.status.backup import (
     mark_backup_unchecked,
 )
 from gossip_price_operator.status.history import (
-    DATA_CONDITIONS,
+    HISTORY_INTACT,
     check_claims,
     check_history,
     keep_unchecked,
@@ -95,7 +95,7 @@ def compute_status(
     domain = add_policy_hints(view.name, spec, domain)
     overdue = _find_overdue(view, domain, now, previous)
     data = [
-        check_claims(view.terminating),
+        check_claims(view.terminating, previous),
         check_history(view.name, view.namespace, view.losses, now, previous),
     ]
     conditions = [
@@ -156,8 +156,9 @@ def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -
             Condition(name, Truth.UNKNOWN, reason, "not checked")
             for name in (*_DOMAIN, STORAGE_SUFFICIENT)
         ),
+        check_claims(view.terminating, previous),
+        keep_unchecked(HISTORY_INTACT, previous, reason),
     ]
-    conditions += [keep_unchecked(name, previous, reason) for name in DATA_CONDITIONS]
     conditions += mark_backup_unchecked(previous, reason)
     pushers = mark_unchecked(previous.get("pushers") or (), reason)
     if pushers:

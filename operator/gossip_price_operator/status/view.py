@@ -38,6 +38,6 @@ class View:
     routes: Sequence[ObservedRoute] = ()
     replicas: ObservedReplicas | None = None
     namespace: str = "default"
-    #: The claims in use that are being deleted.
-    terminating: Sequence[Claim] = ()
+    #: The claims in use that are being deleted, or None if they could not be read.
+    terminating: Sequence[Claim] | None = ()
     losses: Losses | None = field(default_factory=Losses)

@@ -94,6 +94,39 @@ async def test_edit_waits_until_a_terminating_claim_is_gone(
     assert is_written()
 
 
+@pytest.mark.parametrize("claim", [DATABASE, DUMPS, "eth-node-0"])
+async def test_claims_are_checked_despite_an_invalid_spec(cluster: FakeCluster, claim: str) -> None:
+    cluster.server.change(k.NETWORK, "eth", spec={"nodes": {"count": -1}})
+    terminate(cluster, claim)
+    assert (await cluster.reconcile(2)).is_claim_terminating
+    assert cluster.conditions["Stalled"]["reason"] == "InvalidSpec"
+    assert count_warnings(cluster, "ClaimsIntact") == 1
+    del cluster.server.objects[k.VOLUME_CLAIM, claim]
+    assert not (await cluster.reconcile()).is_claim_terminating
+
+
+async def test_new_passwords_wait_for_the_rescue_of_the_volume(cluster: FakeCluster) -> None:
+    server = cluster.server
+    terminate(cluster, DATABASE)
+    del server.objects[k.SECRET, DATABASE]
+    await cluster.reconcile(2)
+    assert DATABASE not in server.find(k.SECRET)
+    assert f"Secret {DATABASE}" in cluster.conditions["Stalled"]["message"]
+
+    # These are the steps of the runbook, which waits for the reason Paused.
+    server.change(k.NETWORK, "eth", spec={"paused": True})
+    await cluster.reconcile()
+    assert cluster.conditions["Reconciling"]["reason"] == "Paused"
+    volume = server.objects.pop((k.VOLUME_CLAIM, DATABASE))["spec"]["volumeName"]
+    server.change(k.NETWORK, "eth", spec={"paused": False})
+    await cluster.reconcile()
+    server.change(k.VOLUME_CLAIM, DATABASE, spec={"volumeName": volume})
+    assert await check(cluster) == "Intact"
+    assert DATABASE in server.find(k.SECRET)
+    assert any(write.endswith(f"StatefulSet {DATABASE}") for write in server.writes)
+    assert not any("Deployment" in write for write in server.writes)
+
+
 async def test_unready_pod_of_an_old_revision_keeps_its_claim(cluster: FakeCluster) -> None:
     server = cluster.server.change(k.STATEFUL_SET, DATABASE, status={"updateRevision": "new"})
     pod, name = server["spec"]["template"], f"{DATABASE}-0"
@@ -158,6 +191,27 @@ async def test_acknowledgement_and_restore_each_end_one_loss(cluster: FakeCluste
     annotate(cluster, RESTORED, "a 1")
     assert await check(cluster, "a") == "Intact"
     assert await check(cluster, "b") == "HistoryLost"
+
+
+async def test_nodes_get_time_to_find_a_restored_database(cluster: FakeCluster) -> None:
+    await check(cluster, "a")
+    annotate(cluster, RESTORED, "b 1")
+    for stores in (("a", None), (), ("a", "b")):
+        assert await check(cluster, *stores) == "Restoring"
+    assert await check(cluster, "b") == "Intact"
+    assert count_warnings(cluster, "HistoryIntact") == 0
+
+    annotate(cluster, RESTORED, "c 2")
+    assert await check(cluster, "b") == "Restoring"
+    cluster.now_s += RESTORE_GRACE_S
+    assert await check(cluster, "b") == "HistoryLost"
+
+
+async def test_claim_lost_after_a_restore_is_reported_at_once(cluster: FakeCluster) -> None:
+    annotate(cluster, RESTORED, "a 1")
+    assert await check(cluster) == "Intact"
+    del cluster.server.objects[k.VOLUME_CLAIM, DATABASE]
+    assert await check(cluster) == "HistoryLost"
 
 
 async def test_loss_outlasts_the_status_one_record_and_a_bad_spec(cluster: FakeCluster) -> None:

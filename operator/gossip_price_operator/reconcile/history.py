@@ -158,7 +158,8 @@ def _find_claim(resource: Manifest, gathered: Gathered, name: str | None) -> Man
         return live
     owners = live["metadata"].get("ownerReferences") or ()
     is_foreign = any(one["kind"] == names.KIND and one["uid"] != network["uid"] for one in owners)
-    return None if is_foreign or deleted < network["creationTimestamp"] else live
+    # Timestamps count whole seconds, and a script can recreate a network within one.
+    return None if is_foreign or deleted <= network["creationTimestamp"] else live
 
 
 def _read_claim(live: Manifest) -> Claim:

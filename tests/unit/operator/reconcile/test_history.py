@@ -56,7 +56,7 @@ def acknowledge(cluster: FakeCluster) -> None:
     annotate(cluster, ACKNOWLEDGE_LOSS, message.rpartition("=")[2])
 
 
-def terminate(cluster: FakeCluster, name: str, at: str = CREATED_AT) -> None:
+def terminate(cluster: FakeCluster, name: str, at: str = "2027-01-15T08:00:01Z") -> None:
     cluster.server.objects[k.VOLUME_CLAIM, name]["metadata"]["deletionTimestamp"] = at
 
 
@@ -140,6 +140,7 @@ async def test_unready_pod_of_an_old_revision_keeps_its_claim(cluster: FakeClust
 
 async def test_each_terminating_claim_of_this_network_gets_an_event(cluster: FakeCluster) -> None:
     terminate(cluster, "eth-node-1", at="2020-01-01T00:00:00Z")
+    terminate(cluster, "eth-node-3", at=CREATED_AT)
     assert not (await cluster.reconcile()).is_claim_terminating
     for count, claim in enumerate((DUMPS, "eth-node-2", DATABASE), 1):
         terminate(cluster, claim)

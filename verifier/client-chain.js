@@ -1,8 +1,8 @@
 // The chain of trusted epochs, built from the epoch lists of untrusted nodes.
 
-import { MEMBERS_MAX, readValidDocument } from "./client-document.js";
+import { isSignatures, readValidDocument } from "./client-document.js";
 import { ClientError, NodeError, asFailure } from "./client-errors.js";
-import { isList, isObject, matches, parseList } from "./client-node.js";
+import { isObject, matches, parseList } from "./client-node.js";
 import { recoverSigner } from "./client-proof.js";
 import { HASH, computeHandover, hashCanonical } from "./verify-encoding.js";
 import { isLink } from "./verify-epochs.js";
@@ -162,11 +162,6 @@ export function readEpoch(given) {
   const document = readValidDocument(given);
   return { hash: hashCanonical(document), document };
 }
-
-/** Whether a value is a list of unverified signatures. */
-export const isSignatures = (value) =>
-  isList(value, MEMBERS_MAX) &&
-  value.every((one) => typeof one?.signer === "string" && typeof one.signature === "string");
 
 const isEntry = ({ hash, document, handover }) =>
   typeof hash === "string" &&

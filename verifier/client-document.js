@@ -1,9 +1,9 @@
-// Validates an epoch document by the rules of network/document.py.
+// Validates an epoch by the rules of network/document.py, and the form of its members' signatures.
 
 import { isList, isObject, matches } from "./client-node.js";
 import { ADDRESS, DOCUMENT_FIELDS, HASH, formatAddress, fromHex } from "./verify-encoding.js";
 
-export const MEMBERS_MAX = 256;
+const MEMBERS_MAX = 256;
 export const PAIR = /^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$/;
 const MEMBER_PAIRS_MAX = 50_000;
 const DAY_S = 86_400;
@@ -63,3 +63,8 @@ function isMember(member) {
   const prefix = digits.reduce((sum, digit) => 58n * sum + digit) >> (8n * 33n);
   return prefix === PEER_ID_PREFIX && formatAddress(fromHex(member.address)) === member.address;
 }
+
+/** Whether a value is a list of unverified signatures. */
+export const isSignatures = (value) =>
+  isList(value, MEMBERS_MAX) &&
+  value.every((one) => typeof one?.signer === "string" && typeof one.signature === "string");

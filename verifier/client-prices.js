@@ -1,6 +1,6 @@
 // Verification of the prices that nodes send.
 
-import { isSignatures } from "./client-chain.js";
+import { isSignatures } from "./client-document.js";
 import { ClientError, NodeError } from "./client-errors.js";
 import { isList, matches, parseList } from "./client-node.js";
 import { findBands } from "./verify-bands.js";

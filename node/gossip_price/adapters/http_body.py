@@ -20,6 +20,8 @@ from gossip_price import __version__
 from gossip_price.system.user_files import format_size
 
 USER_AGENT: Final = f"gossip-price/{__version__}"
+#: The largest expected response, all markets of one exchange, is about 1.5 MB.
+BODY_BYTES_MAX: Final = 4 * 1024 * 1024
 #: Request headers that replace httpx's offer of every encoding that is installed.
 ACCEPT_ENCODING: Final = {"accept-encoding": "gzip"}
 _COMPRESSIONS: Final = ("gzip", "x-gzip", "deflate")

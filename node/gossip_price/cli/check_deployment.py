@@ -13,9 +13,9 @@ from typing import Annotated, Final
 
 import msgspec
 
+from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.adapters.node_api import NodeApi
 from gossip_price.adapters.node_transport import make_client
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
 from gossip_price.cli.chain_options import (
     FAILED,
     SUCCESS,

@@ -27,8 +27,7 @@ from gossip_price.cli.chain_options import (
     use_record,
 )
 from gossip_price.cli.parsers import parse_duration_option
-from gossip_price.cli.shared_options import add_pairs_option, parse_pairs
-from gossip_price.cli.status import DEFAULT_URL
+from gossip_price.cli.shared_options import DEFAULT_URL, add_pairs_option, parse_pairs
 from gossip_price.evm.fees import ETHER, GWEI
 from gossip_price.network.keys import KeyFormatError
 from gossip_price.parsing.redaction import redact_url

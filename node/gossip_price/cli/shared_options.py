@@ -9,6 +9,8 @@ from typing import Any, Final
 
 from gossip_price.network.document import PAIR_PATTERN
 
+#: The first member that `gossip-price up` starts. Port 8080 is its bootstrap, which has no prices.
+DEFAULT_URL: Final = "http://127.0.0.1:8081"
 DATABASE_DEFAULT: Final = "GP_DATABASEURL, or the contents of the file in GP_DATABASEURL_FILE"
 
 

@@ -12,13 +12,12 @@ from typing import Final
 from rich.console import Console
 
 from gossip_price.cli.overview import UnreachableError, fetch_overview, find_reasons, show
+from gossip_price.cli.shared_options import DEFAULT_URL
 
 HEALTHY: Final = 0
 DEGRADED: Final = 1
 UNREACHABLE: Final = 2
 
-#: The first member that `gossip-price up` starts. Port 8080 is its bootstrap, which has no prices.
-DEFAULT_URL: Final = "http://127.0.0.1:8081"
 #: The default of GP_HTTPADDR.
 _NODE_ADDRESS: Final = "0.0.0.0:8080"
 _LOOPBACK: Final = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "[::]": "[::1]"}  # noqa: S104  # not bound

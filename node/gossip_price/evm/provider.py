@@ -13,6 +13,7 @@ import msgspec
 
 from gossip_price.adapters.http_body import (
     ACCEPT_ENCODING,
+    BODY_BYTES_MAX,
     DISCONNECTS,
     USER_AGENT,
     Body,
@@ -21,7 +22,6 @@ from gossip_price.adapters.http_body import (
 )
 from gossip_price.adapters.http_client import make_standard_tls, suggest_ca
 from gossip_price.adapters.node_api import parse_url
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
 from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.parsing.redaction import redact_url
 

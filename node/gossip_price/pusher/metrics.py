@@ -12,7 +12,7 @@ from prometheus_client.registry import Collector
 from gossip_price.evm.fees import ETHER
 from gossip_price.pusher.loop import PushLoop
 from gossip_price.pusher.status import PROBLEMS, WARNINGS
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 _BALANCE: Final = Family(
     "gauge", "gossip_price_push_balance_ether", "Balance of the pusher's wallet, in ether."

@@ -12,10 +12,10 @@ from functools import partial
 import httpx
 import pytest
 
-from gossip_price.adapters.http_body import read_error_body
+from gossip_price.adapters.http_body import BODY_BYTES_MAX, read_error_body
 from gossip_price.adapters.http_client import get_node_tls
 from gossip_price.adapters.node_api import NodeApi, NodeError
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch, make_client
+from gossip_price.adapters.sources.fetch import fetch, make_client
 from gossip_price.evm.provider import BoundedProvider
 from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.pricing.quotes import SourceError

@@ -14,7 +14,7 @@ import pytest
 import yaml
 from msgspec.structs import replace
 
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
+from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import Reading, Single, Source

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX
+from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.state import Answer
 from gossip_price.formats.price_json import make_epochs

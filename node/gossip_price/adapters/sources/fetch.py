@@ -17,6 +17,7 @@ from typing import Final, NamedTuple
 import httpx
 
 from gossip_price.adapters.http_body import (
+    BODY_BYTES_MAX,
     DIGITS_MAX,
     BodyError,
     BodyTooLargeError,
@@ -36,8 +37,6 @@ from gossip_price.adapters.http_client import (
 from gossip_price.adapters.sources.response import show
 from gossip_price.pricing.quotes import SourceError
 
-#: The largest expected response, all markets of one exchange, is about 1.5 MB.
-BODY_BYTES_MAX: Final = 4 * 1024 * 1024
 #: Every round requests the same URLs.
 _parse_url: Final = lru_cache(maxsize=64)(httpx.URL)
 

@@ -4,10 +4,10 @@ Each metric is declared once, as a `Family` in the module that sets its value. `
 metrics from diagnostic events, and the other collectors read current state at scrape time.
 """
 
+from gossip_price.telemetry.families import Family, order
 from gossip_price.telemetry.metrics.backlog import BACKLOG_FAMILIES, BacklogCollector
 from gossip_price.telemetry.metrics.epoch import EPOCH_FAMILIES, EpochCollector
 from gossip_price.telemetry.metrics.evidence import EVIDENCE_FAMILIES, EvidenceCollector
-from gossip_price.telemetry.metrics.families import Family, order
 from gossip_price.telemetry.metrics.health import HEALTH_FAMILIES, HealthCollector
 from gossip_price.telemetry.metrics.jumps import JUMP_FAMILIES, JumpCollector
 from gossip_price.telemetry.metrics.members import MEMBER_FAMILIES, MembersCollector

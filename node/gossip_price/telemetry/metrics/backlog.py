@@ -12,7 +12,7 @@ from prometheus_client.registry import Collector
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.storage.write_queue import Backlog
 from gossip_price.readmodel.horizon import NewestRound
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 _UNSETTLED = Family(
     "gauge", "gossip_price_unsettled_reports", "Number of proven reports that have not settled."

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 
 def _count(name: str, description: str, labels: tuple[str, ...] = ()) -> Family:

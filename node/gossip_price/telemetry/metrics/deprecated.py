@@ -15,7 +15,7 @@ from prometheus_client.core import Metric
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.observations import select_listed
 from gossip_price.network.document import Document
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 #: Format 1 allowed this many pairs. Further pairs get no deprecated series.
 DEPRECATED_PAIRS_MAX: Final = 64

@@ -9,7 +9,7 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from gossip_price.network.epochs import EpochChain
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 _EPOCH = Family("gauge", "gossip_price_epoch", "Number of the active epoch.")
 _EPOCH_NEWEST = Family(

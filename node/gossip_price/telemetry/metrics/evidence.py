@@ -11,7 +11,7 @@ from prometheus_client.registry import Collector
 
 from gossip_price.network.status_response import StatusEvidence
 from gossip_price.readmodel.source_watch import OUTLIERS_SHOWN_MAX, SAMPLES, SourceWatch
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 _OUTLIER_SINCE = Family(
     "gauge",

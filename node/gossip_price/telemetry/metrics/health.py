@@ -8,7 +8,7 @@ from typing import Final
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 #: The checks of /readyz. Each has a series from startup, with the value 0 while it passes.
 PROBLEMS: Final = ("clock", "journal", "key", "peers", "protocol", "signer")

@@ -10,7 +10,7 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from gossip_price.readmodel.live.jumps import JUMP_SHARE
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 from gossip_price.telemetry.metrics.pairs import PAIRS_SHOWN_MAX
 
 _JUMPS = Family(

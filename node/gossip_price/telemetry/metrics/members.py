@@ -26,7 +26,7 @@ from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.proofs.types import Now
 from gossip_price.readmodel.live import Deviation
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 
 def _gauge(name: str, description: str) -> Family:

@@ -18,10 +18,10 @@ from gossip_price.core.events import Diagnostic, DiagnosticKind, LossReason, Unp
 from gossip_price.network.document import MEMBERS_MAX, Document
 from gossip_price.network.keys import format_address
 from gossip_price.readmodel.horizon import NewestRound
+from gossip_price.telemetry.families import Family
 from gossip_price.telemetry.metrics.bounded import Bounded
 from gossip_price.telemetry.metrics.counters import COUNTERS
 from gossip_price.telemetry.metrics.deprecated import DEPRECATED_FAMILIES, DeprecatedMetrics
-from gossip_price.telemetry.metrics.families import Family
 from gossip_price.telemetry.metrics.pairs import PAIR_FAMILIES, PairGauges
 
 #: Maximum number of distinct `reason` label values. Further ones become "other".

@@ -13,7 +13,7 @@ from gossip_price.core.observations import select_listed
 from gossip_price.network.document import Document
 from gossip_price.proofs.types import PRICE_DECIMALS
 from gossip_price.readmodel.horizon import NewestRound
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 #: Only this many pairs, the first by name, get series. This bounds each gauge's cardinality.
 PAIRS_SHOWN_MAX: Final = 500

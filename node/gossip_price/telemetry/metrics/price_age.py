@@ -13,7 +13,7 @@ from prometheus_client.registry import Collector
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
 from gossip_price.readmodel.newest_prices import NewestPrices
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 # Not a timestamp, which would look older by up to a scrape interval. That can be many rounds.
 _AGE = Family(

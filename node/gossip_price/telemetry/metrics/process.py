@@ -14,7 +14,7 @@ from prometheus_client import (
 )
 
 from gossip_price import __version__
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 _BUILD = Family(
     "info", "gossip_price_build_info", "Versions of gossip-price and Python.", ("python", "version")

@@ -12,7 +12,7 @@ from prometheus_client.registry import Collector
 from gossip_price.adapters.sources.client import GOOD
 from gossip_price.network.bands import omit_edges
 from gossip_price.proofs.types import SourcePrice
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 from gossip_price.telemetry.metrics.pairs import PAIRS_SHOWN_MAX
 
 _REQUESTS = Family(

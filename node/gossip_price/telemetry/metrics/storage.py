@@ -11,7 +11,7 @@ from prometheus_client.registry import Collector
 
 from gossip_price.adapters.journal.space import JournalUsage
 from gossip_price.readmodel.storage import DERIVED_TABLES, StorageStatus
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 #: Each reason has a series from startup, with the value 0 while it does not apply.
 _BLOCKED_REASONS: Final = ("old_node", "old_schema")

@@ -8,7 +8,7 @@ from typing import Final
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
-from gossip_price.telemetry.metrics.families import Family
+from gossip_price.telemetry.families import Family
 
 _PEERS = Family("gauge", "gossip_price_peers", "Number of connected peers.")
 _DELIVERED = Family(

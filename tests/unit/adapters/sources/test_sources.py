@@ -13,8 +13,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.adapters.sources.client import REQUESTS_MAX, UNLISTED_MS
-from gossip_price.adapters.sources.fetch import BODY_BYTES_MAX, fetch, make_client
+from gossip_price.adapters.sources.fetch import fetch, make_client
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets import sources
 from gossip_price.markets.presets import PRESETS, make_coinbase_like

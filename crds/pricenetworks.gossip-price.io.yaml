@@ -95,7 +95,7 @@ spec:
               pairs:
                 type: array
                 description: 'Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping
-                  with `name`, `band` and its limits. Default: ETH-USD.'
+                  with `name` and optional settings, such as `band` or `minSources`. Default: ETH-USD.'
                 minItems: 1
                 maxItems: 50000
                 items:
@@ -106,8 +106,8 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: 'Lowest price that a node observes, in the quote currency: an integer,
-                        or a decimal number in quotes.'
+                      description: 'Lowest plausible price, below which a node reports none of its own.
+                        It is in the quote currency: an integer, or a decimal number in quotes.'
                       pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
                       minimum: 0
                       maxLength: 40
@@ -116,7 +116,8 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: Highest price that a node observes, in the format of `minPrice`.
+                      description: Highest plausible price, above which a node reports none of its own.
+                        It has the format of `minPrice`.
                       pattern: ^[0-9]{1,20}(\.[0-9]{1,18})?$
                       minimum: 0
                       maxLength: 40
@@ -133,7 +134,8 @@ spec:
                         description: An entry of `sources`.
                     minSources:
                       type: integer
-                      description: Number of live sources that this pair needs. Defaults to `price.minSources`.
+                      description: Number of sources that must give a usable price for this pair. Defaults
+                        to `price.minSources`.
                       minimum: 1
                       maximum: 32
                     minVolume:
@@ -151,8 +153,8 @@ spec:
                       - type: integer
                       - type: string
                       description: Distance from the sources' median beyond which a quote is an outlier.
-                        Defaults to 5%, but exactly two quotes of a conversion rate must agree within
-                        1%.
+                        Defaults to 5%. If the pair converts other prices, as USDT-USD does, and has only
+                        two quotes, they must by default agree within 1%.
                       pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                       minimum: 1
                       maximum: 10000
@@ -167,9 +169,10 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: Ignores a source whose bid and ask are further apart than this plus
-                        one tick. By default, a spread above 5% is reported, but among three or more markets
-                        it counts unless the ask exceeds twice the bid.
+                      description: Ignores a source whose bid and ask are further apart than this percentage
+                        plus one tick (the smallest price step). By default, the limit is 5%, but a pair
+                        with three or more markets still uses a wider one unless its ask exceeds twice
+                        its bid.
                       pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                       minimum: 1
                       maximum: 10000
@@ -179,9 +182,10 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: Smallest distance from a member's price to each edge of the pair's
-                        `band`. Defaults to 0.05%. While fewer than three of three or more sources are
-                        live, the default is half of `price.maxDeviation`, at most 1%.
+                      description: Smallest distance from a member's price to the low and the high of
+                        the pair's `band`. Defaults to 0.05%. If the pair has three or more sources but
+                        fewer than three are usable, the default becomes half of `price.maxDeviation`,
+                        at most 1%.
                       pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                       minimum: 1
                       maximum: 10000
@@ -193,8 +197,9 @@ spec:
                       maxLength: 25
                     band:
                       type: boolean
-                      description: Whether the members also sign a band that says how uncertain the price
-                        is. A band counts as two more pairs.
+                      description: 'Whether the members also sign a band: a low and a high price that
+                        show how uncertain the price is. Pyth-compatible feeds need one. A band counts
+                        as two more pairs in limits and storage.'
                     decimals:
                       type: integer
                       description: 'Deprecated and ignored: all prices have 18 decimals.'
@@ -262,18 +267,18 @@ spec:
                     - band
               networkId:
                 type: string
-                description: The ID that this network must have, in quotes, as `status.networkId` shows
-                  it. If its epochs are missing or have another ID, the operator stalls instead of creating
-                  a different network. Omit it to create a network.
+                description: Protects an existing network from being replaced by accident. Set it to `status.networkId`,
+                  in quotes. If the network file is then lost or has another network ID, the operator
+                  reports `Stalled` instead of creating a new network. Omit it to create a network.
                 maxLength: 100
                 x-kubernetes-validations:
                 - rule: self.matches('^0x[0-9a-fA-F]{64}$')
                   message: 'must be a network ID in quotes: 0x and 64 hexadecimal digits'
               documentRef:
                 type: object
-                description: ConfigMap with a network file that you maintain. If set, the operator creates
-                  no epochs, and `pairs`, `consensus`, `price.interval` and `price.maxDeviation` must
-                  be omitted.
+                description: ConfigMap with a network file that you maintain yourself, as when several
+                  organisations run the members. If set, the operator creates no epochs, and `pairs`,
+                  `consensus`, `price.interval` and `price.maxDeviation` must be omitted.
                 properties:
                   name:
                     type: string
@@ -409,8 +414,9 @@ spec:
                             description: An entry of `volumePath`.
                         bidPath:
                           type: array
-                          description: Path to the best bid. With `askPath`, the price is limited to the
-                            book, and an empty, wide or frozen book is rejected.
+                          description: Path to the best bid. If `askPath` is also set, the price is kept
+                            between the bid and the ask, and the order book is checked for being empty,
+                            frozen or wider than `maxSpread`.
                           maxItems: 16
                           items:
                             type: string
@@ -433,7 +439,7 @@ spec:
                           properties:
                             id:
                               type: integer
-                              description: Chain id that the endpoint must report, such as 1 for Ethereum.
+                              description: Chain ID that the endpoint must report, such as 1 for Ethereum.
                               minimum: 1
                               maximum: 9007199254740991
                             maxBlockAge:
@@ -465,7 +471,8 @@ spec:
                                     maxLength: 25
                                   uniswapV3:
                                     type: object
-                                    description: Prices the pair with a Uniswap v3 TWAP.
+                                    description: Prices the pair with the time-weighted average price
+                                      (TWAP) of a Uniswap v3 pool.
                                     properties:
                                       pool:
                                         type: string
@@ -543,9 +550,10 @@ spec:
                                         minimum: 0
                                       timeResult:
                                         type: integer
-                                        description: 'Position of the result with the rate''s Unix time,
-                                          which the source''s `maxAge` limits: 3 for `latestRoundData`.
-                                          By default, the rate is as recent as the block.'
+                                        description: 'Position of the rate''s Unix timestamp among the
+                                          function''s results, counted from 0: 3 for `latestRoundData`.
+                                          A rate older than the source''s `maxAge` is ignored. By default,
+                                          the block''s time is used.'
                                         minimum: 0
                                     required:
                                     - address
@@ -682,8 +690,8 @@ spec:
                         inverted:
                           type: boolean
                           description: Whether the source gives the opposite market, such as USD-JPY for
-                            JPY-USD, so that the price is its reciprocal. {base} and {quote} still stand
-                            for the pair's own.
+                            JPY-USD, so that the price is its reciprocal. {base} and {quote} still refer
+                            to the network's pair, here JPY and USD.
                         scale:
                           x-kubernetes-int-or-string: true
                           anyOf:
@@ -700,7 +708,8 @@ spec:
                           - type: integer
                           - type: string
                           description: Maximum age of this source's prices, such as `2h` or `4d`. More
-                            than `5m` needs a timestamp. Defaults to `GP_SOURCE_MAXAGE`, which is 60s.
+                            than `5m` is allowed only if the source dates its prices, as with `timePath`.
+                            Defaults to `GP_SOURCE_MAXAGE`, which is 60s.
                           pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                           minimum: 1
                           maximum: 3888000
@@ -724,8 +733,8 @@ spec:
                           - type: integer
                           - type: string
                           description: Rejects a response in which no market's price has changed for this
-                            long. Defaults to `15m` for the tables of `coinbase` and `gemini`, and is
-                            otherwise off.
+                            long. Defaults to `15m` for `coinbase` and `gemini`, which list many markets
+                            in one response, and is otherwise off.
                           pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                           minimum: 1
                           maximum: 3888000
@@ -886,7 +895,8 @@ spec:
                       simulated: false
                   minSources:
                     type: integer
-                    description: Number of live sources that a node needs to observe a pair.
+                    description: Number of sources that must give a usable price before a node reports
+                      its own price for a pair.
                     minimum: 1
                     maximum: 32
                     default: 1
@@ -999,9 +1009,9 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: 'Maximum deviation from the members'' median, as a percentage (`1%`)
-                      or in basis points (`100`). A pair gets a price only if `minimumSigners` observations
-                      are within it. Default: 100.'
+                    description: 'How far a member''s price may be from the median of all members, as
+                      a percentage (`1%`) or in basis points (`100`). A pair gets a price only if `minimumSigners`
+                      members are within it. Default: 100.'
                     pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                     minimum: 1
                     maximum: 10000
@@ -1046,8 +1056,8 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: 'How long to wait after the last new signature before a proven price
-                      is stored. Default: 30s.'
+                    description: 'How long to keep collecting signatures once a quorum has signed. The
+                      price is stored when no new one has arrived for this long. Default: 30s.'
                     pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                     minimum: 1
                     maximum: 86400
@@ -1390,7 +1400,8 @@ spec:
                     default: 4
                   storage:
                     type: object
-                    description: Persistent volume for each node's journal.
+                    description: Persistent volume for each node's journal, which holds its votes and
+                      recent prices.
                     properties:
                       size:
                         type: string
@@ -1417,9 +1428,9 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: 'Size limit of each member''s evidence for `gossip-price explain`: at
-                      least `64Ki`, or `0` to turn it off and delete it. Evidence never takes more than
-                      7% of the volume. Defaults to `64Mi`.'
+                    description: 'Size limit of each member''s evidence: the record of past quotes that
+                      `gossip-price explain` shows. At least `64Ki`, or `0` to turn it off and delete
+                      it. Evidence never takes more than 7% of the volume. Defaults to `64Mi`.'
                     pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
                     maxLength: 32
                     x-kubernetes-validations:
@@ -2282,8 +2293,8 @@ spec:
                     swapped
               backup:
                 type: object
-                description: Scheduled dumps of the managed database. They contain no keys, which `gossip-price
-                  backup` saves. By default, there are none.
+                description: Scheduled dumps of the managed database. They contain no keys; save those
+                  with `gossip-price backup`. By default, there are none.
                 properties:
                   resources:
                     type: object
@@ -2613,8 +2624,8 @@ spec:
                   message: set either storage or claimName, not both
               migration:
                 type: object
-                description: Pod settings for the Job that migrates the database schema. They are merged
-                  into the scheduling settings of `nodes`.
+                description: Pod settings for the Job that migrates the database schema. The Job inherits
+                  the scheduling settings of `nodes`, and these are merged into them.
                 properties:
                   resources:
                     type: object
@@ -3271,8 +3282,9 @@ spec:
                         maxLength: 25
                     retiredPairs:
                       type: array
-                      description: Removed pairs whose frozen feeds the pusher no longer reports. List
-                        a pair once no consumer reads its feed.
+                      description: Pairs that no consumer reads any more. When the network removes a pair,
+                        its feed freezes at the last price, and the pusher reports that as a problem unless
+                        the pair is listed here.
                       maxItems: 1024
                       items:
                         type: string
@@ -3282,8 +3294,9 @@ spec:
                         maxLength: 25
                     handoversOnly:
                       type: boolean
-                      description: Whether to send only handovers and no prices, which is all that a `PullFeed`
-                        needs. `deviation` and `heartbeat` then have no effect. Off by default.
+                      description: Whether to send no prices, only the handovers that tell the contract
+                        of a new epoch. That is all that a `PullFeed` needs. `deviation` and `heartbeat`
+                        then have no effect. Off by default.
                     deviation:
                       type: string
                       description: A price is updated when it differs from the contract's by this percentage.
@@ -3298,8 +3311,8 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: A price is updated when it is this much newer than the contract's,
-                        from 1s to 24h.
+                      description: A price is updated, even if it has not moved, once the network's is
+                        this much newer than the contract's. From 1s to 24h.
                       pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                       minimum: 1
                       maximum: 86400
@@ -3335,7 +3348,7 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      description: How often the pusher looks for updates, from 1s to 24h.
+                      description: How often the pusher checks whether an update is due, from 1s to 24h.
                       pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                       minimum: 1
                       maximum: 86400
@@ -3359,8 +3372,8 @@ spec:
                         message: must be a positive amount with the unit gwei, such as 100gwei or 0.05gwei
                     largeMoveMaxFee:
                       type: string
-                      description: Higher maximum fee per gas for a large move that `maxFee` would delay,
-                        such as `1000gwei`. By default, `maxFee` applies to all updates.
+                      description: Maximum fee per gas that replaces `maxFee` when a price has moved by
+                        `largeMove`, such as `1000gwei`. By default, `maxFee` applies to all updates.
                       maxLength: 100
                       x-kubernetes-validations:
                       - rule: self.matches('^([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.]0{0,8}[1-9][0-9]{0,8})
@@ -3455,15 +3468,15 @@ spec:
                 - rule: self.all(a, self.all(b, a.name == b.name || !has(a.walletSecret) || !has(b.walletSecret)
                     || a.walletSecret.name != b.walletSecret.name || a.walletSecret.key != b.walletSecret.key
                     || (has(a.chainId) && has(b.chainId) && a.chainId != b.chainId)))
-                  message: 'a walletSecret is used twice: two pushers on one chain would replace each
-                    other''s transactions; give each its own wallet, or set a different chainId on each
-                    if they serve different chains'
+                  message: 'a walletSecret is used twice: two pushers with one wallet on one chain would
+                    replace each other''s transactions; give each its own wallet, or set a different chainId
+                    on each if they serve different chains'
                 - rule: self.all(a, self.all(b, a.name == b.name || !has(a.wallet) || !has(b.wallet) ||
                     a.wallet.address != b.wallet.address || (has(a.chainId) && has(b.chainId) && a.chainId
                     != b.chainId)))
-                  message: 'a wallet.address is used twice: two pushers on one chain would replace each
-                    other''s transactions; give each its own wallet, or set a different chainId on each
-                    if they serve different chains'
+                  message: 'a wallet.address is used twice: two pushers with one wallet on one chain would
+                    replace each other''s transactions; give each its own wallet, or set a different chainId
+                    on each if they serve different chains'
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
@@ -3495,7 +3508,7 @@ spec:
                       bootstrap:
                         type: array
                         description: Multiaddresses of external bootstrap nodes, each ending in `/p2p/<peer
-                          id>`.
+                          ID>`.
                         maxItems: 64
                         items:
                           type: string
@@ -3504,7 +3517,7 @@ spec:
                           description: An entry of `bootstrap`.
                       admitted:
                         type: array
-                        description: Peer ids of prospective members, which may connect before an epoch
+                        description: Peer IDs of prospective members, which may connect before an epoch
                           lists them.
                         maxItems: 256
                         items:
@@ -3514,7 +3527,7 @@ spec:
                           description: An entry of `admitted`.
                       listeners:
                         type: array
-                        description: Peer ids of listeners, which receive prices but do not sign.
+                        description: Peer IDs of listeners, which receive prices but do not sign.
                         maxItems: 1024
                         items:
                           type: string
@@ -3579,8 +3592,9 @@ spec:
                                 x-kubernetes-preserve-unknown-fields: true
                   databaseReaders:
                     type: array
-                    description: NetworkPolicy peers, such as Grafana, that may connect to the managed
-                      database. The operator does not restrict the clients of other databases.
+                    description: Pods or addresses, such as Grafana's, that may connect to the managed
+                      database, in the format of a NetworkPolicy's `from`. The operator does not restrict
+                      the clients of other databases.
                     maxItems: 32
                     items:
                       type: object
@@ -3717,8 +3731,8 @@ spec:
                   trustedProxies:
                     type: array
                     description: Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` identifies
-                      the client. By default, read replicas behind a route trust the private ranges, and
-                      nodes trust none.
+                      the client. By default, read replicas behind `ingress` or `httpRoute` trust all
+                      private IP ranges, and members trust no proxy.
                     maxItems: 64
                     items:
                       type: string
@@ -3727,19 +3741,22 @@ spec:
                       description: An entry of `trustedProxies`.
                   rateLimit:
                     type: integer
-                    description: Requests per second for one client. Defaults to 20.
+                    description: API requests per second that one client may send to a pod. Defaults to
+                      20.
                     minimum: 1
                     maximum: 100000
                   maxStreams:
                     type: integer
-                    description: Open price streams per pod. Defaults to 2048.
+                    description: Maximum number of price streams that clients may have open on a pod.
+                      Defaults to 2048.
                     minimum: 1
                     maximum: 20000
                   pythFeeds:
                     type: array
-                    description: '`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a
-                      pair with a band has 8 decimals, and its name as its feed ID. An entry has no effect
-                      until its pair has a band.'
+                    description: Feed IDs and decimals for the Pyth-compatible API under `/hermes`, as
+                      `PAIR[:DECIMALS][=ID]` entries. They must match your `PullFeed` contract. By default,
+                      a pair with a band has 8 decimals, and its name as its feed ID. An entry has no
+                      effect until its pair has a band.
                     maxItems: 1024
                     items:
                       type: string
@@ -3750,8 +3767,10 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: The `--grid` of your `PullFeed`, from 1s to 24h. The Hermes routes round
-                      a requested time up to a multiple of it. By default, they do not round.
+                    description: 'The `--grid` with which your `PullFeed` contract was deployed, from
+                      1s to 24h. The API under `/hermes` rounds a requested time up to a multiple of it:
+                      with `10s`, a request for 12:00:03 gets the price of 12:00:10. By default, it does
+                      not round.'
                     pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
                     minimum: 1
                     maximum: 86400
@@ -3764,8 +3783,9 @@ spec:
                         whole seconds
               readReplicas:
                 type: object
-                description: Listeners without a signing key, to which `ingress` and `httpRoute` point
-                  instead of the members. Only the operator starts them. By default, there are none.
+                description: Nodes that serve the API but hold no signing key. If set, `ingress` and `httpRoute`
+                  send public traffic to them instead of the members. Only the operator starts them. By
+                  default, there are none.
                 properties:
                   resources:
                     type: object
@@ -4088,7 +4108,7 @@ spec:
                   databaseSecretName:
                     type: string
                     description: Secret whose key `reader-url` has a read-only URL of the managed database.
-                      Only a database created in format 1 needs it (see docs/compatibility.md).
+                      Needed only if the database's own Secret lacks that key (see docs/compatibility.md).
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     minLength: 1
                     maxLength: 63
@@ -4170,8 +4190,9 @@ spec:
                       type: string
                   publishEvidence:
                     type: boolean
-                    description: Whether to also publish `/evidence`, which has the sources' quotes. Exchanges
-                      restrict their redistribution. Not valid with `readReplicas`. Off by default.
+                    description: Whether to also publish `/evidence`, which serves the sources' past quotes
+                      to `gossip-price explain`. Check first that your exchanges allow redistribution.
+                      Not valid with `readReplicas`. Off by default.
                   className:
                     type: string
                     description: Name of the IngressClass. Defaults to the cluster's default.
@@ -4206,8 +4227,9 @@ spec:
                       type: string
                   publishEvidence:
                     type: boolean
-                    description: Whether to also publish `/evidence`, which has the sources' quotes. Exchanges
-                      restrict their redistribution. Not valid with `readReplicas`. Off by default.
+                    description: Whether to also publish `/evidence`, which serves the sources' past quotes
+                      to `gossip-price explain`. Check first that your exchanges allow redistribution.
+                      Not valid with `readReplicas`. Off by default.
                   parentRefs:
                     type: array
                     description: Gateways to which the route attaches. They terminate TLS.
@@ -4230,7 +4252,8 @@ spec:
                           maxLength: 63
                         sectionName:
                           type: string
-                          description: Name of one listener. Defaults to all that allow the route.
+                          description: Name of one of the Gateway's listeners. Defaults to all that allow
+                            the route.
                           pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           maxLength: 253
                         port:
@@ -4342,8 +4365,9 @@ spec:
                   rules: false
               inheritedMetadata:
                 type: object
-                description: Labels and annotations for all generated objects and pods. Changing them
-                  restarts the pods, and the nodes one at a time.
+                description: Labels and annotations to add to all objects and pods that the operator creates.
+                  Changing them restarts the pods, including the managed database's. The nodes restart
+                  one at a time.
                 properties:
                   labels:
                     type: object
@@ -4416,14 +4440,15 @@ spec:
                 keep public traffic away from the members; remove it, and reach a member with kubectl
                 port-forward
             - rule: '!has(self.documentRef) || !has(dyn(self).pairs)'
-              message: pairs cannot be combined with documentRef, whose document defines it
+              message: pairs cannot be combined with documentRef, whose network file defines it
             - rule: '!has(self.documentRef) || !has(dyn(self).price.interval)'
-              message: price.interval cannot be combined with documentRef, whose document defines it
+              message: price.interval cannot be combined with documentRef, whose network file defines
+                it
             - rule: '!has(self.documentRef) || !has(dyn(self).price.maxDeviation)'
-              message: price.maxDeviation cannot be combined with documentRef, whose document defines
+              message: price.maxDeviation cannot be combined with documentRef, whose network file defines
                 it
             - rule: '!has(self.documentRef) || !has(dyn(self).consensus)'
-              message: consensus cannot be combined with documentRef, whose document defines it
+              message: consensus cannot be combined with documentRef, whose network file defines it
           status:
             type: object
             description: The observed state of the network, written by the operator.
@@ -4516,11 +4541,11 @@ spec:
                     description: The epoch number, starting at 1.
                   hash:
                     type: string
-                    description: The epoch document's hash, which signed messages refer to.
+                    description: The epoch's hash. Give it to consumers as their trusted hash.
                   members:
                     type: integer
                     format: int64
-                    description: The number of members on the roster.
+                    description: The number of members in the epoch.
                   start:
                     type: string
                     format: date-time

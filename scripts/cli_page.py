@@ -14,15 +14,22 @@ from gossip_price.cli.parsers import TIME_HELP, Parser, walk_parsers
 _INTRODUCTION: Final = f"""\
 # Command line
 
-`make docs` generates this page from the commands' `--help`, which also has examples. Most commands
-need an [extra](installation.md#with-pip). Invalid arguments exit with code 2, and SIGTERM during
-start-up with 143. An option that can discard data or skip a check cannot be abbreviated. Where two
-long names are listed, prefer the first. An option without a stated default is unset.
+This page lists every command of `gossip-price` with its options. `make docs` generates it from the
+commands' `--help`. [Concepts](concepts.md) explains terms such as epoch, member and quorum. If you
+installed with pip, most commands need an [extra](installation.md#with-pip).
 
-TIME is {TIME_HELP}.
-Where `GP_DATABASEURL` is the default, `GP_DATABASEURL_FILE` may name a file with the URL instead.
-To reach `--url` in a [company network](networking.md#company-networks), set `SSL_CERT_FILE` for a
-private CA and `GP_NODE_PROXY` for a proxy.
+These rules apply to all commands:
+
+- An option without a stated default is unset. If an option has two long names, prefer the first.
+- You can abbreviate an option, unless it can discard data or skip a check, like `--force`.
+- A DURATION is written as `30s`, `10m` or `1h30m`.
+- A TIME is {TIME_HELP}.
+- Invalid arguments give exit code 2. A command that receives SIGTERM while it is still starting
+  exits with 143.
+- A command that reads `GP_DATABASEURL` also accepts `GP_DATABASEURL_FILE`, the path of a file that
+  contains the URL.
+- To reach the node at `--url` from a [company network](networking.md#company-networks), set
+  `GP_NODE_PROXY` to your proxy, and `SSL_CERT_FILE` to the certificate of a private CA.
 """
 #: Parts of help texts that the introduction or the command's description already states.
 _STATED: Final = (
@@ -39,16 +46,14 @@ def render_page() -> str:
     parser, commands = make_parser()
     for name, command in commands.items():
         load_command(name, command)
-    described: dict[str, Parser] = {}
-    sections = (line for one in walk_parsers(parser) for line in _render_command(one, described))
+    sections = (line for one in walk_parsers(parser) for line in _render_command(one))
     return "\n".join([_INTRODUCTION, *sections])
 
 
-def _render_command(parser: Parser, described: dict[str, Parser]) -> Iterator[str]:
-    """Yield a command's section. `described` maps each row so far to the command that has it."""
+def _render_command(parser: Parser) -> Iterator[str]:
+    """Yield a command's section."""
     # format_help() is not used because its layout depends on the Python version.
     rows = []
-    shared: dict[Parser, list[str]] = {}
     for action in parser._actions:
         if isinstance(action, argparse._SubParsersAction):
             return
@@ -57,20 +62,13 @@ def _render_command(parser: Parser, described: dict[str, Parser]) -> Iterator[st
         effect = (action.help or "") % vars(action)
         for part in _STATED:
             effect = effect.replace(part, "")
-        row = f"| `{_escape(_format_argument(action))}` | {_escape(effect)} |"
-        first = described.setdefault(row, parser)
-        if first is parser or not action.option_strings:
-            rows.append(row)
-        else:
-            name = next(one for one in action.option_strings if one.startswith("--"))
-            shared.setdefault(first, []).append(f"`{name}`")
+        rows.append(f"| `{_escape(_format_argument(action))}` | {_escape(effect)} |")
     yield f"## {parser.prog}\n"
-    for paragraph in filter(None, (parser.description, parser.epilog)):
-        yield " ".join(paragraph.split()) + "\n"
-    if rows:
-        yield "\n".join(["| Argument | Effect |", "|---|---|", *rows, ""])
-    for first, names in shared.items():
-        yield f"As in [`{first.command}`](#{first.prog.replace(' ', '-')}): {', '.join(names)}.\n"
+    yield f"{parser.description}\n"
+    yield f"```sh\n{parser.example}\n```\n"
+    if parser.epilog:
+        yield parser.epilog.replace(" Exit codes:", "\n\nExit codes:") + "\n"
+    yield "\n".join(["| Argument | Effect |", "|---|---|", *rows, ""])
 
 
 def _format_argument(action: argparse.Action) -> str:

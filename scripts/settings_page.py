@@ -24,24 +24,14 @@ from gossip_price.parsing.durations import format_duration, parse_duration
 from gossip_price.spec.parts import NetworkSpec
 
 _REQUIRED: Final = "**required**"
-#: Variables that mean the same as a field of the spec, which has the description.
-_SPEC_FIELDS: Final = {
-    "GP_MINSOURCES": "price.minSources",
-    "GP_WEIGHTS": "price.weights",
-    "GP_STREAMS": "price.streams",
-    "GP_COMPACT_AFTER": "history.compactAfter",
-    "GP_RETENTION": "history.retention",
-    "GP_ACCESS": "access.mode",
-}
 
 
 def format_settings_table() -> str:
     """Return the table of GP_* settings."""
-    rows = []
-    for field in Settings.model_fields.values():
-        same = _SPEC_FIELDS.get(field.alias or "")
-        meaning = f"See `{same}`." if same else field.description or ""
-        rows.append((f"`{field.alias}`", _format_default(field, field.get_default()), meaning))
+    rows = [
+        (f"`{field.alias}`", _format_default(field, field.get_default()), field.description or "")
+        for field in Settings.model_fields.values()
+    ]
     rows.append(
         (
             f"`{CONFIG_FILE}`",
@@ -114,6 +104,8 @@ def _format_value(value: Any) -> str:
     match value:
         case bool():
             return f"`{str(value).lower()}`"
+        case int() if value and value % 2**20 == 0:  # only sizes are this large
+            return f"`{value // 2**20}Mi`"
         case Enum():
             return f"`{value.value}`"
         case Source():

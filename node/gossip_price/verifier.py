@@ -1,8 +1,11 @@
 """Verify a signed price from Python. Needs no package extras and makes no network requests.
 
-`verify_current` decides whether to act on a price now. `verify` checks history: it accepts a price
-of any age, including one that retired keys signed for a round of their own time. See
-docs/verification.md. `gossip_price.client` fetches prices and epochs and verifies them as current.
+Use `verify_current` to decide whether to act on a price now, and `verify` to check a price from the
+past. To have prices fetched as well as verified, use `gossip_price.client`.
+
+Both functions start from a trusted hash, which identifies one epoch: one version of the network's
+members, pairs and parameters. They also trust the epochs before it, and each later epoch that a
+quorum of the previous members has endorsed by signing a handover.
 """
 
 from __future__ import annotations
@@ -41,10 +44,16 @@ class _ProvenFields(NamedTuple):
 
 
 class ProvenPrice(_ProvenFields):
-    """A price signed by a quorum. `time` is the start of its round; `signers` are addresses.
+    """A price that a quorum of members has signed.
 
-    `band` is None if the price came without one. It is an attribute but not an item of the tuple,
-    because callers unpack four items.
+    It is a named tuple of `pair`, `price`, `time` and `signers`. `band` is only an attribute.
+
+    Attributes:
+        pair: The pair, such as `ETH-USD`.
+        price: The exact price of one unit of the base currency (ETH) in the quote currency (USD).
+        time: The start of the round in which the members agreed on the price, in UTC.
+        signers: The addresses of the members that signed, in EIP-55 format.
+        band: The verified band, or None if the price came without one.
     """
 
     band: Band | None = None
@@ -53,20 +62,28 @@ class ProvenPrice(_ProvenFields):
 def verify(
     price: str | bytes | Mapping[str, Any], trust: str, epochs: bytes | str = b""
 ) -> ProvenPrice:
-    """Verify as history one price from a node's HTTP API, given as JSON text or a mapping.
+    """Verify that a quorum of the network's members signed a price, however long ago.
 
     This does not show that the price is recent or that its signers are still members; use
     `verify_current` for that.
 
-    `trust` is the hash of a trusted epoch. Obtain it from a member of the network, independently of
-    the price. To verify prices from later epochs, pass any node's `/api/v1/epochs` response as
-    `epochs`: its handover signatures extend the trust to them.
+    Args:
+        price: One price from a node's HTTP API, such as an entry of `prices` in the response of
+            `/api/v1/prices/latest`, as JSON text or a decoded mapping.
+        trust: The trusted hash: the hash of one of the network's epochs, as 0x and 64 hex digits.
+            Get it from a member, never from a node that supplies the prices.
+        epochs: The body of any node's `/api/v1/epochs` response. You can omit it if the price was
+            signed in the epoch with the trusted hash and includes that epoch as `document`.
+
+    Returns:
+        The verified values. Use them instead of those in the input.
 
     Raises:
-        PriceFormatError: The input is not valid price or epoch JSON.
-        UnprovenError: Verification failed. Its `reason` names the rule (docs/protocol.md).
-        UndecidedError: A subclass of UnprovenError. The price can be neither accepted nor refuted,
-            because an epoch is missing or re-serialisation lost information.
+        PriceFormatError: `price` or `epochs` is not JSON of the expected form.
+        UnprovenError: The price failed verification. Its `reason` names the check.
+        UndecidedError: The price can be neither accepted nor refuted, as when its epoch is missing.
+            This is a subclass of `UnprovenError`.
+        ValueError: `trust` is not a hash. All the errors above are subclasses of `ValueError`.
     """
     given = read_any_price(price)
     return _prove(given, _open_book(given, trust, epochs))
@@ -82,14 +99,26 @@ def verify_current(
 ) -> ProvenPrice:
     """Verify a price as `verify` does, and check that it is recent and that its epoch is active.
 
-    `epochs` is a fresh `/api/v1/epochs` response. A handover that it omits cannot be detected.
-    `max_age` counts from the start of the round, in seconds if it is a number; the default is twice
-    the epoch's interval plus 60 s. `now` needs a time zone and defaults to the system clock.
+    Args:
+        price: One price from a node's HTTP API, such as an entry of `prices` in the response of
+            `/api/v1/prices/latest`, as JSON text or a decoded mapping.
+        trust: The trusted hash: the hash of one of the network's epochs, as 0x and 64 hex digits.
+            Get it from a member, never from a node that supplies the prices.
+        epochs: A fresh `/api/v1/epochs` response, as JSON text or a decoded mapping. If it omits
+            the latest handover, the keys of former members still pass as current.
+        max_age: The maximum age of a price, counted from the start of its round, in seconds or as a
+            `timedelta`. Defaults to twice the network's interval plus 60 s.
+        now: The current time, with a time zone. Defaults to the system clock.
+
+    Returns:
+        The verified values. Use them instead of those in the input.
 
     Raises:
-        ValueError: `max_age` or `now` is invalid, or `epochs` is missing.
-        UnprovenError: As `verify`, or with the reason `epoch_conflict`, `epoch_retired`, `too_old`
-            or `from_future`.
+        PriceFormatError: `price` or `epochs` is not JSON of the expected form.
+        UnprovenError: The price fails a check of `verify`, or is not current. In that case,
+            `reason` is `too_old`, `from_future`, `epoch_retired` (a later epoch has started) or
+            `epoch_conflict` (a quorum endorsed two next epochs, or an invalid one).
+        ValueError: `trust`, `max_age` or `now` is invalid, or `epochs` has another type.
     """
     max_age_s = max_age.total_seconds() if isinstance(max_age, timedelta) else max_age
     check_max_age(max_age_s)
@@ -125,7 +154,9 @@ def _prove(given: GivenPrice | Format1Price, book: MixedEpochBook) -> ProvenPric
         amount = Decimal(format_price(given.price.price))
         document = book.find(given.price.report.epoch, round_)
         if document.network_id != given.network_id:
-            raise UnprovenError("wrong_network", "networkId does not match the epoch document")
+            raise UnprovenError(
+                "wrong_network", "networkId does not match that of the price's epoch"
+            )
         signers, band = verify_given(given, document)
     try:
         time = datetime.fromtimestamp(round_, UTC)

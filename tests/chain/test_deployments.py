@@ -154,7 +154,7 @@ def test_check_without_a_node_says_what_it_omits(user, capsys) -> None:
     assert user.deploy() == 0
     files = "--record", "record.json", "--network", "network.json"
     assert run(["check-deployment", "--chain", user.anvil.url, *files]) == 0
-    assert "NOT CHECKED: whether the epochs are current" in capsys.readouterr().out
+    assert "NOT CHECKED: whether the network has a newer epoch" in capsys.readouterr().out
     user.networks = [make_network(4, seed="other")]
     assert user.run("check-deployment", *files) == 2
     assert "name a node of this network" in user.errors
@@ -168,7 +168,7 @@ def test_unsuitable_record_costs_nothing_and_is_kept(user) -> None:
         ('{"epochs": []}', (), "expected a file from `deploy --record`"),
         (json.dumps(record | {"chainId": 1}), (), "serves chain 31337, not 1"),
         (json.dumps(record), ("--contract", 40 * "1"), "name another file"),
-        (json.dumps(record), ("--history",), "the record has no such contract"),
+        (json.dumps(record), ("--history",), "the recorded contract keeps no history"),
         (json.dumps(record | {"contracts": [lost]}), (), "the chain has no contract"),
         ("", ("--record", "missing/record.json"), "directory is missing"),
     ]:

@@ -136,7 +136,7 @@ async def test_verify_names_the_command_that_repairs(url, sql, capsys):
     )
     assert (await verify(url, capsys, "--since", "2022-01-10"))[0] == 0
     code, out = await call(capsys, "compact", "--database", url, "--check-all")
-    assert (code, "repaired packed_ids: the id index of 2022-01-09" in out) == (0, True)
+    assert (code, "repaired packed_ids: the index of price IDs for 2022-01-09" in out) == (0, True)
 
     await sql.execute("REVOKE SELECT ON candles FROM migrated_template_writer")
     code, result = await verify(url, capsys)

@@ -16,9 +16,9 @@ EVERYONE = "members 0, 1, 2 and 3"
 SENTENCES = {
     "BTC-USD": f"BTC-USD was 60060, signed by {EVERYONE}; gamma quoted 3.9% above the"
     f" median at {EVERYONE}.",
-    "ETH-USD": "No price: 2 of the 3 required members observed one; members 1 and 3 had 2 sources,"
-    " 31% apart; gamma answered members 1 and 3 with 451.",
-    "SOL-EUR": f"No price: 0 of the 3 required members observed one; {EVERYONE} had no USDT-EUR"
+    "ETH-USD": "No price: 2 of the 3 required members observed a price; members 1 and 3 had"
+    " 2 sources, 31% apart; gamma answered members 1 and 3 with 451.",
+    "SOL-EUR": f"No price: 0 of the 3 required members observed a price; {EVERYONE} had no USDT-EUR"
     f" rate; alpha answered {EVERYONE} with 403 for USDT-EUR.",
     "XRP-USD": "No price: the members' observations were 9.5% apart, and 3 must be within 1% of"
     " their median; members 0 and 2 observed a price 4.8% below the median; members 1 and 3"
@@ -95,7 +95,7 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch):
         print(*(one.stdout + one.stderr for one in results), sep="\n")
         *sentences, last = (one.stdout.partition("\n")[0] for one in results)
         assert sentences == list(SENTENCES.values())
-        assert "no quorum, as member 0 saw members 0 and 1 take part, and 3 must" in last
+        assert "no quorum, as member 0 saw members 0 and 1 take part, and 3 are needed" in last
         assert [one.returncode for one in results[:4]] == [0, 0, 0, 0]
         assert "back to 20" in run_command("status", "--url", members.urls[0]).stdout
         assert re.search("unpriced.* names=.*SOL-EUR", (members.folders[0] / "log").read_text())

@@ -92,7 +92,7 @@ def test_a_member_without_a_database_guards_its_epochs_and_journal(nodes, tmp_pa
         member.wait_for("/livez")
         since_s = int(time.time()) + 1
         write_network(path, NetworkFile((first, structs.replace(second, members=(impostor,)))))
-        member.wait_for("/livez", lambda _: "this node's peer id is" in member.log.read_text())
+        member.wait_for("/livez", lambda _: "this node's peer ID is" in member.log.read_text())
         write_network(path, NetworkFile((first, second)))
         member.wait_for("/api/v1/epochs", lambda got: second.hash.hex() in got.text)
         # By then, a node with an unavailable database would refuse to list the lost round.

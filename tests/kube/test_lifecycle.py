@@ -232,7 +232,7 @@ async def test_invalid_spec_is_reported_and_workloads_are_unchanged(
     await api.change("pricenetworks", "eth", wrong)
     reported = await wait_condition(api, "Stalled", "True", "InvalidSpec")
     assert "spec.access.peers.admitted[0]" in reported["message"]
-    assert "expected the peer id of a secp256k1 key" in reported["message"]
+    assert "expected the peer ID of a secp256k1 key" in reported["message"]
     await wait_condition(api, "Ready", "False", "InvalidSpec")
     assert await api.snapshot() == before
     await api.change("pricenetworks", "eth", {"spec": {"access": None}})

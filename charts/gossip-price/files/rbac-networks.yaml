@@ -11,7 +11,7 @@
 - apiGroups: ['']
   resources: [secrets, persistentvolumeclaims]
   verbs: [get, list, watch, create, patch]
-# Store epoch documents.
+# Store network files.
 - apiGroups: ['']
   resources: [configmaps]
   verbs: [get, list, watch, create, patch]

@@ -89,7 +89,7 @@ def make_signing_keys(directories: Sequence[Path]) -> None:
 
 
 def read_member(directory: Path) -> Member:
-    """Return the address and peer id of the keys in `directory`. Raises KeyFileError."""
+    """Return the address and peer ID of the keys in `directory`. Raises KeyFileError."""
     signing, identity = (read_key(directory / name) for name in NODE_KEYS)
     return Member(format_address(get_address(signing)), compute_peer_id(identity))
 

@@ -35,7 +35,7 @@ _TIMESTAMP_STEP_MS: Final = 3_000
 REMEDY: Final = "remedy: restore the network file that the other members use"
 
 ApplyEpochs = Callable[[EpochChain], None]
-"""Callback that applies an updated epoch chain, or raises DocumentError to reject it."""
+"""Callback that applies updated epochs, or raises DocumentError to reject them."""
 
 
 def read_network(path: Path) -> NetworkFile:
@@ -53,7 +53,7 @@ def read_network(path: Path) -> NetworkFile:
 
 
 def parse_documents(text: str) -> tuple[Document | Format1Document, ...]:
-    """Parse a network file or a single epoch document and return all its epoch documents.
+    """Parse a network file or a single epoch and return all its epochs.
 
     Raises DocumentError if the text is invalid.
     """
@@ -124,8 +124,8 @@ def _copy_access(status: os.stat_result, descriptor: int) -> None:
 class NetworkWatch:
     """Polls the network file and passes changes to the node through callbacks.
 
-    `network` and `chain` are the state that the process started with. `take` receives the epoch
-    chain, `admit` the peer ids that may connect (`Transport.admit`), and `announce` the addresses
+    `network` and `chain` are the state that the process started with. `take` receives the
+    epochs, `admit` the peer IDs that may connect (`Transport.admit`), and `announce` the addresses
     at which other clusters reach the nodes.
 
     If the file is partly written, invalid or inconsistent with the known epochs, the error is
@@ -160,7 +160,7 @@ class NetworkWatch:
 
     @property
     def chain(self) -> EpochChain:
-        """The most recently accepted epoch chain."""
+        """The most recently accepted epochs."""
         return self._chain
 
     def get_current(self) -> Document:

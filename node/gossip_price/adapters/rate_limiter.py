@@ -41,7 +41,7 @@ class LeakyBucket:
 
 
 class KeyedBuckets:
-    """One bucket per key, such as a peer id or an IP address.
+    """One bucket per key, such as a peer ID or an IP address.
 
     Beyond `keys_max` keys, the least recently used one is evicted and regains its full burst. The
     default leaves room for the 256 members of the largest network.

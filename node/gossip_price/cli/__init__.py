@@ -22,9 +22,9 @@ COMMANDS: Final = {
     "verify": "verify the signatures and proofs of stored prices",
     "export": "write verified prices to a CSV, JSON Lines or Parquet file",
     "keys": "generate a node's keys or show its public identity",
-    "network": "create a network or append an epoch to its network file",
+    "network": "create, change or review a network file, which lists the members and pairs",
     "migrate": "create or upgrade the database schema",
-    "compact": "update candles, and compact or delete old prices",
+    "compact": "update the stored candles (chart data), and compact or delete old prices",
     "backup": "save the keys, epochs and database of a network on Kubernetes to one archive",
     "restore": "restore a network on Kubernetes from a backup",
     "deploy": "deploy the price contracts to an EVM chain",
@@ -120,7 +120,7 @@ def make_parser() -> tuple[Parser, dict[str, argparse.ArgumentParser]]:
         "--min-version",
         action=_MinVersion,
         metavar="VERSION",
-        help="exit with 0 if this is that version or a later one, otherwise with 2",
+        help="exit with 0 if the installed version is at least this one, otherwise with 2",
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     return parser, {name: add_command(commands, name, text) for name, text in COMMANDS.items()}

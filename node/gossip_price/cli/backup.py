@@ -38,7 +38,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         nargs="?",
         const=LATEST,
         metavar="DUMP",
-        help="take a dump of spec.backup instead of a new one (default: the newest)",
+        help="use a database dump that spec.backup has already made, instead of dumping the"
+        " database now; DUMP is a name from --list, and defaults to the newest",
     )
     database.add_argument(
         "--list", action="store_true", help="list the scheduled dumps and their sizes, and exit"
@@ -46,9 +47,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--allow-missing",
         action="store_true",
-        help="write the archive even if a key or an object that the spec names does not exist",
+        help="write the archive even if a key, Secret or ConfigMap that the manifest refers to does"
+        " not exist",
     )
-    add_cluster_options(parser, "that of the context")
+    add_cluster_options(parser, "that of the kubeconfig context")
     parser.epilog = (
         "Requires kubectl. The archive contains private keys and is not encrypted. Exit codes: 0"
         " the archive is complete; 1 the backup failed and no file was written; 2 invalid options."
@@ -70,7 +72,10 @@ def _list(options: argparse.Namespace) -> None:
 def _write(options: argparse.Namespace) -> None:
     path = options.output or time.strftime(f"{options.name}-%Y%m%dT%H%M%SZ.zip", time.gmtime())
     if path == "-" and sys.stdout and sys.stdout.isatty():
-        raise RecoveryError("the archive contains private keys; redirect it or name a file")
+        raise RecoveryError(
+            "the archive contains private keys, so it is not written to a terminal; redirect it or"
+            " name a file"
+        )
     backup = Backup(
         make_kubectl(options),
         options.name,

@@ -50,13 +50,15 @@ def add_chain(parser: argparse.ArgumentParser) -> None:
         "--chain-file",
         type=Path,
         metavar="FILE",
-        help="file with that URL, which keeps an API key out of the process list",
+        help="file that contains the JSON-RPC URL; use it instead of --chain to keep an API key out"
+        " of the process list",
     )
     parser.add_argument(
         "--chain-id",
         type=partial(parse_integer, "chain ID", 1, 2**63),
         metavar="N",
-        help="refuse a chain that has another ID (default: the first chain seen)",
+        help="refuse an endpoint that reports another chain ID (default: the ID that it reports"
+        " first)",
     )
 
 
@@ -171,7 +173,7 @@ def use_record(options: argparse.Namespace) -> Record:
         options.contract is not None and normalize_address(options.contract) != address
     ):
         raise ValueError(
-            f"--record: it is for {address} on chain {record.chain_id}; omit --contract and"
+            f"--record: the file is for {address} on chain {record.chain_id}; omit --contract and"
             " --chain-id, or name another file"
         )
     options.contract, options.chain_id = address, record.chain_id

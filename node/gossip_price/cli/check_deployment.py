@@ -67,7 +67,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_chain(parser)
     add_contract(parser, "a PriceFeed, PullFeed or PriceNetwork")
     add_trust_options(parser)
-    add_nodes(parser, "that supplies epochs and the feed IDs that it serves", "none")
+    add_nodes(parser, "from which to read the current epochs and the Pyth feed IDs", "none")
     parser.epilog = (
         "Needs --trust or --network, but no wallet. Exit codes: 0 if every check passed, 1 if one"
         " failed, 2 if the deployment could not be checked."
@@ -84,7 +84,10 @@ def run(options: argparse.Namespace) -> int:
         with closing(open_chain(options)) as provider:
             rpc = Rpc(provider)
             if options.chain_id not in (None, chain_id := rpc.read_chain_id()):
-                raise ValueError(f"--chain: it serves chain {chain_id}, not {options.chain_id}")
+                raise ValueError(
+                    f"--chain: the endpoint serves chain {chain_id}, not {options.chain_id};"
+                    " correct the URL"
+                )
             network, *feeds = _identify_all(rpc, normalize_address(options.contract), record)
             newest = trace_epochs(rpc, network, chain.documents)
             active = chain.get_current(int(time.time()))
@@ -97,7 +100,10 @@ def run(options: argparse.Namespace) -> int:
         print(f"gossip-price check-deployment: {option}{error}", file=sys.stderr)
         return USAGE_ERROR
     if not options.nodes:
-        print("NOT CHECKED: whether the epochs are current, and the nodes' feed IDs; pass --url")
+        print(
+            "NOT CHECKED: whether the network has a newer epoch, and whether the nodes use the same"
+            " feed IDs; pass --url to check both"
+        )
     for fault in faults:
         print(f"FAILED: {fault}")
     if not faults:
@@ -109,12 +115,17 @@ def _read_network(options: argparse.Namespace) -> tuple[EpochChain, set[PythFeed
     """Return the trusted epochs, and the feeds that the nodes serve."""
     trust = read_trust(options)
     if trust.hashes is None:
-        raise ValueError("pass --trust HASH with a hash from the members, or --network FILE")
+        raise ValueError(
+            "nothing to check the signers against; pass --trust HASH with a hash from the members,"
+            " or --network FILE"
+        )
     epochs, served = asyncio.run(_ask_nodes(options.nodes))
     book = trust.open_book(epochs)
     require_trust(book, trust.hashes, "--url or --epochs")
     if not (trusted := sorted(book.list_trusted(), key=lambda one: one.epoch)):
-        raise ValueError("there are no epoch documents; pass --url or --epochs")
+        raise ValueError(
+            "the epoch with the trusted hash is needed to check the signers; pass --url or --epochs"
+        )
     if options.nodes and epochs.keys().isdisjoint(trusted):
         raise ValueError("--url: no node has a trusted epoch; name a node of this network")
     for document in book.list_documents():
@@ -178,7 +189,11 @@ def _describe(
             print(f"{feed.name} {feed.address}: grid of {feed.grid} s")
             if unlisted := sorted(active.bands.keys() - {one.pair for one in feed.pyth_feeds}):
                 is_served = read_view(rpc, feed.address, "getFeed(bytes32)", bytes(32))
-                state = "default ID and decimals" if is_served else "NOT SERVED by this version"
+                state = (
+                    ("served with the default ID and decimals")
+                    if is_served
+                    else ("NOT SERVED by this version of the contract")
+                )
                 print(f"  {list_names(unlisted)}: not listed, {state}")
         else:
             state = "" if feed.pair in active.pair_set else " (not in the active epoch)"
@@ -209,5 +224,6 @@ def _compare_feeds(feeds: Sequence[Deployed], served: set[PythFeed]) -> Iterator
         ]:
             yield (
                 f"the nodes serve {list_names(different)}, but {feed.address} has another ID or"
-                " other decimals; correct GP_PYTH_FEEDS, or deploy a PullFeed with that listing"
+                " other decimals; correct GP_PYTH_FEEDS, or deploy a PullFeed with the nodes' IDs"
+                " and decimals"
             )

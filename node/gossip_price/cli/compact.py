@@ -45,8 +45,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--compact-after",
         metavar="AGE",
-        help="pack the prices that are older than this, such as 6h; at least 1h (default:"
-        " GP_COMPACT_AFTER, or none)",
+        help="move prices to compact storage once they are older than this, such as 6h; at least 1h"
+        " (default: GP_COMPACT_AFTER, or none)",
     )
     parser.add_argument(
         "--retention",
@@ -57,20 +57,22 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--trust-clock",
         action="store_true",
-        help="confirm that today's date is right, and delete all prices that are older than the"
-        " retention by the clock (default: gaps of over a day without prices add nothing to the"
-        " age of earlier prices)",
+        help="confirm that today's date is right, and delete every price that is older than"
+        " --retention (default: a gap of over a day without prices is taken for a possible clock"
+        " error, and does not count towards the age of the prices before it)",
     )
     parser.add_argument(
         "--check-all",
         action="store_true",
-        help="check and repair all candles and other derived data, however long it takes (default:"
-        f" for {_CHECK_S} s, from a random day on)",
+        help="check and repair all derived data, however long it takes (default: check for"
+        f" {_CHECK_S} s, starting at a random day)",
     )
     parser.epilog = (
-        "Without an age, only derived data is updated. The command can be interrupted at any time,"
-        " and nodes can keep running. Exit codes: 0 all work is done; 1 the work failed or must"
-        " wait for an upgrade; 2 an option is invalid or the database is unreachable."
+        "Without --compact-after, --retention or their variables, the command only updates derived"
+        " data: the candles and indexes that are computed from the signed prices. The command can"
+        " be interrupted at any time, and nodes can keep running. Exit codes: 0 all work is done; 1"
+        " the work failed or is blocked, for the reason printed; 2 an option is invalid or the"
+        " database is unreachable."
     )
 
 
@@ -110,7 +112,10 @@ def run(options: argparse.Namespace) -> int:
             " invalid; gossip-price verify lists the invalid ones"
         )
     if not job.has_checked_all:
-        print("derived data was only partly checked; --check-all checks all of it")
+        print(
+            "derived data was only partly checked; pass --check-all to check all candles and"
+            " indexes"
+        )
     if job.status.retention_held_s:
         print(f"gossip-price compact: {explain_held(job.status)}", file=sys.stderr)
     return DONE

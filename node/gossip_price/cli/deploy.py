@@ -71,8 +71,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--file",
         type=Path,
         metavar="FILE",
-        help="PriceNetwork manifest; deploy a feed for each of its pairs, and a PullFeed for its"
-        " bands (default: none)",
+        help="PriceNetwork manifest; deploy a Chainlink-compatible feed for each of its pairs, and"
+        " one Pyth-compatible PullFeed for the pairs that have a band (default: none)",
     )
     parser.add_argument(
         "--record",
@@ -95,23 +95,28 @@ def configure(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="PAIR[:DECIMALS][=ID]",
-        help="also deploy a Pyth-compatible PullFeed that lists this pair, which needs a band now"
-        " or later (repeatable; default: 8 decimals, and the pair's name as the ID)",
+        help="also deploy a Pyth-compatible PullFeed that serves this pair with these decimals and"
+        " this feed ID; it has prices only while the pair has a band (repeatable; default: 8"
+        " decimals, and the pair's name as the ID)",
     )
     parser.add_argument(
         "--grid",
         type=parse_duration_option,
         metavar="DURATION",
-        help="PullFeed accepts only rounds at multiples of this as unique prices (default: the"
-        " manifest's api.pythGrid, or the network's interval)",
+        help="spacing of the times at which the PullFeed settles delayed orders"
+        " (parsePriceFeedUpdatesUnique): with 10s, an order of 12:00:03 gets the price of 12:00:10"
+        " (default: the manifest's api.pythGrid, or the network's interval)",
     )
-    purpose = "that shows whether the network file is current and the decimals suit the prices"
-    add_nodes(parser, purpose, "check neither")
+    purpose = (
+        "with which to check that the network file is current and that each feed has enough"
+        " decimals for its price"
+    )
+    add_nodes(parser, purpose, "skip both checks")
     network = parser.add_mutually_exclusive_group()
     network.add_argument(
         "--contract",
         metavar="ADDRESS",
-        help="add the feeds to this existing PriceNetwork (default: deploy a new one)",
+        help="add the feeds to this existing PriceNetwork contract (default: deploy a new one)",
     )
     network.add_argument(
         "--history",
@@ -193,7 +198,10 @@ def _describe_trust(trusted: Document, active: Document, *, is_confirmed: bool) 
     if trusted.epoch < active.epoch:
         warn(f"the active epoch is {active.epoch}; run `gossip-price push` to submit the handover")
     elif not is_confirmed:
-        warn("no node confirmed that epoch; run `gossip-price check-deployment` with --url")
+        warn(
+            "no node confirmed that epoch, so the network file may be out of date; run"
+            " `gossip-price check-deployment` with --url"
+        )
 
 
 def _describe(plan: Plan) -> None:

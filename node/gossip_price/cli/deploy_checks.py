@@ -48,7 +48,10 @@ def check_options(options: argparse.Namespace) -> list[Deployed]:
         return []
     recorded = use_record(options).contracts
     if options.history and not any(one.name == "PriceNetworkWithHistory" for one in recorded):
-        raise ValueError("--history: the record has no such contract; name a new --record file")
+        raise ValueError(
+            "--history: the recorded contract keeps no history, and cannot be changed; name a new"
+            " --record file to deploy another"
+        )
     return recorded
 
 
@@ -102,11 +105,14 @@ def find_trusted(rpc: Rpc, address: str, chain: EpochChain, *, needs_revocation:
     reader = ContractReader(rpc, address)
     newest = reader.read((), (), "latest").newest
     if needs_revocation and reader.version == 1:
-        raise OSError("--contract: version 1 does not revoke keys; omit it to deploy a new one")
+        raise OSError(
+            "--contract: this contract has version 1, which does not revoke the keys of former"
+            " members; omit --contract to deploy a new one"
+        )
     if needs_revocation and reader.version == 2:
         warn(
-            "with a PriceNetwork of version 2, every new epoch interrupts pull updates; omit"
-            " --contract to deploy version 3"
+            "this PriceNetwork contract has version 2, in which every new epoch interrupts pull"
+            " updates; omit --contract to deploy version 3"
         )
     for document in chain.documents:
         if hash_terms(document) == newest:
@@ -124,13 +130,14 @@ def list_interval_warnings(documents: Iterable[Document], grid_s: int) -> Iterat
         if grid_s % interval_s:
             yield (
                 f"the interval of {interval} does not divide the grid of {format_duration(grid_s)},"
-                f" so some times have no unique price; set --grid to a multiple of {interval}"
+                " so some delayed orders would have no price to settle at; set --grid to a multiple"
+                f" of {interval}"
             )
         if 2 * interval_s > PYTH_PUSHER_TIMEOUT_S:
             yield (
                 f"Pyth's pusher exits after {PYTH_PUSHER_TIMEOUT_S}s without a new price, and the"
-                f" interval is {interval}; at most {PYTH_PUSHER_TIMEOUT_S // 2}s outlasts a lost"
-                " round"
+                f" interval is {interval}; if you use that pusher, set an interval of at most"
+                f" {PYTH_PUSHER_TIMEOUT_S // 2}s, so that it survives one round without a price"
             )
 
 
@@ -149,9 +156,13 @@ def _warn_of_decimals(
     pairs_by_warning: dict[str, list[str]] = defaultdict(list)
     for pair, decimals, find_fault, advice in checks:
         if find_fault is find_pull_fault and pair not in document.bands:
-            pairs_by_warning[f"listed in advance, without a band so far; {advice}"].append(pair)
+            pairs_by_warning[
+                f"listed in advance: the PullFeed has no price until the pair gets a band; {advice}"
+            ].append(pair)
         elif (price := prices.get((document.hash, pair))) is None:
-            pairs_by_warning[f"cannot check the price ({cause}); {advice}"].append(pair)
+            pairs_by_warning[
+                f"cannot check the price against the feed's decimals ({cause}); {advice}"
+            ].append(pair)
         elif fault := find_fault(pair, decimals, price.price):
             pairs_by_warning[fault].append(pair)
     for warning, pairs in pairs_by_warning.items():

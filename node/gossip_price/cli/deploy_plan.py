@@ -37,7 +37,11 @@ def make_plan(
     bands = dict.fromkeys(pair for document in ahead for pair in document.bands)
     for pair, _ in options.feed:
         if pair not in pairs:
-            cause = "no pusher updates the edge" if pair in ahead[0].pair_set else "unknown pair"
+            cause = (
+                ("a feed cannot serve the band edge")
+                if pair in ahead[0].pair_set
+                else "unknown pair"
+            )
             raise ValueError(f"--feed: {cause} {pair!r}; use one of {', '.join(pairs)}")
     existing = [(one.pair, one.decimals) for one in recorded]
     feeds = [feed for feed in dict.fromkeys(options.feed) if feed not in existing]
@@ -77,7 +81,10 @@ def _fill_listings(chosen: Mapping[str, PythFeed], banded: Sequence[str]) -> lis
             " PullFeed, with --contract and another --record"
         )
     if len({one.id for one in chosen.values()}) < len(chosen):
-        raise ValueError("--pull-feed: the manifest or the record gives that ID to another pair")
+        raise ValueError(
+            "--pull-feed: the manifest or the record gives that ID to another pair; use a different"
+            " ID for each pair"
+        )
     # A PullFeed also serves the bands that it has no room to list.
     pulled = [*chosen.values(), *(make_pyth_feed(pair) for pair in banded if pair not in chosen)]
     return pulled[:PULL_FEEDS_MAX]
@@ -98,7 +105,7 @@ def _parse_pull_feeds(
                 fix = f"use one of {list_names(bands)}"
             raise ValueError(
                 f"--pull-feed: {pair} has no band in the active epoch; {fix}, or give its decimals"
-                " or ID to list it in advance"
+                f" or ID, as in {pair}:8, to list it in advance of its band"
             )
     return {feed.pair: feed for feed in feeds}
 

@@ -42,13 +42,15 @@ def configure(parser: argparse.ArgumentParser) -> None:
     new = _add(
         commands,
         "new",
-        f"generate {SIGNING_KEY} and {IDENTITY_KEY}; existing files are never overwritten",
+        f"generate {SIGNING_KEY}, which signs prices, and {IDENTITY_KEY}, which identifies the node"
+        " to its peers; existing files are never overwritten",
     )
     _add_signing_key(
         new,
         password=f"write the signing key to the encrypted keystore {SIGNING_KEYSTORE} instead",
         signer=f"generate only {IDENTITY_KEY}, for a member that signs with this existing key",
-        identity=f"generate only {IDENTITY_KEY}",
+        identity=f"generate only {IDENTITY_KEY}, for a listener or a bootstrap node, which never"
+        " signs",
     )
     show = _add(
         commands, "show", "print the signing address and peer ID that belong to a node's keys"

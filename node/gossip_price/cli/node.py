@@ -26,8 +26,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--file",
         type=Path,
         metavar="FILE",
-        help="PriceNetwork manifest with the sources, pair rules, history and API settings;"
-        " --config and GP_* environment variables override it (default: none)",
+        help="PriceNetwork manifest with the price sources, per-pair limits, history and API"
+        " settings; --config and GP_* environment variables override it (default: none)",
     )
     parser.add_argument(
         "--config",

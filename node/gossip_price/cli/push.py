@@ -57,13 +57,15 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=parse_pairs,
         default=[],
         metavar="PAIR,…",
-        help="comma-separated pairs whose frozen feeds are not reported after the network removes"
-        " them; they are updated until then (repeatable; default: none)",
+        help="comma-separated pairs that no consumer reads any more, so that the pusher does not"
+        " report their feeds as frozen once the network removes them; they are updated until then"
+        " (repeatable; default: none)",
     )
     parser.add_argument(
         "--handovers-only",
         action="store_true",
-        help="send every handover and no price, which is all that a PullFeed needs",
+        help="send no prices, only the handovers that tell the contract of a new epoch; this is all"
+        " that a PullFeed needs",
     )
     parser.add_argument(
         "--deviation",
@@ -77,14 +79,15 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=parse_duration_option,
         default=_HEARTBEAT_S,
         metavar="DURATION",
-        help="update a price when it is this much newer than the contract's (default: 1h)",
+        help="also update a price that has not moved, once the network's is this much newer than"
+        " the contract's (default: 1h)",
     )
     parser.add_argument(
         "--large-move-fee-max",
         type=parse_gwei,
         metavar="GWEI",
-        help="higher maximum fee per gas, in gwei, for a large move that --fee-max would delay"
-        " (default: no higher fee)",
+        help="maximum fee per gas, in gwei, that replaces --fee-max when a price has moved by"
+        " --large-move (default: no higher fee)",
     )
     parser.add_argument(
         "--large-move",
@@ -106,8 +109,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=parse_duration_option,
         default=5,
         metavar="DURATION",
-        help="polling interval; a newly proven price also starts a poll, and while nothing is due,"
-        f" polls read the chain only every {IDLE_S}s (default: 5s)",
+        help="how often to check whether an update is due; a new price also starts a check, and"
+        f" while nothing is due, the chain is read only every {IDLE_S}s (default: 5s)",
     )
     parser.add_argument(
         "--metrics",

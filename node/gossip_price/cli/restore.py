@@ -25,8 +25,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         nargs="+",
         type=Path,
         metavar="FILE",
-        help="an archive of gossip-price backup, YAML manifests, or a dump of pg_dump -Fc; the"
-        " last two override what the archive has",
+        help="an archive from `gossip-price backup`, Kubernetes YAML files, or a dump from `pg_dump"
+        " -Fc`; YAML files and a dump take precedence over the same contents of the archive",
     )
     parser.add_argument(
         "--name",
@@ -37,21 +37,27 @@ def configure(parser: argparse.ArgumentParser) -> None:
     mode.add_argument(
         "--database-only",
         action="store_true",
-        help="replace the database of an existing network, and keep the previous one beside it",
+        help="restore only the database of a running network; the database that it replaces is kept"
+        " under another name",
     )
-    mode.add_argument("--no-database", action="store_true", help="restore everything but the dump")
+    mode.add_argument(
+        "--no-database",
+        action="store_true",
+        help="restore the keys, epochs and manifest without the prices",
+    )
     mode.add_argument(
         "--check", action="store_true", help="only check the files, without using a cluster"
     )
     parser.add_argument(
         "--allow-missing",
         action="store_true",
-        help="restore even if a key or an object that the spec names is missing",
+        help="restore even if a key or another object that the manifest refers to is missing",
     )
     parser.add_argument(
         "--original-stopped",
         action="store_true",
-        help="confirm that the original has stopped, where the command cannot check that",
+        help="confirm that the network from which the backup was taken no longer runs; needed if"
+        " the command cannot check that, as in another cluster",
     )
     add_cluster_options(parser, "the one that the backup came from")
     parser.epilog = (
@@ -111,7 +117,10 @@ def _describe(files: BackupFiles, contents: Contents) -> str:
 def _check_cluster(restore: Restore, files: BackupFiles) -> None:
     """Require a confirmation if the original ran where it cannot be looked for."""
     if files.manifest is None:
-        say("warning: if the backup is from another cluster, the network must not run there")
+        say(
+            "warning: if the backup is from another cluster, the network must not run there,"
+            " because two copies of a member can sign conflicting reports"
+        )
     elif (source := files.manifest.cluster) is None or source != restore.kubectl.find_cluster_id():
         raise RecoveryError(
             "the archive may be from another cluster, and two copies of a member can sign"

@@ -99,7 +99,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--mutants",
         action="store_true",
-        help="inject each known bug into the core and count the seeds needed to detect it",
+        help="test the simulator itself: inject each known bug (mutant) into the protocol code, and"
+        " count the seeds needed to detect it",
     )
     add_mode(parser)
     parser.epilog = (

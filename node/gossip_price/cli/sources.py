@@ -82,19 +82,19 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--cross-check",
         action="store_true",
-        help="also query all other presets, and exit with 1 if a configured price is more than"
-        f" {TOLERANCE:.0%}% from the rest, a configured source fails, or there is nothing to"
-        " compare with",
+        help="also query all other built-in sources (presets), and exit with 1 if a configured"
+        f" price is more than {TOLERANCE:.0%}% from the rest, a configured source fails, or there"
+        " is nothing to compare with",
     )
     parser.add_argument(
         "--json", action="store_true", help="print one JSON object instead of tables"
     )
     parser.epilog = (
         "Queries the sources in the manifest or in GP_SOURCES as a node with the same settings"
-        " would. If no source is configured, queries all presets; --cross-check"
-        " then checks the default source. Exit codes: 0 all"
-        " sources agree; 1 a source failed or deviates by more than 1%, or a pair has no price;"
-        " 2 the configuration is invalid and no source was queried."
+        " would. If no source is configured, it queries all built-in sources (presets), and"
+        " --cross-check compares the default source with the others. Exit codes: 0 all sources"
+        " agree; 1 a source failed or deviates by more than 1%, or a pair has no price; 2 the"
+        " configuration is invalid and no source was queried."
     )
 
 

@@ -38,8 +38,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         default="auto",
         metavar="auto|live|simulated|URL",
         help="price source: live (the configured sources), simulated (a built-in random walk) or"
-        " the URL of a Coinbase-compatible server. auto keeps the kind of prices already in the"
-        " data directory; in a new one it uses live prices if reachable, otherwise simulated ones"
+        " the URL of a Coinbase-compatible server. With auto, an existing data directory keeps its"
+        " kind of prices, and a new one gets live prices if reachable, otherwise simulated ones"
         " (default: auto)",
     )
     add(
@@ -54,8 +54,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--database",
         type=_parse_database,
         metavar="URL",
-        help="store prices in this PostgreSQL database (default: an embedded server;"
-        " GP_DATABASEURL and GP_DATABASEURL_FILE are not used, as they may be a real network's)",
+        help="store prices in this PostgreSQL database (default: an embedded server; GP_DATABASEURL"
+        " and GP_DATABASEURL_FILE are ignored, because they may point to a production database)",
     )
     add_history_options(parser)
     add_transport_option(parser)

@@ -1,7 +1,15 @@
-"""Clients that fetch current prices from several nodes and verify them (docs/clients.md).
+"""Clients that fetch current prices from several nodes and verify them.
+
+Use `Client` in ordinary code and `AsyncClient` with asyncio. Both need the package's `client`
+extra. They follow changes of the network's members, and refuse prices that are too old or that
+former members signed.
+
+```python
+from gossip_price.client import Client
 
 with Client(["https://a.example", "https://b.example"], trust="0x5a97…") as client:
     print(client.latest("ETH-USD").price)
+```
 """
 
 from __future__ import annotations

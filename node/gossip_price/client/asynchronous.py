@@ -27,18 +27,15 @@ TIMEOUT_S: Final = 3.0
 
 
 class AsyncClient:
-    """Fetches and verifies current prices. Use it in one event loop, and close it afterwards.
+    """The asyncio version of `Client`, with the same arguments, results and errors.
 
-    Args:
-        nodes: The URLs of nodes. One honest, reachable node among them is enough.
-        trust: The hash of an epoch, obtained from a member and not from these nodes.
-        state: A file in which to save later epochs. Default: they are kept only in memory.
-        max_age: The greatest age of a price, in seconds from the start of its round. Default: twice
-            the network's interval plus 60 s.
-        timeout: The time limit of each request, in seconds.
-        require_band: Whether to refuse every price that comes without its band.
+    Use it in one event loop, in an `async with` block or until you await `close`:
 
-    Raises ValueError for an invalid argument, and ClientError if `state` is unusable.
+    ```python
+    async with AsyncClient(nodes, trust) as client:
+        async for price in client.stream("ETH-USD", "BTC-USD"):
+            print(price.pair, price.price)
+    ```
     """
 
     def __init__(
@@ -79,20 +76,25 @@ class AsyncClient:
 
     @property
     def trusted_epoch(self) -> str:
-        """The hash of the newest trusted epoch, which may not have started yet."""
+        """The hash of the newest epoch that the client trusts, which may not have started yet.
+
+        It begins as `trust`, and advances as the client learns of changes to the network.
+        """
         pinned = self._chain.list_pinned()
         return format_hash(pinned[-1]) if pinned else self._chain.trust
 
     async def latest(self, pair: str) -> CurrentPrice:
-        """Return the newest verified price that any node has. Raises ClientError."""
+        """Ask all nodes for a pair's price, and return the newest one that passes verification.
+
+        See `Client.latest` for the argument and the errors.
+        """
         self._check_call(pair)
         return await self._latest.find(pair)
 
     async def stream(self, *pairs: str) -> AsyncGenerator[CurrentPrice]:
-        """Yield the current price of each pair, and then every newer one when it is proven.
+        """Yield the current price of each pair, then each newer one once a quorum has signed it.
 
-        A slow reader skips to each pair's newest price. Raises ClientError if no valid price
-        arrives for about the maximum age, or at once if retrying cannot help.
+        See `Client.stream` for the arguments, the errors and the treatment of slow readers.
         """
         async with aclosing(self._stream_batches(pairs)) as batches:
             async for batch in batches:

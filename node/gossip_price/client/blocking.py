@@ -20,7 +20,29 @@ _T = TypeVar("_T")
 
 
 class Client:
-    """Fetches and verifies current prices. Threads may share it. See AsyncClient for arguments."""
+    """Fetches current prices from several nodes and verifies them.
+
+    Keep one client for the life of the program, in a `with` block or until you call `close`.
+    Threads may share it, but each process needs its own.
+
+    Args:
+        nodes: The HTTP URLs of 1 to 32 nodes. One honest, reachable node among them is enough.
+            `user:password@` in a URL is sent as basic authentication.
+        trust: The trusted hash: the hash of one of the network's epochs, as 0x and 64 hex digits.
+            Get it from a member, never from a node that supplies the prices.
+        state: A file in which to save the epochs that the client learns, so that it still refuses
+            former members' keys after a restart. Its directory must be writable, and the file works
+            only with the same `trust`. By default, epochs are kept only in memory.
+        max_age: The maximum age of a price, counted from the start of its round, in seconds or as a
+            `timedelta`. Defaults to twice the network's interval plus 60 s.
+        timeout: The time limit of each request, in seconds or as a `timedelta`. Defaults to 3 s.
+        require_band: Whether to refuse prices that come without a band. Set it if you act on the
+            band, because a node can omit it.
+
+    Raises:
+        ValueError: An argument is invalid.
+        ClientError: The `state` file is unreadable, damaged or belongs to another trusted hash.
+    """
 
     def __init__(
         self,
@@ -46,19 +68,41 @@ class Client:
 
     @property
     def trusted_epoch(self) -> str:
-        """The hash of the newest trusted epoch, which may not have started yet."""
+        """The hash of the newest epoch that the client trusts, which may not have started yet.
+
+        It begins as `trust`, and advances as the client learns of changes to the network.
+        """
         return self._client.trusted_epoch
 
     def latest(self, pair: str) -> CurrentPrice:
-        """Return the newest verified price that any node has. Raises ClientError."""
+        """Ask all nodes for a pair's price, and return the newest one that passes verification.
+
+        Args:
+            pair: A pair in upper case, such as `ETH-USD`.
+
+        Raises:
+            ClientError: No node has a valid current price. You can call this method again.
+            ValueError: `pair` is not of the form BASE-QUOTE.
+            RuntimeError: The client is closed, or was first used before the process forked.
+        """
         return self._worker.run(self._client.latest(pair))
 
     def stream(self, *pairs: str) -> Generator[CurrentPrice]:
-        """Yield the current price of each pair, and then every newer one when it is proven.
+        """Yield the current price of each pair, then each newer one once a quorum has signed it.
 
-        A slow reader skips to each pair's newest price. Closing the client ends the iteration.
-        Raises ClientError if no valid price arrives for about the maximum age, or at once if
-        retrying cannot help.
+        The stream listens to all nodes and reconnects by itself. A slow reader skips to each pair's
+        newest price. The stream stays open while any pair has prices, so check `time` to notice
+        that one pair has stopped. Closing the client ends the iteration.
+
+        Args:
+            *pairs: 1 to 500 pairs, as in `stream("ETH-USD", "BTC-USD")`.
+
+        Raises:
+            ClientError: No valid price has arrived for about `max_age`, or retrying cannot help, as
+                with a pair that the network lacks.
+            ValueError: A pair is not of the form BASE-QUOTE, or there are none or too many.
+            RuntimeError: The client was closed before the first price, or was first used before the
+                process forked.
         """
         # The event loop closes `batches` once nothing refers to it.
         batches = self._client._stream_batches(pairs)

@@ -1,4 +1,4 @@
-"""The chain of trusted epochs, built from the epoch lists of untrusted nodes."""
+"""The trusted epochs, built from the epoch lists of untrusted nodes."""
 
 from __future__ import annotations
 
@@ -129,7 +129,9 @@ class TrustedChain:
             raise NodeError(f"invalid list of epochs: {error}") from None
         if not any(format_hash(one) in by_hash for one in (*self._earlier, *self.documents)):
             raise UnprovenError(
-                "epoch_untrusted", "the node does not list the trusted epoch; check hash and URL"
+                "epoch_untrusted",
+                "the node does not list the trusted epoch; check the trusted hash and the node's"
+                " URL",
             )
 
     def _extend_backward(self, by_hash: dict[str, list[_Entry]]) -> None:
@@ -192,7 +194,7 @@ def _read_copies(copies: Sequence[_Entry]) -> Document:
     for entry in copies:
         document = _read_document(entry)
         if format_hash(document) != entry.hash:
-            raise ValueError(f"the document of epoch {document.epoch} does not match its hash")
+            raise ValueError(f"the content of epoch {document.epoch} does not match its hash")
     return document
 
 

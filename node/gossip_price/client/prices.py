@@ -34,11 +34,19 @@ _Proof = Annotated[tuple[str, ...], msgspec.Meta(max_length=PROOF_HASHES_MAX)]
 
 @dataclass(frozen=True)
 class CurrentPrice:
-    """A price that a quorum of the active epoch has signed. Every field is verified.
+    """A recent price that a quorum of the current members has signed. Every field is verified.
 
-    `time` is the start of the round, and `round` the same in Unix seconds. `epoch` is the hash of
-    the signing epoch. `calldata` is an `update` call that stores this price in the contract.
-    A `band` of None does not mean that the price is certain: a leader or a node can omit the band.
+    Attributes:
+        pair: The pair, such as `ETH-USD`.
+        price: The exact price of one unit of the base currency (ETH) in the quote currency (USD).
+        time: The start of the round in which the members agreed on the price, in UTC.
+        round: The same time in Unix seconds.
+        epoch: The hash of the epoch in which the price was signed.
+        signers: The addresses of the members that signed, in EIP-55 format.
+        calldata: The data of a transaction that stores this price in the network's PriceNetwork
+            contract, by calling `update`.
+        band: How uncertain the price is, or None. None does not mean that it is certain: the pair
+            may have no band, or the round's leader or a node may have omitted it.
     """
 
     pair: str

@@ -32,7 +32,7 @@ BACKOFF_MAX_S: Final = 10.0
 POLL_S: Final = 1.0
 #: How long to poll a node without a stream before checking whether it has one now.
 _POLLING_S: Final = 60.0
-#: Each polled price can include its epoch document, so these requests are kept small.
+#: Each polled price can include its epoch, so these requests are kept small.
 _POLLED_PAIRS_MAX: Final = 20
 #: A pause after each polling request and refused price, which bounds the work for one node.
 PAUSE_S: Final = 0.1

@@ -247,7 +247,8 @@ class SourceSettings(BaseModel):
     min_sources: Annotated[Count, Field(ge=1, le=SOURCES_MAX)] = Field(
         default=1,
         alias="GP_MINSOURCES",
-        description="Number of live sources that the node needs to observe a pair.",
+        description="Number of sources that must give a usable price before the node reports its"
+        " own price for a pair.",
     )
     source_timeout_s: Annotated[Seconds, Field(ge=1, le=60)] = Field(
         default=5, alias="GP_SOURCE_TIMEOUT", description="Timeout for one request to a source."
@@ -255,8 +256,8 @@ class SourceSettings(BaseModel):
     source_max_age_s: Annotated[Seconds, Field(ge=1, le=DAY_S)] = Field(
         default=MAX_AGE_S,
         alias="GP_SOURCE_MAXAGE",
-        description="Maximum age of the prices of a source without its own `maxAge`. Older prices"
-        " are ignored.",
+        description="Maximum age of a source's price. Older prices are ignored. A source's own"
+        " `maxAge` overrides this.",
     )
     derived: Annotated[DerivedPairs, BeforeValidator(_parse_mapping)] = Field(
         default={},
@@ -267,8 +268,8 @@ class SourceSettings(BaseModel):
     price_bounds: Annotated[dict[str, PriceBounds], BeforeValidator(parse_bounds)] | None = Field(
         default=None,
         alias="GP_PRICE_BOUNDS",
-        description='Per-pair limits, with the fields of `spec.pairs`, as JSON: `{"ETH-USD":'
-        ' {"minPrice": "0.01", "minSources": 3}}`.',
+        description="Limits for individual pairs, as JSON with the same fields as an entry of"
+        ' `spec.pairs`: `{"ETH-USD": {"minPrice": "0.01", "minSources": 3}}`.',
     )
     weights: Weights = Field(
         default=Weights.EQUAL,
@@ -336,8 +337,8 @@ class Settings(SourceSettings):
     database_url: Annotated[SecretStr | None, BeforeValidator(_parse_database_url)] = Field(
         default=None,
         alias="GP_DATABASEURL",
-        description="PostgreSQL URL (`postgresql://…`). Without a database, the node signs prices"
-        " but does not write them.",
+        description="PostgreSQL URL (`postgresql://…`). Without it, the node still signs prices,"
+        " and leaves storing them to the other members.",
     )
     database_url_file: Annotated[Path, AfterValidator(check_reachable)] | None = Field(
         default=None,
@@ -362,7 +363,7 @@ class Settings(SourceSettings):
         default=TransportName.BUILTIN,
         alias="GP_TRANSPORT",
         description="The libp2p [implementation](networking.md#transports): `builtin` or"
-        " `py-libp2p`. Nodes of one network may differ.",
+        " `py-libp2p`. The two work together in one network.",
     )
     connection_addr: Annotated[StrictStr, AfterValidator(check_listen)] = Field(
         default="/ip4/0.0.0.0/tcp/8000",
@@ -383,22 +384,24 @@ class Settings(SourceSettings):
         default=(),
         alias="GP_BOOTSTRAPADDR",
         description="Comma-separated multiaddresses of bootstrap nodes, each ending in"
-        " `/p2p/<peer id>`.",
+        " `/p2p/<peer ID>`.",
     )
     minimum_signer_count: Annotated[Count, Field(ge=1, le=MEMBERS_MAX)] | None = Field(
         default=None,
         alias="GP_MINIMUMSIGNERCOUNT",
-        description="Expected signature threshold. The node refuses to start if the active epoch"
-        " has a different one.",
+        description="Optional check of the number of members that must sign, which the network file"
+        " sets. The node refuses to start if the active epoch has a different one.",
     )
     fetch_price_interval_s: Annotated[Seconds, Field(ge=1, le=DAY_S)] | None = Field(
         default=None,
         alias="GP_FETCHPRICEINTERVAL",
-        description="Expected round interval. The node refuses to start if the active epoch has a"
-        " different one.",
+        description="Optional check of the round interval, which the network file sets. The node"
+        " refuses to start if the active epoch has a different one.",
     )
     network_file: ReadFile = Field(
-        alias="GP_NETWORK_FILE", description="Network file (JSON) with the epochs and peers."
+        alias="GP_NETWORK_FILE",
+        description="Path of the network file (`network.json`), which lists the network's epochs"
+        " and bootstrap peers.",
     )
     signing_key_file: ReadFile | None = Field(
         default=None,
@@ -420,27 +423,28 @@ class Settings(SourceSettings):
     )
     identity_key_file: ReadFile = Field(
         alias="GP_IDENTITYKEY_FILE",
-        description="File with the private key of the node's libp2p peer id.",
+        description="File with the private key that identifies the node to its peers. The node's"
+        " peer ID is derived from it.",
     )
     journal_file: Annotated[Path, AfterValidator(check_journal)] | None = Field(
         default=None,
         alias="GP_JOURNAL_FILE",
-        description="SQLite journal that persists the node's votes and proven reports. Required"
-        " unless `GP_BOOTSTRAP` is true.",
+        description="Path of the journal: the SQLite file in which the node keeps its votes and"
+        " recent prices across restarts. Required unless `GP_BOOTSTRAP` is true.",
     )
     journal_max_bytes: Annotated[int, BeforeValidator(_parse_journal_size)] | None = Field(
         default=None,
         alias="GP_JOURNAL_MAX_SIZE",
-        description="Most disk space that the journal uses, such as `2Gi`; at least `16Mi`."
-        " Defaults to `1Gi`, or to what seven days of the newest epoch need if that is more. The"
-        " journal also stays within its volume.",
+        description="Size limit of the journal, such as `2Gi`; at least `16Mi`. Defaults to `1Gi`,"
+        " or more if seven days of the network's prices need more. On a smaller volume, the journal"
+        " keeps fewer days.",
     )
     evidence_max_bytes: Annotated[int, BeforeValidator(parse_evidence_size)] = Field(
         default=64 * MIB,
         alias="GP_EVIDENCE_MAX_SIZE",
-        description="Most disk space for the evidence behind `gossip-price explain`, such as"
-        " `256Mi`; at least `64Ki`. It also stays within 7% of the journal's volume. `0` keeps"
-        " none, and deletes the file.",
+        description="Size limit of the evidence: the record of past quotes that `gossip-price"
+        " explain` shows. At least `64Ki`, or `0` to keep none and delete the file. Evidence never"
+        " takes more than 7% of the journal's volume.",
     )
     http_addr: Annotated[HostPort, BeforeValidator(_parse_host_port)] = Field(
         default=HostPort("0.0.0.0", 8080),  # noqa: S104  # probes come from outside the pod
@@ -473,19 +477,21 @@ class Settings(SourceSettings):
     max_streams: Annotated[Count, Field(ge=1, le=api_limits.STREAMS_MAX)] = Field(
         default=api_limits.STREAMS_DEFAULT,
         alias="GP_MAXSTREAMS",
-        description="Most price streams that the node keeps open.",
+        description="Maximum number of price streams that clients may have open on this node.",
     )
     pyth_feeds: Annotated[PythFeeds, List] = Field(
         default=(),
         alias="GP_PYTH_FEEDS",
-        description="Comma-separated `PAIR[:DECIMALS][=ID]` entries that replace the default"
-        " decimals (8) and feed ID of pairs in the [Hermes routes](api.md#hermes).",
+        description="Feed IDs and decimals for the Pyth-compatible [Hermes routes](api.md#hermes),"
+        " as comma-separated `PAIR[:DECIMALS][=ID]` entries. They must match your `PullFeed`"
+        " contract. By default, a pair has 8 decimals, and its name as its ID.",
     )
     pyth_grid_s: Annotated[Seconds, Field(ge=1)] | None = Field(
         default=None,
         alias="GP_PYTH_GRID",
-        description="The `--grid` of your `PullFeed`, such as `10s`. The [Hermes routes]"
-        "(api.md#hermes) round a requested time up to a multiple of it.",
+        description="The `--grid` with which your `PullFeed` contract was deployed. The [Hermes"
+        " routes](api.md#hermes) round a requested time up to a multiple of it: with `10s`, a"
+        " request for 12:00:03 gets the price of 12:00:10.",
     )
     access: Access = Field(
         default=Access.PRIVATE,

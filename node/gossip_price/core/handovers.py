@@ -1,6 +1,6 @@
 """Handovers: the signatures with which an epoch's members approve the next epoch.
 
-After journaling a new epoch document, each member of the preceding epoch signs one handover and
+After journaling a new epoch, each member of the preceding epoch signs one handover and
 includes the signature in its heartbeats. A quorum of signatures lets a verifier that trusts one
 epoch trust the next. An epoch starts even without a handover, so that a network can recover from
 losing its quorum; consumers then need the new epoch hash (HAND-1 to HAND-3).

@@ -69,9 +69,10 @@ class EvidenceObservation(ResponseBody):
     member: _Index
     price: _Price | None
     used: bool | None
-    band: Annotated[list[_Price | None], Meta(max_length=2, description="Its edges, if any.")] = (
-        field(default_factory=list)
-    )
+    band: Annotated[
+        list[_Price | None],
+        Meta(max_length=2, description="The low and high price of its band, if any."),
+    ] = field(default_factory=list)
 
 
 class Evidence(ResponseBody):

@@ -93,9 +93,9 @@ def _explain_round(view: Evidence) -> str:
         return "the signed report lacks this pair"
     if len(view.observations) < needed:
         heard = name_members(one.member for one in view.observations)
-        return f"no quorum, as member {view.member} saw {heard} take part, and {needed} must"
+        return f"no quorum, as member {view.member} saw {heard} take part, and {needed} are needed"
     if len(prices) < needed:
-        return f"{len(prices)} of the {needed} required members observed one"
+        return f"{len(prices)} of the {needed} required members observed a price"
     if not compute_price(prices, needed, view.max_deviation):
         spread = _format_size(_measure(min(prices), max(prices), median(prices)))
         allowed = f"{needed} must be within {view.max_deviation / 100:g}% of their median"
@@ -105,7 +105,9 @@ def _explain_round(view: Evidence) -> str:
         return f"enough members agreed, but the report was made without {omitted}"
     if view.reason == "split":
         return "the members' votes were split between reports"
-    return f"the observations agreed, but {name_members(view.signers)} signed, and {needed} must"
+    return (
+        f"the observations agreed, but {name_members(view.signers)} signed, and {needed} are needed"
+    )
 
 
 def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
@@ -126,7 +128,7 @@ def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Fin
             )
             yield _Finding(member, f"{text} member {best.member}")
         elif not best.price and member not in queried:
-            yield _Finding(member, "{who} had none")
+            yield _Finding(member, "{who} had no price")
     for view in views:
         if _is_proven(best) and not _is_proven(view):
             yield _Finding(view.member, "{who} saw no signed report")

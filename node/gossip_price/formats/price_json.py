@@ -2,7 +2,7 @@
 
     {"id", "pair", "price", "time", "networkId", "report": {"epoch", "round", "prices"}, "proof",
      "signatures": [{"signer", "signature"}], "observed": [{"member", "price"}],
-     "document": {epoch document}, "local": {unsigned data from the serving node}}
+     "document": {epoch}, "local": {unsigned data from the serving node}}
 
 `docs/api.md` describes the fields. A list is {"prices": […], "next": cursor}, and epochs are
 {"epochs": [{"hash", "document", "handover": [{"signer", "signature"}]}]}.
@@ -140,7 +140,7 @@ class _EpochsJson(msgspec.Struct, frozen=True):
     epochs: tuple[_EpochJson, ...]
 
 
-#: Cached because every price repeats its epoch document, which is slow to validate.
+#: Cached because every price repeats its epoch, which is slow to validate.
 _parse_document: Final = lru_cache(maxsize=8)(Document.parse)
 _observed_decoder: Final = msgspec.json.Decoder(tuple[_ObservedJson, ...])
 
@@ -187,7 +187,7 @@ def make_price(row: StoredRow, document: Document) -> dict[str, Any]:
 
 
 def make_brief_price(row: StoredRow, document: Document) -> dict[str, Any]:
-    """Return the JSON object for a price without its epoch document and unsigned metadata."""
+    """Return the JSON object for a price without its epoch and unsigned metadata."""
     return {
         "id": _hex(row.id),
         "pair": row.pair,
@@ -244,8 +244,7 @@ def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
         document = _parse("document", _read_document, read.document)
         if document.network_id != read.network_id:
             raise PriceFormatError(
-                f"networkId: {read.network_id} does not match the epoch document's"
-                f" {document.network_id}"
+                f"networkId: {read.network_id} does not match the epoch's {document.network_id}"
             )
     band = _parse("band", _read_band, read.band) if read.band else ()
     unsigned = read.time, read.observed_at, read.observed
@@ -260,7 +259,7 @@ def read_epochs(raw: bytes | str | Mapping[str, Any]) -> dict[Document, Handover
         document = _parse(f"{place}.document", _read_document, one.document)
         if one.hash != _hex(document.hash):
             raise PriceFormatError(
-                f"{place}.hash: does not match the document's hash {_hex(document.hash)}"
+                f"{place}.hash: does not match the epoch's hash {_hex(document.hash)}"
             )
         handover = tuple(
             (

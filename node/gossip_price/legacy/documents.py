@@ -1,4 +1,4 @@
-"""Format 1 epoch documents, and the format 2 epoch in which their network continues."""
+"""Format 1 epochs, and the format 2 epoch in which their network continues."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ class Format1Document(
     @classmethod
     def parse(cls, raw: bytes | str | dict[str, Any]) -> Self:
         """Parse JSON text or a decoded mapping. Raises DocumentError."""
-        return decode_as("format 1 network document", raw, cls)
+        return decode_as("format 1 epoch", raw, cls)
 
     @cached_property
     def canonical(self) -> bytes:
@@ -117,7 +117,7 @@ class UpgradedNetworkFile(NetworkFile, frozen=True):
 
 
 def is_format1(document: object) -> bool:
-    """Return whether a decoded network document is in format 1."""
+    """Return whether a decoded epoch is in format 1."""
     return isinstance(document, dict) and "mode" in map(str.lower, document)
 
 

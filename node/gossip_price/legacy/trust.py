@@ -90,7 +90,7 @@ class MixedEpochBook(EpochBook):
                 *(one for one in self.list_trusted() if _get_previous(one) not in self._format1),
             ]
             if any(one.epoch == document.epoch for one in chain):
-                raise UnprovenError("epoch_foreign", f"{name} is not on the trusted chain")
+                raise UnprovenError("epoch_foreign", f"{name} conflicts with the trusted epochs")
             raise UndecidedError(
                 "epoch_untrusted",
                 f"no trusted epoch leads to {name}; trust its hash or pass --network FILE",

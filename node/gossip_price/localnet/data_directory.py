@@ -236,7 +236,7 @@ class DataDirectory:
     def _require_new(self, spec: NetworkSpec) -> None:
         """Raise unless `spec` defines an epoch and no network exists or has run here."""
         if spec.document_ref is not None:
-            message = "works only in a cluster; remove this field to generate an epoch document"
+            message = "works only in a cluster; remove this field to generate a network file"
             raise SpecError([Problem("spec.documentRef", None, message, is_sentence=True)])
         if self.network_path.exists():
             raise DataDirectoryError(

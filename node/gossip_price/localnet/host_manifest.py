@@ -92,7 +92,10 @@ class HostManifest:
             self._warn("manifest_ignored", f"a node on a host does not apply {fields}")
         has_sources = "spec.price.sources" in self._written or "GP_SOURCES" in given
         if _is_signer(given) and not has_sources:
-            detail = f"only {self.spec.price.sources[0].name} is asked; set spec.price.sources"
+            detail = (
+                f"no price source is configured, so only {self.spec.price.sources[0].name} is"
+                " queried; set spec.price.sources"
+            )
             self._warn("manifest_without_sources", detail)
 
     def review(self, chain: EpochChain, now_s: int) -> None:
@@ -164,13 +167,13 @@ class HostManifest:
         priced = {pair for one in chain.list_ahead(now_s) for pair in one.listed_pairs}
         if pairs := sorted(priced.difference(spec.listed_pairs)):
             yield (
-                f"the network prices {format_pairs(pairs)}, for which the manifest has no pair"
-                " rules; complete spec.pairs and restart the node"
+                f"the network prices {format_pairs(pairs)}, which the manifest does not list, so no"
+                " per-pair limits apply; complete spec.pairs and restart the node"
             )
         for path, text in compare_fields(spec, newest):
             # As in `network next -f`, an omitted field asks for nothing.
             if path in self._written:
-                yield f"{text}; the network file applies"
+                yield f"{text}; the node follows the network file"
 
     def _warn(self, event: str, detail: str) -> None:
         log.warning(event, extra={"path": str(self._path), "detail": detail})

@@ -94,19 +94,20 @@ def add_override_options(parser: argparse.ArgumentParser, *, interval: str) -> N
     add(
         "--max-deviation",
         metavar="PERCENT",
-        help="how far from the median an observation may be and still count, such as 2%%"
+        help="how far a member's price may be from the members' median and still count, such as 2%%"
         " (default: 1%%)",
     )
     add(
         "--settle",
         metavar="DURATION",
-        help="time to wait for more signatures after the latest one before storing a price"
-        " (default: 30s)",
+        help="how long to wait after the last new signature before a price is stored (default:"
+        " 30s)",
     )
     add(
         "--minimum-signers",
         metavar="K",
-        help="signatures needed to prove a report (default: the smallest safe number)",
+        help="number of members that must sign a price (default: the smallest safe number, such as"
+        " 3 of 4)",
     )
     add_mode(parser)
 
@@ -202,7 +203,7 @@ class Overrides:
         return replace(self, given={**self.given, "spec.nodes.count": count}, has_members=True)
 
     def select_runtime(self) -> Self:
-        """Return only the overrides that no epoch document records: history and transport."""
+        """Return only the overrides that are not part of an epoch: history and transport."""
         fields = ("spec.history.", "spec.transport")
         return replace(self, given={p: v for p, v in self.given.items() if p.startswith(fields)})
 
@@ -236,7 +237,7 @@ class Overrides:
         return network
 
     def find_differences(self, existing: Document) -> list[str]:
-        """Describe each option that conflicts with the existing network's epoch document.
+        """Describe each option that conflicts with the existing network's epoch.
 
         Prints deprecation warnings to stderr. Raises SpecError.
         """
@@ -268,7 +269,7 @@ class Overrides:
 
 
 def find_differences(wanted: NetworkSpec, existing: Document) -> list[str]:
-    """Describe each setting in which the spec `wanted` differs from an existing epoch document."""
+    """Describe each setting in which the spec `wanted` differs from an existing epoch."""
     return [text for _, text in compare_fields(wanted, existing)]
 
 

@@ -99,8 +99,9 @@ class ContractRate(Part):
     )
     time_result: Position | None = Field(
         default=None,
-        description="Position of the result with the rate's Unix time, which the source's `maxAge`"
-        " limits: 3 for `latestRoundData`. By default, the rate is as recent as the block.",
+        description="Position of the rate's Unix timestamp among the function's results, counted"
+        " from 0: 3 for `latestRoundData`. A rate older than the source's `maxAge` is ignored. By"
+        " default, the block's time is used.",
     )
 
     @property
@@ -129,7 +130,9 @@ class ChainMarket(Part):
 
     pair: Pair = Field(description="The pair that the contract prices.")
     uniswap_v3: UniswapV3 | None = Field(
-        default=None, description="Prices the pair with a Uniswap v3 TWAP."
+        default=None,
+        description="Prices the pair with the time-weighted average price (TWAP) of a Uniswap v3"
+        " pool.",
     )
     call: ContractRate | None = Field(
         default=None, description="Prices the pair with the result of a view function."
@@ -146,7 +149,7 @@ class Chain(Part):
     """The chain behind a JSON-RPC URL, and the markets to read from it."""
 
     id: Annotated[StrictInt, Field(ge=1, le=2**53 - 1)] = Field(
-        description="Chain id that the endpoint must report, such as 1 for Ethereum."
+        description="Chain ID that the endpoint must report, such as 1 for Ethereum."
     )
     max_block_age: Interval = Field(
         default=60,

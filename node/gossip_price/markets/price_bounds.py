@@ -42,11 +42,13 @@ class BoundsSpec(Part):
 
     min_price: Number | None = Field(
         default=None,
-        description="Lowest price that a node observes, in the quote currency: an integer, or a"
-        " decimal number in quotes.",
+        description="Lowest plausible price, below which a node reports none of its own. It is in"
+        " the quote currency: an integer, or a decimal number in quotes.",
     )
     max_price: Number | None = Field(
-        default=None, description="Highest price that a node observes, in the format of `minPrice`."
+        default=None,
+        description="Highest plausible price, above which a node reports none of its own. It has"
+        " the format of `minPrice`.",
     )
     sources: _SourceNames | None = Field(
         default=None,
@@ -55,7 +57,8 @@ class BoundsSpec(Part):
     )
     min_sources: SourceCount | None = Field(
         default=None,
-        description="Number of live sources that this pair needs. Defaults to `price.minSources`.",
+        description="Number of sources that must give a usable price for this pair. Defaults to"
+        " `price.minSources`.",
     )
     min_volume: Number | None = Field(
         default=None,
@@ -63,8 +66,9 @@ class BoundsSpec(Part):
     )
     outlier_limit: Deviation | None = Field(
         default=None,
-        description="Distance from the sources' median beyond which a quote is an outlier."
-        " Defaults to 5%, but exactly two quotes of a conversion rate must agree within 1%.",
+        description="Distance from the sources' median beyond which a quote is an outlier. Defaults"
+        " to 5%. If the pair converts other prices, as USDT-USD does, and has only two quotes, they"
+        " must by default agree within 1%.",
     )
     drop_outliers: StrictBool | None = Field(
         default=None,
@@ -74,15 +78,15 @@ class BoundsSpec(Part):
     )
     max_spread: Deviation | None = Field(
         default=None,
-        description="Ignores a source whose bid and ask are further apart than this plus one tick."
-        " By default, a spread above 5% is reported, but among three or more markets it counts"
-        " unless the ask exceeds twice the bid.",
+        description="Ignores a source whose bid and ask are further apart than this percentage plus"
+        " one tick (the smallest price step). By default, the limit is 5%, but a pair with three or"
+        " more markets still uses a wider one unless its ask exceeds twice its bid.",
     )
     band_floor: Deviation | None = Field(
         default=None,
-        description="Smallest distance from a member's price to each edge of the pair's `band`."
-        " Defaults to 0.05%. While fewer than three of three or more sources are live, the default"
-        " is half of `price.maxDeviation`, at most 1%.",
+        description="Smallest distance from a member's price to the low and the high of the pair's"
+        " `band`. Defaults to 0.05%. If the pair has three or more sources but fewer than three are"
+        " usable, the default becomes half of `price.maxDeviation`, at most 1%.",
     )
 
     @property

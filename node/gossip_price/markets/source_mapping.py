@@ -202,8 +202,9 @@ class SourceSpec(Part):
     )
     bid_path: Keys | None = Field(
         default=None,
-        description="Path to the best bid. With `askPath`, the price is limited to the book, and"
-        " an empty, wide or frozen book is rejected.",
+        description="Path to the best bid. If `askPath` is also set, the price is kept between the"
+        " bid and the ask, and the order book is checked for being empty, frozen or wider than"
+        " `maxSpread`.",
     )
     ask_path: Keys | None = Field(default=None, description="Path to the best ask.")
     chain: Chain | None = Field(
@@ -239,7 +240,8 @@ class SourceSpec(Part):
     inverted: StrictBool | None = Field(
         default=None,
         description="Whether the source gives the opposite market, such as USD-JPY for JPY-USD, so"
-        " that the price is its reciprocal. {base} and {quote} still stand for the pair's own.",
+        " that the price is its reciprocal. {base} and {quote} still refer to the network's pair,"
+        " here JPY and USD.",
     )
     scale: Number | None = Field(
         default=None,
@@ -248,8 +250,9 @@ class SourceSpec(Part):
     )
     max_age: SourceAge | None = Field(
         default=None,
-        description="Maximum age of this source's prices, such as `2h` or `4d`. More than `5m`"
-        " needs a timestamp. Defaults to `GP_SOURCE_MAXAGE`, which is 60s.",
+        description="Maximum age of this source's prices, such as `2h` or `4d`. More than `5m` is"
+        " allowed only if the source dates its prices, as with `timePath`. Defaults to"
+        " `GP_SOURCE_MAXAGE`, which is 60s.",
     )
     poll_interval: SourceAge | None = Field(
         default=None,
@@ -259,7 +262,8 @@ class SourceSpec(Part):
     stale_after: SourceAge | None = Field(
         default=None,
         description="Rejects a response in which no market's price has changed for this long."
-        " Defaults to `15m` for the tables of `coinbase` and `gemini`, and is otherwise off.",
+        " Defaults to `15m` for `coinbase` and `gemini`, which list many markets in one response,"
+        " and is otherwise off.",
     )
     stream: StreamSpec | None = Field(
         default=None,

@@ -17,7 +17,7 @@ class Access(Enum):
 
 
 def get_admitted(chain: EpochChain, peers: Peers, unix_s: int) -> frozenset[str]:
-    """Return the peer ids that may connect at time `unix_s`.
+    """Return the peer IDs that may connect at time `unix_s`.
 
     These are the members of the active epoch and of announced epochs, the members of the previous
     epoch until its last rounds have settled, prospective members, and listeners. Bootstrap nodes

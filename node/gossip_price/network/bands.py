@@ -1,6 +1,6 @@
 """Bands: two ordinary pairs, the edges, that say how uncertain the price of a third pair is.
 
-This module alone knows their names. The epoch document has no field for bands, because released
+This module alone knows their names. The epoch has no field for bands, because released
 verifiers would reject it: a pair has a band if the document also lists both of its edges.
 """
 

@@ -1,4 +1,4 @@
-"""The epoch document: the parameters that all members share, with their encoding and hash.
+"""An epoch: the parameters that all members share, with their encoding and hash.
 
 Each document defines one epoch. Its canonical encoding is compact JSON with keys in field order,
 integers as the only numbers (seconds, basis points), members sorted by address and pairs sorted by
@@ -44,11 +44,11 @@ _T = TypeVar("_T")
 
 
 class DocumentError(ValueError):
-    """An epoch document or network file is invalid. The message names the field and the rule."""
+    """An epoch or network file is invalid. The message names the field and the rule."""
 
 
 class Member(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="camel"):
-    """A member's signing address (EIP-55 text) and libp2p peer id."""
+    """A member's signing address (EIP-55 text) and libp2p peer ID."""
 
     address: str
     peer_id: str
@@ -91,7 +91,7 @@ class Document(
 
         Raises DocumentError, naming the invalid field.
         """
-        return decode_as("network document", raw, cls)
+        return decode_as("epoch", raw, cls)
 
     @cached_property
     def canonical(self) -> bytes:
@@ -147,7 +147,7 @@ class Document(
 
     @cached_property
     def index_by_peer(self) -> dict[str, int]:
-        """Member index by libp2p peer id."""
+        """Member index by libp2p peer ID."""
         return {member.peer_id: index for index, member in enumerate(self.members)}
 
     def get_round(self, unix_s: int) -> int:
@@ -300,7 +300,7 @@ def _check_members(document: Document, require: Any) -> None:
                 peer_id == member.peer_id.rstrip(),
                 f"members[{position}]",
                 member.peer_id,
-                f"expected the peer id in base58, {peer_id}",
+                f"expected the peer ID in base58, {peer_id}",
             )
     require(
         addresses == sorted(set(addresses)),
@@ -309,14 +309,14 @@ def _check_members(document: Document, require: Any) -> None:
         "expected unique members sorted by address",
     )
     peers = {member.peer_id for member in document.members}
-    require(len(peers) == count, "members", count, "expected a different peer id for each member")
+    require(len(peers) == count, "members", count, "expected a different peer ID for each member")
 
 
 class Peers(msgspec.Struct, frozen=True, forbid_unknown_fields=True, rename="camel"):
     """Peer configuration that is not part of any epoch.
 
-    `bootstrap` lists the multiaddresses of bootstrap nodes (`/…/tcp/…/p2p/<peer id>`). `admitted`
-    lists the peer ids of prospective members, and `listeners` those of nodes that receive prices
+    `bootstrap` lists the multiaddresses of bootstrap nodes (`/…/tcp/…/p2p/<peer ID>`). `admitted`
+    lists the peer IDs of prospective members, and `listeners` those of nodes that receive prices
     without signing. `announced` lists, in the format of `bootstrap`, the addresses at which other
     clusters reach this deployment's nodes; each node advertises its own to its peers.
     """

@@ -1,4 +1,4 @@
-"""The chain of epochs: which epoch is active at a given time, and which peers are members."""
+"""A network's epochs: which epoch is active at a given time, and which peers are members."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ class _Live:
         self.since = since
         self.until = until
         self.documents = documents
-        #: After a signing key rotation, one peer id has different addresses in different epochs.
-        #: The first epoch in `documents` that lists the peer id takes precedence.
+        #: After a signing key rotation, one peer ID has different addresses in different epochs.
+        #: The first epoch in `documents` that lists the peer ID takes precedence.
         self.address_by_peer = {
             peer: document.addresses[index]
             for document in reversed(documents)
@@ -33,7 +33,7 @@ class _Live:
 class EpochChain:
     """The epochs of one network, oldest first, each linked to its predecessor by hash.
 
-    Raises DocumentError if consecutive epochs have an invalid hash link, network id, numbering,
+    Raises DocumentError if consecutive epochs have an invalid hash link, network ID, numbering,
     start time or quorum overlap.
     """
 
@@ -50,7 +50,7 @@ class EpochChain:
 
     @property
     def network_id(self) -> bytes:
-        """The random 32-byte network id."""
+        """The random 32-byte network ID."""
         return bytes.fromhex(self.documents[0].network_id[2:])
 
     @property
@@ -132,7 +132,7 @@ class EpochChain:
         return next((doc for doc in live if address in doc.index_by_address), None)
 
     def find_peer_address(self, peer_id: str, unix_s: int) -> bytes | None:
-        """Return the address of the member that has this peer id in a live epoch, or None."""
+        """Return the address of the member that has this peer ID in a live epoch, or None."""
         return self._get_live(unix_s).address_by_peer.get(peer_id)
 
     def find_break(self, known: EpochChain) -> str | None:
@@ -212,7 +212,7 @@ def find_role(document: Document, address: bytes | None, peer_id: str) -> Role:
     """Return a node's role in an epoch: member if the roster lists its address, else listener.
 
     `address` is None if the node has no signing key. Raises RoleError if the roster lists the
-    address with another peer id, or the peer id with another address. Such a node would be
+    address with another peer ID, or the peer ID with another address. Such a node would be
     disconnected by its peers or would silently sign nothing.
     """
     index = None if address is None else document.index_by_address.get(address)
@@ -220,8 +220,8 @@ def find_role(document: Document, address: bytes | None, peer_id: str) -> Role:
         listed = document.members[index]
         if listed.peer_id != peer_id:
             raise RoleError(
-                f"member {listed.address} has peer id {listed.peer_id} in epoch {document.epoch},"
-                f" but this node's peer id is {peer_id}; use the identity key that belongs to this"
+                f"member {listed.address} has peer ID {listed.peer_id} in epoch {document.epoch},"
+                f" but this node's peer ID is {peer_id}; use the identity key that belongs to this"
                 " signing key"
             )
         return Role.MEMBER
@@ -229,7 +229,7 @@ def find_role(document: Document, address: bytes | None, peer_id: str) -> Role:
         listed = document.members[document.index_by_peer[peer_id]]
         ours = "no signing key" if address is None else f"address {format_address(address)}"
         raise RoleError(
-            f"peer id {peer_id} belongs to member {listed.address} in epoch {document.epoch}, but"
+            f"peer ID {peer_id} belongs to member {listed.address} in epoch {document.epoch}, but"
             f" this node has {ours}; use the signing key that belongs to this identity key"
         )
     return Role.LISTENER

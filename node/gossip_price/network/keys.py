@@ -1,7 +1,7 @@
-"""Private keys, signing addresses and peer ids, and their text formats.
+"""Private keys, signing addresses and peer IDs, and their text formats.
 
 An address is an Ethereum address: the last 20 bytes of the keccak hash of the public key, written
-as in EIP-55. A peer id is the base58btc multihash of the protobuf-encoded public key. It is
+as in EIP-55. A peer ID is the base58btc multihash of the protobuf-encoded public key. It is
 computed without libp2p so that the operator image does not depend on that library.
 """
 
@@ -18,26 +18,26 @@ from coincurve import PrivateKey
 
 from gossip_price.crypto import CURVE_ORDER, keccak256
 
-#: Protobuf header of PublicKey{Type: Secp256k1 (2), Data: 33 bytes} (libp2p peer id specification).
+#: Protobuf header of PublicKey{Type: Secp256k1 (2), Data: 33 bytes} (libp2p peer ID specification).
 _PUBLIC_KEY_PREFIX: Final = bytes.fromhex("08021221")
 #: Header of an identity multihash (code 0) of 37 bytes.
 _IDENTITY_PREFIX: Final = bytes.fromhex("0025")
-#: The length of a binary peer id by its first six bytes, for secp256k1 and Ed25519 keys.
+#: The length of a binary peer ID by its first six bytes, for secp256k1 and Ed25519 keys.
 _PEER_ID_LENGTHS: Final = {
     _IDENTITY_PREFIX + _PUBLIC_KEY_PREFIX: 39,
     bytes.fromhex("002408011220"): 38,
 }
-#: Header of a version 1 CID with the libp2p-key codec, which the binary peer id follows.
+#: Header of a version 1 CID with the libp2p-key codec, which the binary peer ID follows.
 _CID_PREFIX: Final = bytes.fromhex("0172")
-#: The longest text form of a peer id is the base32 CID of a secp256k1 key.
+#: The longest text form of a peer ID is the base32 CID of a secp256k1 key.
 PEER_ID_LENGTH_MAX: Final = 67
-#: A JSON schema pattern that approximates a peer id.
+#: A JSON schema pattern that approximates a peer ID.
 PEER_ID_PATTERN: Final = r"^((16Uiu2|12D3KooW|z)[1-9A-HJ-NP-Za-km-z]{40,60}|[bk][0-9a-z]{60,66})$"
 PEER_ID_KEYS: Final = "a secp256k1 key (16Uiu2…) or an Ed25519 key (12D3KooW…)"
 
 
 class KeyFormatError(ValueError):
-    """A private key, address or peer id is malformed."""
+    """A private key, address or peer ID is malformed."""
 
 
 def generate_secret() -> bytes:
@@ -60,7 +60,7 @@ def parse_secret(text: str) -> bytes:
 
 
 def shorten(text: str) -> str:
-    """Abbreviate an address or peer id for display, as in `0x42c6…3d3f`."""
+    """Abbreviate an address or peer ID for display, as in `0x42c6…3d3f`."""
     return f"{text[:6]}…{text[-4:]}"
 
 
@@ -87,13 +87,13 @@ def parse_address(text: str) -> bytes:
 
 
 def compute_peer_id(secret: bytes) -> str:
-    """Return the libp2p peer id (`16Uiu2…`) of a secp256k1 identity key."""
+    """Return the libp2p peer ID (`16Uiu2…`) of a secp256k1 identity key."""
     public_key = PrivateKey(secret).public_key.format(compressed=True)
     return str(base58.b58encode(_IDENTITY_PREFIX + _PUBLIC_KEY_PREFIX + public_key), "ascii")
 
 
 def parse_peer_id(text: str) -> str:
-    """Return the base58 form of the peer id of a secp256k1 or Ed25519 key.
+    """Return the base58 form of the peer ID of a secp256k1 or Ed25519 key.
 
     `text` is that form, or a CID in base32, base36 or base58. Raises KeyFormatError.
     """
@@ -102,26 +102,26 @@ def parse_peer_id(text: str) -> str:
     except ValueError:
         raw = b""
     if _PEER_ID_LENGTHS.get(raw[:6]) != len(raw):
-        raise KeyFormatError(f"a peer id must be that of {PEER_ID_KEYS}, not {text[:80]!r}")
+        raise KeyFormatError(f"a peer ID must be that of {PEER_ID_KEYS}, not {text[:80]!r}")
     return text.rstrip() if text.startswith("1") else str(base58.b58encode(raw), "ascii")
 
 
 def parse_member_peer_id(text: str) -> str:
-    """Return the base58 form of a member's peer id. Raises KeyFormatError.
+    """Return the base58 form of a member's peer ID. Raises KeyFormatError.
 
     The key must be secp256k1, because released nodes and verifiers reject an epoch with any other.
     """
     peer_id = parse_peer_id(text)
     if not peer_id.startswith("16Uiu2"):
         raise KeyFormatError(
-            f"a member's peer id must be that of a secp256k1 key (16Uiu2…), not {text!r};"
+            f"a member's peer ID must be that of a secp256k1 key (16Uiu2…), not {text!r};"
             " create one with `gossip-price keys new`"
         )
     return peer_id
 
 
 def normalize_peer_id(text: str) -> str:
-    """Return the base58 form of a peer id, or `text` itself if it is not a supported one."""
+    """Return the base58 form of a peer ID, or `text` itself if it is not a supported one."""
     if text.startswith("1"):
         return text
     try:
@@ -131,7 +131,7 @@ def normalize_peer_id(text: str) -> str:
 
 
 def _decode_peer_id(text: str) -> bytes:
-    """Return the multihash in a peer id's text. Raises ValueError."""
+    """Return the multihash in a peer ID's text. Raises ValueError."""
     base, digits = text[:1], text[1:]
     if base == "1":
         return bytes(base58.b58decode(text))

@@ -1,4 +1,4 @@
-"""The supported subset of multiaddresses: TCP on an IP address or DNS name, optional peer id.
+"""The supported subset of multiaddresses: TCP on an IP address or DNS name, optional peer ID.
 
 libp2p accepts many more forms. Restricting them catches typos when the configuration is loaded
 instead of at dial time. Addresses from untrusted peers are parsed here too. The format is specified
@@ -16,8 +16,8 @@ from gossip_price.network.keys import KeyFormatError, parse_peer_id
 
 LISTEN: Final = "a listen address such as /ip4/0.0.0.0/tcp/8000 or /ip6/::/tcp/8000"
 DIAL: Final = "an address such as /ip4/192.0.2.1/tcp/8000 or /dns4/host.example/tcp/8000"
-FULL: Final = DIAL + " followed by /p2p/<peer id>"
-#: Fits the longest DNS name (253 characters) and a peer id (53).
+FULL: Final = DIAL + " followed by /p2p/<peer ID>"
+#: Fits the longest DNS name (253 characters) and a peer ID (53).
 ADDRESS_LENGTH_MAX: Final = 330
 
 _PATTERN = re.compile(
@@ -63,7 +63,7 @@ def parse_multiaddr(text: str) -> Address:
     """Parse a multiaddress. Raises ValueError with a description of the expected value."""
     match = _PATTERN.fullmatch(text) if len(text) <= ADDRESS_LENGTH_MAX else None
     if match is None:
-        raise ValueError(f"{DIAL}, with or without /p2p/<peer id>")
+        raise ValueError(f"{DIAL}, with or without /p2p/<peer ID>")
     kind, host, port, peer = match.group("kind", "host", "port", "peer")
     if int(port) > 65535:
         raise ValueError("a port from 0 to 65535")
@@ -73,7 +73,7 @@ def parse_multiaddr(text: str) -> Address:
         try:
             peer = parse_peer_id(peer)
         except KeyFormatError as error:
-            raise ValueError(f"a valid peer id after /p2p/ ({error})") from error
+            raise ValueError(f"a valid peer ID after /p2p/ ({error})") from error
     return Address(kind, host, int(port), peer)
 
 
@@ -110,7 +110,7 @@ def _is_host(kind: str, host: str) -> bool:
 
 
 def check_listen(text: str) -> str:
-    """Return `text` if it is a listen address: an IP address, any port, and no peer id."""
+    """Return `text` if it is a listen address: an IP address, any port, and no peer ID."""
     address = _parse_as(text, LISTEN)
     if address.is_name or address.peer_id is not None:
         raise ValueError(LISTEN)
@@ -118,7 +118,7 @@ def check_listen(text: str) -> str:
 
 
 def check_dial(text: str) -> str:
-    """Return `text` if it is a dial address with a non-zero port and no peer id."""
+    """Return `text` if it is a dial address with a non-zero port and no peer ID."""
     address = _parse_as(text, DIAL)
     if address.port == 0 or address.peer_id is not None:
         raise ValueError(DIAL)
@@ -126,7 +126,7 @@ def check_dial(text: str) -> str:
 
 
 def check_full(text: str) -> str:
-    """Return `text` if it is a dial address with a non-zero port and a `/p2p/` peer id."""
+    """Return `text` if it is a dial address with a non-zero port and a `/p2p/` peer ID."""
     address = _parse_as(text, FULL)
     if address.port == 0 or address.peer_id is None:
         raise ValueError(FULL)

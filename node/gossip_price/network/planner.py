@@ -79,8 +79,8 @@ def plan_next(
     """
     if wanted.network_id != newest.network_id:
         raise PlanError(
-            f"networkId: got {wanted.network_id}, but the existing epochs have"
-            f" {newest.network_id}; a network's id cannot be changed"
+            f"networkId: got {wanted.network_id}, but the existing epochs have {newest.network_id};"
+            " a network ID cannot be changed"
         )
     steps = plan_steps(newest, wanted, is_resumable=is_resumable)
     if not steps:
@@ -198,7 +198,7 @@ def _check_peer_ids(roster: Sequence[Member]) -> None:
         other = seen.setdefault(member.peer_id, member.address)
         if other != member.address:
             raise PlanError(
-                f"members: {other} and {member.address} share peer id {member.peer_id}, but an"
+                f"members: {other} and {member.address} share peer ID {member.peer_id}, but an"
                 " intermediate epoch must include both; give the new member its own identity key"
             )
 

@@ -44,14 +44,14 @@ SourceCounts = Annotated[
     dict[str, Count] | None,
     Meta(
         description="For each pair, the number of sources in this node's latest price, or 0 if it"
-        " has none. Earlier releases omit it."
+        " has none."
     ),
 ]
 SourcesAvailable = Annotated[
     bool | None,
     Meta(
         description="False if this node has no source status, because it has no signing key and"
-        " queries no price source. Earlier releases omit it."
+        " queries no price source."
     ),
 ]
 Role = Literal["member", "listener", "bootstrap"]
@@ -105,7 +105,7 @@ class StatusDatabase(ResponseBody):
         Hash | None,
         Meta(
             description="The random ID that the database got when it was created, which a restore"
-            " preserves. Null unless it is reachable. Earlier releases omit it."
+            " preserves. Null while the database is unreachable."
         ),
     ] = None
 
@@ -126,7 +126,12 @@ class StatusOutlier(ResponseBody):
 
     source: str
     count: Count
-    since: Annotated[dict[str, Round], Meta(description="When it began, for up to 20 pairs.")]
+    since: Annotated[
+        dict[str, Round],
+        Meta(
+            description="For up to 20 pairs, the round since which the source has been an outlier."
+        ),
+    ]
 
 
 class StatusEvidence(ResponseBody):
@@ -168,9 +173,7 @@ class Disagreement(ResponseBody):
 
 LatestDisagreement = Annotated[
     Disagreement | None,
-    Meta(
-        description="Null unless members disagreed in the latest round. Earlier releases omit it."
-    ),
+    Meta(description="Null unless members disagreed in the latest round."),
 ]
 
 
@@ -202,14 +205,15 @@ class Status(ResponseBody):
     degraded: list[StatusDegraded]
     protocol: Annotated[
         int,
-        Meta(ge=1, description="The support level: protocol 1, protocol 2, or 3 for 2 with bands."),
+        Meta(
+            ge=1,
+            description="The features that this node supports. Each level includes the lower ones:"
+            " 1 is the base protocol, 2 adds one-character symbols, and 3 adds bands.",
+        ),
     ] = PROTOCOL_VERSION
     transport: Annotated[
         str,
-        Meta(
-            description="The node's libp2p implementation: `builtin` or `py-libp2p`. Earlier"
-            " releases omit it, and run `builtin`."
-        ),
+        Meta(description="The node's libp2p implementation: `builtin` or `py-libp2p`."),
     ] = TransportName.BUILTIN.value
     disagreement: LatestDisagreement = None
     outliers: list[StatusOutlier] | None = None

@@ -23,5 +23,8 @@ def check_trusted_proxy(text: str) -> str:
             "an IP address, or a range without host bits such as 10.0.0.0/8 or fd00::/8"
         ) from None
     if network.prefixlen == 0:
-        raise ValueError("only the proxies' addresses, or any client could choose its own")
+        raise ValueError(
+            "only the proxies' addresses, or any client could choose its own address with"
+            " X-Forwarded-For"
+        )
     return text

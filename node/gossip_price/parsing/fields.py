@@ -97,7 +97,7 @@ def _check_peer_id(text: str) -> str:
     try:
         return parse_peer_id(text)
     except KeyFormatError as error:
-        raise ValueError(f"the peer id of {PEER_ID_KEYS}") from error
+        raise ValueError(f"the peer ID of {PEER_ID_KEYS}") from error
 
 
 def check_proxy(value: object) -> str:

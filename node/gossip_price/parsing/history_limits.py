@@ -30,7 +30,7 @@ def parse_compact_after(value: object) -> int:
 
 def parse_retention(value: object) -> int:
     """Convert an age such as `365d` to seconds. Raises ValueError with the expected format."""
-    reason = ", because members restore prices of the last 7 days"
+    reason = ", because members restore prices of the last 7 days from their journals"
     return _parse_age(value, RETENTION_MIN_S, "30d or 365d", reason)
 
 

@@ -16,7 +16,14 @@ GivenBand = tuple[tuple[int, tuple[bytes, ...]], ...]
 
 
 class Band(NamedTuple):
-    """A verified band. `confidence` is the larger distance from the price to either edge."""
+    """A signed low and high price, which show how uncertain a price is.
+
+    Attributes:
+        low: The lower edge, in the pair's quote currency.
+        high: The upper edge, in the pair's quote currency.
+        confidence: The larger distance from the price to either edge. A price of 100 with a band
+            from 99 to 102 has a confidence of 2.
+    """
 
     low: Decimal
     high: Decimal

@@ -31,7 +31,7 @@ _D = TypeVar("_D")
 
 
 class EpochBook:
-    """The known epoch documents, and the subset that the verifier can trust.
+    """The known epochs, and the subset that the verifier can trust.
 
     `epochs` maps each untrusted document found with the prices to the signatures for its successor,
     or to None if those are unavailable. Documents are indexed by the hash of their content.
@@ -78,9 +78,7 @@ class EpochBook:
         """
         document = self._documents.get(epoch)
         if document is None:
-            raise UndecidedError(
-                "unknown_epoch", f"the epoch document with hash 0x{epoch.hex()} is missing"
-            )
+            raise UndecidedError("unknown_epoch", f"the epoch with hash 0x{epoch.hex()} is missing")
         if epoch not in self._trusted:
             self._raise_untrusted(document)
         if epoch not in self._left_from:
@@ -113,8 +111,8 @@ class EpochBook:
             if anchor not in self:
                 raise UndecidedError(
                     "epoch_untrusted",
-                    f"the document of the trusted epoch 0x{anchor.hex()} is missing, and it may"
-                    f" have replaced epoch {document.epoch}",
+                    f"the trusted epoch 0x{anchor.hex()} is missing, and it may have replaced epoch"
+                    f" {document.epoch}",
                 )
         for contested in self._conflicts:
             if self._documents[contested].network_id == document.network_id:
@@ -138,11 +136,11 @@ class EpochBook:
         return self.find(epoch, row.round or 0)
 
     def list_documents(self) -> tuple[Document, ...]:
-        """Return all known epoch documents, whether or not they are trusted."""
+        """Return all known epochs, whether or not they are trusted."""
         return tuple(self._documents.values())
 
     def list_trusted(self) -> tuple[Document, ...]:
-        """Return the trusted epoch documents."""
+        """Return the trusted epochs."""
         return tuple(self._trusted.values())
 
     def list_approved(self) -> tuple[Document, ...]:
@@ -220,16 +218,16 @@ class EpochBook:
         is an UndecidedError if more data could still establish trust.
         """
         name = f"epoch {document.epoch} (0x{document.hash.hex()})"
-        foreign = UnprovenError("epoch_foreign", f"{name} conflicts with the trusted epoch chain")
+        foreign = UnprovenError("epoch_foreign", f"{name} conflicts with the trusted epochs")
 
         def undecided(why: str) -> UndecidedError:
             return UndecidedError("epoch_untrusted", f"cannot establish trust in {name}: {why}")
 
         if not self._trusted:
             raise undecided(
-                "several epochs have no known predecessor and no trusted epoch hash was given"
+                "several epochs have no known predecessor and no trusted hash was given"
                 if self.is_relative
-                else "the document of the trusted epoch is missing"
+                else "the epoch with the trusted hash is missing"
             )
         gap = "the epochs between it and the trusted epoch are missing"
         numbers = {one.epoch for one in self._trusted.values()}

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 
 class UnprovenError(ValueError):
-    """A price failed verification. `reason` is a short label and `detail` a readable message."""
+    """A price failed verification, and must not be used.
+
+    Attributes:
+        reason: A label for programs that names the failed check, such as `too_old`. The protocol
+            specification lists all of them under "Verifying a price".
+        detail: An explanation for people, whose wording may change.
+    """
 
     def __init__(self, reason: str, detail: str) -> None:
         super().__init__(f"{reason}: {detail}")
@@ -13,4 +19,8 @@ class UnprovenError(ValueError):
 
 
 class UndecidedError(UnprovenError):
-    """Verification lacks the data to accept or reject a price. `detail` says what is missing."""
+    """A price can be neither accepted nor refuted, and must not be used.
+
+    For example, its epoch is missing, or a conversion to floating point has lost digits of the
+    price. `detail` says what is missing, so that you can fetch it and verify again.
+    """

@@ -20,7 +20,7 @@ def compute_handover_digest(document: Document, following: Document) -> bytes:
     """Return the digest that the members of `document` sign to approve the epoch `following`.
 
     It covers the new start, signers and quorum, so that a contract can follow the change without
-    the epoch documents.
+    the epochs' encodings.
     """
     return keccak256(make_handover_preimage(document, following))
 

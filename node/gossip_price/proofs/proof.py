@@ -89,7 +89,7 @@ def verify_row(
 ) -> tuple[bytes, ...]:
     """Verify a database row and return the sorted addresses of its signers.
 
-    `document` is the row's epoch document. `known` holds (address, signature) pairs that were
+    `document` is the row's epoch. `known` holds (address, signature) pairs that were
     already verified for this row's report and are not verified again. Raises UnprovenError.
     """
     signers = verify_price(read_row(row), document, dict(known))

@@ -2,7 +2,7 @@
 
 Addresses are 20 bytes, ids and epoch hashes 32 bytes, and signatures 65 bytes. Times are Unix
 seconds unless the name ends in `_ms`. Prices are integers in units of 10^-18, at most 2^96-1, and 0
-means no price. A list of prices follows the order of the pairs in the epoch document.
+means no price. A list of prices follows the order of the pairs in the epoch.
 """
 
 from __future__ import annotations

@@ -137,7 +137,10 @@ def _find_member_problems(
         yield "cannot sign", f"({_OBSTACLE_DETAILS.get(obstacle, obstacle)})"
     version = member["version"]
     if version and network.get("bands") and parse_advertised_protocol(version) < LEVEL_BANDS:
-        yield "does not support bands", "(it takes their edges for markets; upgrade it)"
+        yield (
+            "does not support bands",
+            ("(it treats a band's low and high as ordinary pairs; upgrade it)"),
+        )
     offset_s = (member["clockOffsetMs"] or 0) / 1000
     if abs(offset_s) > network["skew"]:
         yield "has a skewed clock", f"({offset_s:+.1f} s; limit: {network['skew']} s)"

@@ -159,7 +159,7 @@ def read_archive(path: Path) -> Archive:
         for name in sizes.keys() - {MANIFEST, OBJECTS, DUMP}:
             raise ValueError(f"it contains the unexpected file {name[:100]!r}")
         if sorted(archive.namelist()) != sorted({MANIFEST, OBJECTS, *manifest.files}):
-            raise ValueError("its files differ from those in its manifest")
+            raise ValueError(f"its files differ from those listed in its {MANIFEST}")
         for name in sizes.keys() - {MANIFEST}:
             if compute_checksum(_read(path, name)) != manifest.files.get(name):
                 raise ValueError(f"the checksum of {name} is wrong")

@@ -200,7 +200,7 @@ class Contents:
                     return read_epochs(self.objects[key], entry)
             except DocumentError as error:
                 problem = f"{key}: {error}"
-        raise RecoveryError(f"{self.name} has no usable epoch record: {problem}")
+        raise RecoveryError(f"{self.name} has no usable network file: {problem}")
 
     def list_missing(self) -> list[Reference]:
         """Return the required Secrets and ConfigMaps that are not here."""

@@ -22,7 +22,9 @@ from gossip_price.spec import object_names as names
 
 _OPERATORS: Final = f"--selector=app.kubernetes.io/name={names.FIELD_MANAGER}"
 _PULL_SECRETS: Final = "the operator's networkImagePullSecrets"
-_CLASS_FIX: Final = "create it, or name a manifest with another class after the archive"
+_CLASS_FIX: Final = (
+    "create it, or pass a manifest with another class as a second file after the archive"
+)
 
 
 @dataclass(frozen=True)

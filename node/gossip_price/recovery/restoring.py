@@ -72,7 +72,10 @@ class Restore:
                 self._create(self._plan(wanted, network))
         if saved.origin and saved.origin != self.kubectl.namespace:
             for key in wanted.list_mentions(saved.origin):
-                self.say(f"warning: {key} still names a Service in namespace {saved.origin}")
+                self.say(
+                    f"warning: {key} still names a Service in namespace {saved.origin}; edit it if"
+                    " that Service has moved too"
+                )
         if dump is not None:
             self._fill_database(dump, network_id)
         elif is_managed(wanted.network):
@@ -165,7 +168,10 @@ class Restore:
         created = (self.kubectl.get(NETWORKS, self.name) or {})["metadata"]["creationTimestamp"]
         refilled = max(datetime.fromisoformat(created).timestamp(), time.time() - _REFILLED_S)
         if state.holds(dump):
-            self.say("kept the database, which is the backup's; --database-only replaces it")
+            self.say(
+                "kept the database, which was already restored from this backup; pass"
+                " --database-only to load the dump again"
+            )
         elif state.first_round is None or state.first_round >= refilled:
             database.drop(self._replace(database, dump, network_id))
         else:
@@ -212,7 +218,7 @@ class Restore:
         newest = max((number for of, number in loaded.epochs if of == network_id), default=0)
         if newest > known:
             self.say(
-                f"warning: the dump has epoch {newest}, but the network's record ends at epoch"
+                f"warning: the dump has epoch {newest}, but the restored network file ends at epoch"
                 f" {known}, so consumers may reject new prices; delete the network and restore a"
                 " newer archive"
             )

@@ -57,7 +57,9 @@ def check_not_running(kubectl: Kubectl, contents: Contents, *, is_confirmed: boo
         # Organisations that share a network have the same ID and different keys.
         is_shared = place != original and other["spec"].get("documentRef")
         if get_network_id(other) == network_id and not is_shared:
-            raise RecoveryError(f"PriceNetwork {place} is this network, and {_TWICE}; delete it")
+            raise RecoveryError(
+                f"PriceNetwork {place} is this network, and {_TWICE}; delete it before you restore"
+            )
     peer_ids = set(map(read_peer_id, contents.objects.values())) - {None}
     for node in nodes:
         metadata = node["metadata"]
@@ -133,7 +135,8 @@ def check_no_key_returns(wanted: Contents, live: Mapping[str, Object]) -> None:
     if keys and epochs[-1].epoch > wanted.read_file().epochs[-1].epoch:
         raise RecoveryError(
             f"the namespace has newer epochs, and the backup's spec would make {', '.join(keys)} a"
-            " member again; name the current PriceNetwork manifest after the archive"
+            " member again; pass the current PriceNetwork manifest as a second file after the"
+            " archive"
         )
 
 

@@ -55,7 +55,10 @@ class Reception:
         """Return why this node is not receiving from the members, or None."""
         now = self._now()
         if not any(self._is_member(peer, now) for peer in self._get_peers()):
-            return "not connected to any member; check that the members admit this peer id"
+            return (
+                "not connected to any member; check that the members admit this peer ID as a"
+                " listener"
+            )
         if self._received_ms is None:
             return "no message from a member has arrived yet"
         members = len(self._get_chain().get_current(now.wall_ms // 1000).members)

@@ -40,15 +40,15 @@ class PeersPart(Part):
         Field(max_length=64),
     ] = Field(
         default=(),
-        description="Multiaddresses of external bootstrap nodes, each ending in `/p2p/<peer id>`.",
+        description="Multiaddresses of external bootstrap nodes, each ending in `/p2p/<peer ID>`.",
     )
     admitted: Annotated[tuple[PeerId, ...], Listed, Field(max_length=MEMBERS_MAX)] = Field(
         default=(),
-        description="Peer ids of prospective members, which may connect before an epoch lists"
+        description="Peer IDs of prospective members, which may connect before an epoch lists"
         " them.",
     )
     listeners: Annotated[tuple[PeerId, ...], Listed, Field(max_length=1024)] = Field(
-        default=(), description="Peer ids of listeners, which receive prices but do not sign."
+        default=(), description="Peer IDs of listeners, which receive prices but do not sign."
     )
 
 
@@ -125,8 +125,9 @@ class AccessPart(Part):
     )
     database_readers: Annotated[tuple[Reader, ...], Listed, Field(max_length=32)] = Field(
         default=(),
-        description="NetworkPolicy peers, such as Grafana, that may connect to the managed"
-        " database. The operator does not restrict the clients of other databases.",
+        description="Pods or addresses, such as Grafana's, that may connect to the managed"
+        " database, in the format of a NetworkPolicy's `from`. The operator does not restrict the"
+        " clients of other databases.",
     )
     # A default would be added to every resource, and an operator without this field rejects it.
     network_policies: StrictBool | None = Field(

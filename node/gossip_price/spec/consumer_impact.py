@@ -30,15 +30,16 @@ def describe_impact(before: Document, pairs: Collection[str], interval_s: int) -
     warnings, notes = [], []
     if removed := format_pairs(sorted({*before.listed_pairs} - {*pairs})):
         warnings.append(
-            f"removing {removed}: a removed pair's PriceFeed keeps returning its last price, which"
-            " Aave and Morpho accept at any age; move its consumers first; pushers report the"
-            " frozen feed until you name it in --retired-pairs or spec.pushers[].retiredPairs"
+            f"removing {removed}: a removed pair's PriceFeed contract keeps returning its last"
+            " price, which Aave and Morpho accept at any age, so move its consumers first. Pushers"
+            " report the frozen feed until you name the pair in --retired-pairs or"
+            " spec.pushers[].retiredPairs"
         )
     if removed := format_pairs(sorted(before.bands.keys() - bands)):
         warnings.append(
-            f"removing the band of {removed}: such a pair's PullFeed price freezes, and every"
-            " Hermes `latest` request that names its ID fails with 404, for the other IDs too;"
-            " first remove the ID from those requests, or set ignore_invalid_price_ids"
+            f"removing the band of {removed}: without a band, a pair's price in a PullFeed freezes."
+            " A Hermes `latest` request that includes its ID fails as a whole with 404, so first"
+            " remove the ID from those requests, or set ignore_invalid_price_ids"
         )
     if interval_s != before.interval:
         change = f"from {format_duration(before.interval)} to {format_duration(interval_s)}"
@@ -47,22 +48,23 @@ def describe_impact(before: Document, pairs: Collection[str], interval_s: int) -
             warnings.append(f"changing the interval {change}: {text}")
     if added := format_pairs(sorted(bands - before.bands.keys())):
         notes.append(
-            f"adding the band of {added}: a PullFeed of version 3 serves an unlisted pair under its"
-            " name with 8 decimals, and skips prices that rounding changes by more than 0.1%, which"
-            " is possible below 0.00001; those need a PullFeed that lists it with more decimals"
+            f"adding the band of {added}: a PullFeed that was deployed without a pair serves it"
+            " with 8 decimals and its name as the ID; `gossip-price check-deployment` shows whether"
+            " yours does. For prices below 0.00001, deploy one with more decimals, because it skips"
+            " a price that rounding changes by more than 0.1%"
         )
     return Impact(warnings, notes)
 
 
 def _list_interval_risks(before_s: int, after_s: int, *, has_bands: bool) -> Iterator[str]:
     if after_s > before_s:
-        yield "prices can exceed consumers' age limits"
+        yield "prices arrive less often, and can exceed consumers' age limits"
     if not has_bands:
         return
     yield (
-        "a PullFeed keeps its grid (by default, the interval at deployment), so delayed orders"
-        " (parsePriceFeedUpdatesUnique) can revert unless GP_PYTH_GRID or spec.api.pythGrid is set"
-        " to that grid"
+        "a PullFeed still settles orders only at multiples of its grid (by default, the interval at"
+        " deployment), so delayed orders (parsePriceFeedUpdatesUnique) can revert unless"
+        " GP_PYTH_GRID or spec.api.pythGrid is set to that grid"
     )
     # The grid is unknown, but a divisor of the current interval divides every grid that works now.
     if before_s % after_s:

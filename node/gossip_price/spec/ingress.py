@@ -44,8 +44,9 @@ class RoutePart(Part):
     # A default would be added to every route, and an operator without this field rejects it.
     publish_evidence: StrictBool | None = Field(
         default=None,
-        description="Whether to also publish `/evidence`, which has the sources' quotes. Exchanges"
-        " restrict their redistribution. Not valid with `readReplicas`. Off by default.",
+        description="Whether to also publish `/evidence`, which serves the sources' past quotes to"
+        " `gossip-price explain`. Check first that your exchanges allow redistribution. Not valid"
+        " with `readReplicas`. Off by default.",
     )
 
 
@@ -70,7 +71,8 @@ class ParentRef(Part):
         default=None, description="Namespace of the Gateway. Defaults to the PriceNetwork's."
     )
     section_name: _ObjectName | None = Field(
-        default=None, description="Name of one listener. Defaults to all that allow the route."
+        default=None,
+        description="Name of one of the Gateway's listeners. Defaults to all that allow the route.",
     )
     port: Annotated[StrictInt, Field(ge=1, le=65535)] | None = Field(
         default=None, description="Port of the listeners. Defaults to all ports."

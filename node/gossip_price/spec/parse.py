@@ -320,7 +320,7 @@ def _find_size_problems(count: int, pairs: int, bands: int) -> Iterable[Problem]
     if pairs <= MEMBER_PAIRS_MAX < count * (pairs + 2 * bands):
         yield Problem(
             "spec.pairs",
-            f"{pairs + 2 * bands} pairs" + " (a band counts as two)" * (bands > 0),
+            f"{pairs + 2 * bands} pairs" + " (a band counts as two more pairs)" * (bands > 0),
             f"at most {MEMBER_PAIRS_MAX // count} for {count} nodes, because one message holds at"
             f" most {MEMBER_PAIRS_MAX} prices",
         )
@@ -353,7 +353,7 @@ def _try(model: type[_P], raw: object) -> _P | None:
 def make_document(
     spec: NetworkSpec, members: Iterable[Member], *, network_id: bytes, start: int
 ) -> Document:
-    """Return the first epoch document of a network with these members.
+    """Return the first epoch of a network with these members.
 
     `network_id` is 32 random bytes. `start` (Unix seconds) is rounded down to a round boundary. The
     default threshold is computed from `members`, which may exceed `nodes.count` if several

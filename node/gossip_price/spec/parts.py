@@ -84,8 +84,9 @@ class PairSpec(BoundsSpec):
     name: Pair = Field(description="The pair, as BASE-QUOTE in upper case.")
     band: StrictBool | None = Field(
         default=None,
-        description="Whether the members also sign a band that says how uncertain the price is. A"
-        " band counts as two more pairs.",
+        description="Whether the members also sign a band: a low and a high price that show how"
+        " uncertain the price is. Pyth-compatible feeds need one. A band counts as two more pairs"
+        " in limits and storage.",
     )
     decimals: Annotated[StrictInt, Field(ge=0, le=18)] | None = Field(
         default=None, description="Deprecated and ignored: all prices have 18 decimals."
@@ -165,7 +166,8 @@ class PricePart(Part):
     )
     min_sources: SourceCount = Field(
         default=1,
-        description="Number of live sources that a node needs to observe a pair.",
+        description="Number of sources that must give a usable price before a node reports its own"
+        " price for a pair.",
     )
     derived: DerivedPairs = Field(
         default_factory=dict,
@@ -194,9 +196,9 @@ class PricePart(Part):
     )
     max_deviation: Deviation = Field(
         default=MAX_DEVIATION_BP,
-        description="Maximum deviation from the members' median, as a percentage (`1%`) or in"
-        " basis points (`100`). A pair gets a price only if `minimumSigners` observations are"
-        " within it.",
+        description="How far a member's price may be from the median of all members, as a"
+        " percentage (`1%`) or in basis points (`100`). A pair gets a price only if"
+        " `minimumSigners` members are within it.",
     )
 
 
@@ -210,8 +212,8 @@ class ConsensusPart(Part):
     )
     settle: Interval = Field(
         default=30,
-        description="How long to wait after the last new signature before a proven price is"
-        " stored.",
+        description="How long to keep collecting signatures once a quorum has signed. The price is"
+        " stored when no new one has arrived for this long.",
     )
     mode: Mode | None = Field(
         default=None,
@@ -275,13 +277,15 @@ class NodesPart(SpreadPart):
         default=4, description="Number of member nodes to run."
     )
     storage: Storage = Field(
-        default=Storage(), description="Persistent volume for each node's journal."
+        default=Storage(),
+        description="Persistent volume for each node's journal, which holds its votes and recent"
+        " prices.",
     )
     evidence_size: EvidenceSize | None = Field(
         default=None,
-        description="Size limit of each member's evidence for `gossip-price explain`: at least"
-        " `64Ki`, or `0` to turn it off and delete it. Evidence never takes more than 7% of the"
-        " volume. Defaults to `64Mi`.",
+        description="Size limit of each member's evidence: the record of past quotes that"
+        " `gossip-price explain` shows. At least `64Ki`, or `0` to turn it off and delete it."
+        " Evidence never takes more than 7% of the volume. Defaults to `64Mi`.",
     )
     expose: ExposePart | None = Field(
         default=None,
@@ -336,19 +340,20 @@ class NetworkSpec(Part):
         default=("ETH-USD",),
         alias="pairs",
         description="Pairs to price. An entry is a name (BASE-QUOTE in upper case) or a mapping"
-        " with `name`, `band` and its limits.",
+        " with `name` and optional settings, such as `band` or `minSources`.",
     )
     network_id: NetworkId | None = Field(
         default=None,
-        description="The ID that this network must have, in quotes, as `status.networkId` shows"
-        " it. If its epochs are missing or have another ID, the operator stalls instead of creating"
-        " a different network. Omit it to create a network.",
+        description="Protects an existing network from being replaced by accident. Set it to"
+        " `status.networkId`, in quotes. If the network file is then lost or has another network"
+        " ID, the operator reports `Stalled` instead of creating a new network. Omit it to create a"
+        " network.",
     )
     document_ref: DocumentRef | None = Field(
         default=None,
-        description="ConfigMap with a network file that you maintain. If set, the operator"
-        " creates no epochs, and `pairs`, `consensus`, `price.interval` and `price.maxDeviation`"
-        " must be omitted.",
+        description="ConfigMap with a network file that you maintain yourself, as when several"
+        " organisations run the members. If set, the operator creates no epochs, and `pairs`,"
+        " `consensus`, `price.interval` and `price.maxDeviation` must be omitted.",
     )
     price: PricePart = Field(
         default=PricePart(),
@@ -378,13 +383,13 @@ class NetworkSpec(Part):
     )
     backup: BackupPart | None = Field(
         default=None,
-        description="Scheduled dumps of the managed database. They contain no keys, which"
-        " `gossip-price backup` saves. By default, there are none.",
+        description="Scheduled dumps of the managed database. They contain no keys; save those with"
+        " `gossip-price backup`. By default, there are none.",
     )
     migration: PodPart = Field(
         default=PodPart(),
-        description="Pod settings for the Job that migrates the database schema. They are merged"
-        " into the scheduling settings of `nodes`.",
+        description="Pod settings for the Job that migrates the database schema. The Job inherits"
+        " the scheduling settings of `nodes`, and these are merged into them.",
     )
     pushers: Annotated[tuple[PusherPart, ...], Listed, Field(max_length=PUSHERS_MAX)] = Field(
         default=(),
@@ -408,8 +413,9 @@ class NetworkSpec(Part):
     )
     read_replicas: ReadReplicasPart | None = Field(
         default=None,
-        description="Listeners without a signing key, to which `ingress` and `httpRoute` point"
-        " instead of the members. Only the operator starts them. By default, there are none.",
+        description="Nodes that serve the API but hold no signing key. If set, `ingress` and"
+        " `httpRoute` send public traffic to them instead of the members. Only the operator starts"
+        " them. By default, there are none.",
     )
     ingress: IngressPart | None = Field(
         default=None,
@@ -431,8 +437,9 @@ class NetworkSpec(Part):
     )
     inherited_metadata: InheritedMetadata | None = Field(
         default=None,
-        description="Labels and annotations for all generated objects and pods. Changing them"
-        " restarts the pods, and the nodes one at a time.",
+        description="Labels and annotations to add to all objects and pods that the operator"
+        " creates. Changing them restarts the pods, including the managed database's. The nodes"
+        " restart one at a time.",
     )
     deletion_policy: DeletionPolicy = Field(
         default=DeletionPolicy.RETAIN,

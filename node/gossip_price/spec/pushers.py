@@ -60,8 +60,8 @@ FORMATS: Final[Mapping[str, tuple[str, str]]] = {
     ),
 }
 SHARED_WALLET_REMEDY: Final = (
-    "two pushers on one chain would replace each other's transactions; give each its own wallet,"
-    " or set a different chainId on each if they serve different chains"
+    "two pushers with one wallet on one chain would replace each other's transactions; give each"
+    " its own wallet, or set a different chainId on each if they serve different chains"
 )
 ONE_WALLET_MESSAGE: Final = "set exactly one of walletSecret and wallet"
 LARGE_FEE_MESSAGE: Final = "largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei"
@@ -166,13 +166,15 @@ class PusherPart(PodPart):
     # Defaults would be added to every pusher, and an operator without these fields rejects them.
     retired_pairs: _Pairs | None = Field(
         default=None,
-        description="Removed pairs whose frozen feeds the pusher no longer reports. List a pair"
-        " once no consumer reads its feed.",
+        description="Pairs that no consumer reads any more. When the network removes a pair, its"
+        " feed freezes at the last price, and the pusher reports that as a problem unless the pair"
+        " is listed here.",
     )
     handovers_only: StrictBool | None = Field(
         default=None,
-        description="Whether to send only handovers and no prices, which is all that a `PullFeed`"
-        " needs. `deviation` and `heartbeat` then have no effect. Off by default.",
+        description="Whether to send no prices, only the handovers that tell the contract of a new"
+        " epoch. That is all that a `PullFeed` needs. `deviation` and `heartbeat` then have no"
+        " effect. Off by default.",
     )
     deviation: Annotated[str, _require_format("deviation"), _SHORT] = Field(
         default="0.5%",
@@ -180,8 +182,8 @@ class PusherPart(PodPart):
     )
     heartbeat: Interval = Field(
         default=3600,
-        description="A price is updated when it is this much newer than the contract's, from 1s"
-        " to 24h.",
+        description="A price is updated, even if it has not moved, once the network's is this much"
+        " newer than the contract's. From 1s to 24h.",
     )
     standby: Interval | None = Field(
         default=None,
@@ -189,15 +191,16 @@ class PusherPart(PodPart):
         " primary fails. By default, there is no delay.",
     )
     poll_interval: Interval = Field(
-        default=5, description="How often the pusher looks for updates, from 1s to 24h."
+        default=5,
+        description="How often the pusher checks whether an update is due, from 1s to 24h.",
     )
     max_fee: Annotated[str, _require_format("maxFee"), _SHORT] = Field(
         default="100gwei", description="Maximum fee per gas, such as `100gwei` or `0.05gwei`."
     )
     large_move_max_fee: Annotated[str, _require_format("largeMoveMaxFee"), _SHORT] | None = Field(
         default=None,
-        description="Higher maximum fee per gas for a large move that `maxFee` would delay, such as"
-        " `1000gwei`. By default, `maxFee` applies to all updates.",
+        description="Maximum fee per gas that replaces `maxFee` when a price has moved by"
+        " `largeMove`, such as `1000gwei`. By default, `maxFee` applies to all updates.",
     )
     large_move: Annotated[str, _require_format("largeMove"), _SHORT] | None = Field(
         default=None,

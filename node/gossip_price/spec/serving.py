@@ -54,27 +54,32 @@ class ApiPart(Part):
         Annotated[tuple[_Proxy, ...], Listed, Field(max_length=TRUSTED_PROXIES_MAX)] | None
     ) = Field(
         default=None,
-        description="Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` identifies"
-        " the client. By default, read replicas behind a route trust the private ranges, and nodes"
-        " trust none.",
+        description="Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` identifies the"
+        " client. By default, read replicas behind `ingress` or `httpRoute` trust all private IP"
+        " ranges, and members trust no proxy.",
     )
     rate_limit: Annotated[StrictInt, Field(ge=1, le=RATE_MAX)] | None = Field(
         default=None,
-        description=f"Requests per second for one client. Defaults to {RATE_DEFAULT}.",
+        description="API requests per second that one client may send to a pod. Defaults to"
+        f" {RATE_DEFAULT}.",
     )
     max_streams: Annotated[StrictInt, Field(ge=1, le=STREAMS_MAX)] | None = Field(
-        default=None, description=f"Open price streams per pod. Defaults to {STREAMS_DEFAULT}."
+        default=None,
+        description="Maximum number of price streams that clients may have open on a pod. Defaults"
+        f" to {STREAMS_DEFAULT}.",
     )
     pyth_feeds: Annotated[PythFeeds, Listed] | None = Field(
         default=None,
-        description="`PAIR[:DECIMALS][=ID]` entries for the Hermes routes. By default, a pair with"
-        " a band has 8 decimals, and its name as its feed ID. An entry has no effect until its pair"
-        " has a band.",
+        description="Feed IDs and decimals for the Pyth-compatible API under `/hermes`, as"
+        " `PAIR[:DECIMALS][=ID]` entries. They must match your `PullFeed` contract. By default, a"
+        " pair with a band has 8 decimals, and its name as its feed ID. An entry has no effect"
+        " until its pair has a band.",
     )
     pyth_grid: Interval | None = Field(
         default=None,
-        description="The `--grid` of your `PullFeed`, from 1s to 24h. The Hermes routes round a"
-        " requested time up to a multiple of it. By default, they do not round.",
+        description="The `--grid` with which your `PullFeed` contract was deployed, from 1s to 24h."
+        " The API under `/hermes` rounds a requested time up to a multiple of it: with `10s`, a"
+        " request for 12:00:03 gets the price of 12:00:10. By default, it does not round.",
     )
 
 
@@ -91,7 +96,7 @@ class ReadReplicasPart(SpreadPart):
     database_secret_name: Name | None = Field(
         default=None,
         description="Secret whose key `reader-url` has a read-only URL of the managed database."
-        " Only a database created in format 1 needs it (see docs/compatibility.md).",
+        " Needed only if the database's own Secret lacks that key (see docs/compatibility.md).",
     )
     extra_egress: Annotated[tuple[EgressRule, ...], Listed, Field(max_length=32)] = Field(
         default=(),

@@ -2,7 +2,7 @@
 
 A `bytes` field is formatted as an address if it has 20 bytes, and as an id otherwise. Text output
 shortens an id to its first eight hex digits, so searching for it also finds the full id in JSON
-logs, API responses and the database. Addresses and peer ids are never shortened.
+logs, API responses and the database. Addresses and peer IDs are never shortened.
 
 Passwords in Postgres URLs, HTTP URLs and `password=` settings are redacted from the message, the
 fields and the traceback.

@@ -21,7 +21,7 @@ from typing import BinaryIO, Final, Literal
 YAML_BYTES_MAX: Final = 4 << 20
 #: A key, password, token or URL.
 SECRET_BYTES_MAX: Final = 64 << 10
-#: A network file, an epochs file or one list of prices. 1,000 epochs of 256 members take 40 MB.
+#: A network file, a list of epochs or one list of prices. 1,000 epochs of 256 members take 40 MB.
 JSON_BYTES_MAX: Final = 64 << 20
 #: How long a named pipe may be without a writer. A writer may then take as long as it needs.
 PIPE_WAIT_S: Final = 2.0

@@ -26,7 +26,7 @@ from gossip_price_operator.manifests.crd_unions import (
     make_unique_rule,
 )
 
-#: Spec fields whose values come from the epoch document when `documentRef` is set.
+#: Spec fields whose values come from the epoch when `documentRef` is set.
 DOCUMENT_FIELDS: Final = ("pairs", "price.interval", "price.maxDeviation", "consensus")
 
 
@@ -168,7 +168,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
         *(
             _rule(
                 f"!has(self.documentRef) || !has(dyn(self).{path})",
-                f"{path} cannot be combined with documentRef, whose document defines it",
+                f"{path} cannot be combined with documentRef, whose network file defines it",
             )
             for path in DOCUMENT_FIELDS
         ),

@@ -43,7 +43,7 @@ NETWORKS: Final = (
         (*_READ, *_APPLY),
         "Create keys, passwords and volumes, and read the Secrets that a spec references.",
     ),
-    Permission("", ("configmaps",), (*_READ, *_APPLY), "Store epoch documents."),
+    Permission("", ("configmaps",), (*_READ, *_APPLY), "Store network files."),
     Permission(
         "",
         ("services", "serviceaccounts"),

@@ -85,8 +85,8 @@ def make_status_schema() -> Schema:
                 "description": "The active epoch.",
                 "properties": {
                     "number": _integer("The epoch number, starting at 1."),
-                    "hash": _text("The epoch document's hash, which signed messages refer to."),
-                    "members": _integer("The number of members on the roster."),
+                    "hash": _text("The epoch's hash. Give it to consumers as their trusted hash."),
+                    "members": _integer("The number of members in the epoch."),
                     "start": _time("When the epoch starts."),
                 },
             },

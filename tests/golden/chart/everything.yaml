@@ -46,7 +46,7 @@ rules:
   - apiGroups: ['']
     resources: [secrets, persistentvolumeclaims]
     verbs: [get, list, watch, create, patch]
-  # Store epoch documents.
+  # Store network files.
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [get, list, watch, create, patch]

@@ -115,7 +115,7 @@ def test_suggested_decimals_avoid_the_loss(price, decimals, effect, suggested) -
     [
         (PAIR, "0.000000449", f"2.00% low, and moves in steps of 2.23%; use --feed {PAIR}:13"),
         (f"{PAIR}:11", "0.000000449", None),
-        (PAIR, "3000", "cannot check the price (http://node: "),
+        (PAIR, "3000", "cannot check the price against the feed's decimals (http://node: "),
         (PAIR, "", "(http://node: no proven price in epoch 1); 8 decimals suit"),
         (PAIR, None, "(no --url is given); 8 decimals suit a price of at least 0.0001,"),
         (f"{PAIR}:18", None, None),
@@ -147,7 +147,7 @@ def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
         ("--pull-feed BTC-USD", "BTC-USD has no band in the active epoch; set `band: true`"),
         ("--pull-feed SOL-USD", "--pull-feed: SOL-USD has no band"),
         (f"--pull-feed {name_edges(PAIR).low}", f"in the active epoch; use one of {PAIR},"),
-        (f"--feed {name_edges(PAIR).low}", "no pusher updates the edge"),
+        (f"--feed {name_edges(PAIR).low}", "cannot serve the band edge"),
         pytest.param(
             " ".join(f"--pull-feed C{i}-USD:8" for i in range(deploy_plan.PULL_FEEDS_MAX + 1)),
             "at most 180 feeds",
@@ -223,7 +223,7 @@ def test_pull_feed_joins_an_existing_contract(run_deploy, capsys) -> None:
 def test_unsuitable_existing_contract_costs_nothing(run_deploy, capsys) -> None:
     chain = RefusingChain()
     for address, error in [
-        (chain.chain.deploy_released_network(BANDED.document), "version 1 does not revoke keys"),
+        (chain.chain.deploy_released_network(BANDED.document), "version 1, which does not"),
         (chain.chain.deploy_network(NETWORK.document), "not in the network file"),
         (f"0x{40 * '1'}", "deploy: there is no PriceNetwork"),
     ]:

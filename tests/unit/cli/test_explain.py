@@ -63,7 +63,7 @@ def explain(capsys, monkeypatch):
     [
         ((404, {"detail": "GET /evidence: unknown path"}), "too old"),
         ((404, {"detail": "no evidence: gone\x1b[2J"}), "no evidence: gone [2J"),
-        ((403, "<html>"), "only by opt-in"),
+        ((403, "<html>"), "unless you opt in"),
         ((200, []), "invalid response"),
         *(({"price": price}, "invalid response") for price in ("0", "1e999", "5\n")),
         ({"needed": 0}, "invalid response"),
@@ -123,7 +123,7 @@ def test_explains_a_lost_vote_unless_another_member_saw_the_report(explain, reas
     ("prices", "cause"),
     [
         (["5", "5", None, "5"], "the report was made without member 3"),
-        (["5", "5", None], "member 2 had none; nothing from member 3 reached member 0"),
+        (["5", "5", None], "member 2 had no price; nothing from member 3 reached member 0"),
         (["5", "5", "5000"], "member 2 observed a price 1,000 times above the median"),
     ],
 )

@@ -471,7 +471,7 @@ def test_pairs_option_keeps_bands(tmp_path: Path) -> None:
     assert load_or_create(parse(*data)) == load_or_create(parse(*data, *banded)) == first
     with pytest.raises(LaunchError, match=r"ETH-USD requested, but .* has ETH-USD \(band\)"):
         load_or_create(parse(*data, "-f", str(write_resource(tmp_path / "b.yaml", {}))))
-    with pytest.raises(ProblemsError, match="--pairs: members would take ETH-USDLOW"):
+    with pytest.raises(ProblemsError, match="--pairs: the names ETH-USDLOW"):
         load_or_create(parse(*data, "--pairs", "ETH-USDLOW,ETH-USDHIGH"))
 
 

@@ -174,7 +174,7 @@ CASES: list[tuple[Environ, str]] = [
     ({"GP_ANNOUNCEADDR": "/ip4/1.2.3.4/tcp/0"}, r"GP_ANNOUNCEADDR\[0\]: got .*/tcp/0'"),
     ({"GP_ANNOUNCEADDR": "/dns4/-a-/tcp/1"}, "a DNS name after /dns4/"),
     ({"GP_BOOTSTRAPADDR": "/ip4/1.2.3.4/tcp/1"}, r"GP_BOOTSTRAPADDR\[0\]: .*followed by /p2p/"),
-    ({"GP_BOOTSTRAPADDR": "/ip4/1.2.3.4/tcp/1/p2p/Qm"}, "peer id must be that of a secp256k1 key"),
+    ({"GP_BOOTSTRAPADDR": "/ip4/1.2.3.4/tcp/1/p2p/Qm"}, "peer ID must be that of a secp256k1 key"),
     ({"GP_MINIMUMSIGNERCOUNT": "three"}, "GP_MINIMUMSIGNERCOUNT: got 'three', .*whole number"),
     ({"GP_MINIMUMSIGNERCOUNT": "0"}, "GP_MINIMUMSIGNERCOUNT: got '0', .*or equal to 1"),
     ({"GP_FETCHPRICEINTERVAL": "10 min"}, "GP_FETCHPRICEINTERVAL: got '10 min', .*30s, 10m"),
@@ -445,7 +445,7 @@ def test_role_is_member_only_if_the_roster_lists_the_address(document: Document)
 
 def test_keys_that_conflict_with_the_roster_are_reported_with_both_ids(document: Document) -> None:
     member = document.members[1]
-    with pytest.raises(RoleError, match=f"{member.peer_id}.*this node's peer id is {PEER}"):
+    with pytest.raises(RoleError, match=f"{member.peer_id}.*this node's peer ID is {PEER}"):
         find_role(document, parse_address(member.address), PEER)
     with pytest.raises(RoleError, match=f"{member.peer_id} belongs to member {member.address}"):
         find_role(document, bytes(20), member.peer_id)

@@ -61,7 +61,7 @@ def test_epochs_round_trip_through_json() -> None:
     assert read_epochs(json.dumps(made).encode()) == epochs
     made["epochs"][0]["hash"] = made["epochs"][1]["hash"]
     with pytest.raises(
-        PriceFormatError, match=r"epochs\[0\].hash: does not match the document's hash 0x"
+        PriceFormatError, match=r"epochs\[0\].hash: does not match the epoch's hash 0x"
     ):
         read_epochs(json.dumps(made).encode())
 

@@ -146,7 +146,8 @@ def test_ignored_fields_and_default_sources_are_reported(caplog: pytest.LogCaptu
     read(nodes=nodes, postgres={"managed": {}}, transport="Mixed").log_unused(MEMBER)
     ignored, sources = take_warnings(caplog)
     assert ignored.endswith("apply spec.nodes.image, spec.postgres, spec.transport: Mixed")
-    assert sources.startswith("manifest_without_sources: only coinbase")
+    assert sources.startswith("manifest_without_sources: ")
+    assert "only coinbase" in sources
 
 
 def test_each_difference_from_the_epochs_is_reported_once(caplog: pytest.LogCaptureFixture) -> None:
@@ -159,12 +160,12 @@ def test_each_difference_from_the_epochs_is_reported_once(caplog: pytest.LogCapt
     outdated.review(after, FIRST.start)
     outdated.review(after, second.start)
     without_rules, pairs = take_warnings(caplog)
-    assert "prices BTC-USD, for which the manifest has no pair rules" in without_rules
+    assert "prices BTC-USD, which the manifest does not list" in without_rules
     assert "pairs: ETH-USD requested, but the existing network has BTC-USD" in pairs
 
     read(pairs=["BTC-USD"]).review(after, FIRST.start)
     (too_early,) = take_warnings(caplog)
-    assert "prices ETH-USD, for which" in too_early
+    assert "prices ETH-USD, which" in too_early
     read(pairs=["BTC-USD"]).review(after, second.start)
     read(documentRef={"name": "shared"}).review(after, second.start)
     assert take_warnings(caplog) == []
@@ -184,7 +185,7 @@ def test_each_difference_from_the_epochs_is_reported_once(caplog: pytest.LogCapt
 def test_epoch_parameters_are_compared(spec: Any, caplog: pytest.LogCaptureFixture) -> None:
     read(**spec).review(EpochChain((FIRST,)), FIRST.start)
     (warning,) = take_warnings(caplog)
-    assert warning.endswith("the network file applies")
+    assert warning.endswith("the node follows the network file")
 
 
 def test_manifest_of_another_network_is_refused() -> None:

@@ -76,9 +76,9 @@ RULES: dict[str, tuple[dict[str, Any], str]] = {
     "no members": ({"members": []}, "members: got 0"),
     "members out of order": ({"members": MEMBERS[::-1]}, "members: .*by address"),
     "a member twice": ({"members": [MEMBERS[0], *MEMBERS]}, "members: got 5, .*unique members"),
-    "a peer id twice": (
+    "a peer ID twice": (
         {"members": [*MEMBERS[:3], MEMBERS[3] | {"peerId": MEMBERS[0]["peerId"]}]},
-        "members: .*different peer id for each member",
+        "members: .*different peer ID for each member",
     ),
     "lower-case address": (
         {"members": [MEMBERS[0] | {"address": MEMBERS[0]["address"].lower()}, *MEMBERS[1:]]},
@@ -88,9 +88,9 @@ RULES: dict[str, tuple[dict[str, Any], str]] = {
         {"members": [MEMBERS[0] | {"address": "0x12"}, *MEMBERS[1:]]},
         r"members\[0\]: .*40 hexadecimal digits",
     ),
-    "malformed peer id": (
+    "malformed peer ID": (
         {"members": [MEMBERS[0] | {"peerId": "12D3KooW"}, *MEMBERS[1:]]},
-        r"members\[0\]: .*peer id must be that of a secp256k1 key",
+        r"members\[0\]: .*peer ID must be that of a secp256k1 key",
     ),
     "an unknown field": ({"colour": "red"}, "unknown field `colour`"),
     "a fraction": ({"interval": 15.5}, r"\$.interval"),
@@ -161,5 +161,5 @@ def test_rejects_address_with_wrong_checksum() -> None:
 
 @pytest.mark.parametrize("text", ["", "1" + OTHERS[0]["peerId"], OTHERS[0]["peerId"][:-1], "0OIl"])
 def test_rejects_malformed_peer_id(text: str) -> None:
-    with pytest.raises(KeyFormatError, match="peer id"):
+    with pytest.raises(KeyFormatError, match="peer ID"):
         parse_peer_id(text)

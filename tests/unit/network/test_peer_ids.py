@@ -1,4 +1,4 @@
-"""The text forms of peer ids."""
+"""The text forms of peer IDs."""
 
 from __future__ import annotations
 
@@ -80,9 +80,9 @@ def replace_peer_id(text: str) -> dict[str, Any]:
 
 def test_epoch_accepts_only_secp256k1_members_in_base58() -> None:
     assert Document.parse(replace_peer_id(SECP256K1)).index_by_peer[SECP256K1] == 0
-    with pytest.raises(DocumentError, match=f"expected the peer id in base58, {SECP256K1}"):
+    with pytest.raises(DocumentError, match=f"expected the peer ID in base58, {SECP256K1}"):
         Document.parse(replace_peer_id(SECP256K1_CID))
-    with pytest.raises(DocumentError, match="a member's peer id must be that of a secp256k1 key"):
+    with pytest.raises(DocumentError, match="a member's peer ID must be that of a secp256k1 key"):
         Document.parse(replace_peer_id(ED25519))
 
 
@@ -100,5 +100,5 @@ def test_spec_accepts_ed25519_ids() -> None:
 def test_member_option_accepts_a_cid_but_no_ed25519_id() -> None:
     (member,) = read_members("--member", [f"0x{'11' * 20},{SECP256K1_CID}"])
     assert member.peer_id == SECP256K1
-    with pytest.raises(DocumentError, match="a member's peer id must be that of a secp256k1 key"):
+    with pytest.raises(DocumentError, match="a member's peer ID must be that of a secp256k1 key"):
         read_members("--member", [f"0x{'11' * 20},{ED25519}"])

@@ -296,5 +296,5 @@ def test_rejects_intermediate_epoch_with_duplicate_peer_id() -> None:
 
 def test_rejects_target_from_another_network() -> None:
     other = make_network(4, seed="other").document
-    with pytest.raises(DocumentError, match="a network's id cannot be changed"):
+    with pytest.raises(DocumentError, match="a network ID cannot be changed"):
         plan_next(FOUR.document, other, is_proven=True, now_s=NOW)

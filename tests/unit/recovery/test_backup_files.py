@@ -66,7 +66,7 @@ def test_damage_is_either_reported_or_harmless(tmp_path: Path) -> None:
     [
         (OBJECTS, b'{"items": []}', "the checksum of objects.json is wrong"),
         (DUMP, b"PGDMP", "the checksum of prices.dump is wrong"),
-        (DUMP, None, "its files differ from those in its manifest"),
+        (DUMP, None, "its files differ from those listed in its manifest.json"),
         ("../other", b"", "unexpected file '../other'"),
         (MANIFEST, None, "has no manifest.json"),
         (MANIFEST, b"[", "is damaged"),

@@ -81,7 +81,7 @@ def test_wrong_key_is_refused(start, node, service, tmp_path, scheme):
     refusal = start(GP_SIGNER=locate(OTHER), GP_SIGNER_ADDRESS=expected)
     assert refusal.startswith("2: ")
     assert f"but {expected} is expected" in refusal.lower()
-    assert start(GP_SIGNER=locate(OTHER)).startswith("2: peer id ")
+    assert start(GP_SIGNER=locate(OTHER)).startswith("2: peer ID ")
     assert not (tmp_path / "journal").exists(), "the wrong key must not claim the journal"
     SqliteJournal(
         tmp_path / "journal", address=get_address(OTHER), network_id=node.network_id, now_ms=0

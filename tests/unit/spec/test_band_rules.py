@@ -49,8 +49,8 @@ def test_sources_are_not_asked_to_cover_edges():
         ),
         ({"pairs": [ETH, ETH | {"name": "ETH-USDHIGH"}]}, "ETH-USDHIGH is an edge"),
         ({"pairs": [{"name": "ETH-F", "band": True}, "ETH-FLOW"]}, "ETH-FLOW is an edge"),
-        ({"pairs": ["ETH-F", "ETH-FLOW", "ETH-FHIGH"]}, "ETH-FHIGH for the band of ETH-F; if"),
-        ({"pairs": [ETH | {"name": "ETH-ABCDEFGHI"}]}, "ETH-ABCDEFGHIHIGH is longer than 12"),
+        ({"pairs": ["ETH-F", "ETH-FLOW", "ETH-FHIGH"]}, "are reserved for the band of ETH-F; if"),
+        ({"pairs": [ETH | {"name": "ETH-ABCDEFGHI"}]}, "ETH-ABCDEFGHIHIGH, whose part after"),
         ({"pairs": [{"name": "ETH-USD", "bandFloor": "1%"}]}, "pairs[0]: bandFloor has no effect"),
         ({"pairs": [ETH | {"band": False, "bandFloor": 5}]}, "bandFloor has no effect"),
         ({"pairs": [ETH | {"band": "true"}]}, "spec.pairs[0].band"),
@@ -88,5 +88,7 @@ def test_pyth_feeds_may_name_a_future_pair_or_band(given):
 def test_bands_count_towards_the_limit_on_pairs():
     pairs, nodes = [ETH, *make_sample_pairs(300)[-248:]], {"count": 200}
     assert len(parse(pairs=pairs[:-1], nodes=nodes).pairs) == 250
-    with pytest.raises(SpecError, match=r"251 pairs \(a band counts as two\).*at most 250"):
+    with pytest.raises(
+        SpecError, match=r"251 pairs \(a band counts as two more pairs\).*at most 250"
+    ):
         parse(pairs=pairs, nodes=nodes)

@@ -75,8 +75,8 @@ class EvidenceFile:
             self._shrink(connection, self.limit)  # rows take more than their bodies
         if rows and self.oldest is None:
             raise EvidenceError(
-                f"a round does not fit in {self.limit} bytes; free or enlarge the journal's volume,"
-                " or raise GP_EVIDENCE_MAX_SIZE"
+                f"one round's evidence does not fit in {self.limit} bytes; free or enlarge the"
+                " journal's volume, or raise GP_EVIDENCE_MAX_SIZE"
             )
 
     def read(self, unix_s: int) -> tuple[int, list[bytes]]:
@@ -107,7 +107,7 @@ class EvidenceFile:
                     if (excess := excess - length) <= 0:
                         break
                 if connection.total_changes == changes:
-                    raise sqlite3.DatabaseError("the index lacks a round")
+                    raise sqlite3.DatabaseError("the evidence file's index lacks a round")
 
     @contextmanager
     def _open(self) -> Iterator[sqlite3.Connection]:
@@ -131,4 +131,6 @@ class EvidenceFile:
                 raise EvidenceError(f"{error}; check the journal's volume") from error
             delete_evidence(self._journal)
             self.oldest, self.size = None, 0
-            raise EvidenceError(f"the file was damaged ({error}), and starts again") from error
+            raise EvidenceError(
+                f"the file was damaged ({error}), and was replaced with an empty one"
+            ) from error

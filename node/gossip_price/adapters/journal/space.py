@@ -48,9 +48,11 @@ _LOG_EVERY_S: Final = 600
 
 _REPORT_BYTES: Final = "length(signed) + coalesce(length(observations), 0)"
 _DETAILS: Final = {
-    "observations": "the reports are kept, but their rows may be stored without `observed`",
-    "stored": "the journal covers less than its retention period",
-    "pending": "this node can no longer store these reports, and has not seen them in the database",
+    "observations": "the reports are kept, but may be stored without each member's own price"
+    " (the column `observed`)",
+    "stored": "the journal keeps fewer days of prices than usual",
+    "pending": "these reports were dropped before this node saw them in the database, so they"
+    " are lost unless another member stores them",
 }
 
 
@@ -148,7 +150,10 @@ class JournalSpace:
             if is_final or now_s >= self._log_after_s.get(kind, now_s):
                 self._log_after_s[kind] = now_s + _LOG_EVERY_S
                 self._logged[kind] += count
-                detail = f"{_DETAILS[kind]}; a larger volume and GP_JOURNAL_MAX_SIZE hold more"
+                detail = (
+                    f"{_DETAILS[kind]}; to keep more, enlarge the journal's volume and raise"
+                    " GP_JOURNAL_MAX_SIZE"
+                )
                 log.log(
                     logging.ERROR if kind == "pending" else logging.WARNING,
                     "journal_dropped",

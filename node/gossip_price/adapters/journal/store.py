@@ -229,7 +229,7 @@ class SqliteJournal:
         return tuple((self._to_proven(row), row[-1] > 0) for row in rows)
 
     def load_peers(self) -> dict[str, tuple[str, ...]]:
-        """Return each known peer's addresses, newest first, by peer id. Raises JournalError."""
+        """Return each known peer's addresses, newest first, by peer ID. Raises JournalError."""
         with self.transaction() as connection:
             rows = connection.execute("SELECT peer, addresses FROM peers").fetchall()
         return {peer: self._decode(addresses, tuple[str, ...]) for peer, addresses in rows}

@@ -26,8 +26,8 @@ _FAMILIES: Final = {
 _CODES: Final = {"ip4": 4, "ip6": 41, "dns": 53, "dns4": 54, "dns6": 55}
 _KINDS: Final = {code: kind for kind, code in _CODES.items()}
 _TCP: Final = b"\x06"
-#: What follows the host in a supported address: a TCP port and an optional peer id, which is not
-#: used. The peer id is last unless its length is wrong, as in a relay's address.
+#: What follows the host in a supported address: a TCP port and an optional peer ID, which is not
+#: used. The peer ID is last unless its length is wrong, as in a relay's address.
 _TAIL: Final = re.compile(rb"\x06(..)(?:\xa5\x03([\x00-\x7f])(.*))?", re.DOTALL)
 #: Maximum addresses examined in, and kept from, one peer's entry in an identify or DHT message. A
 #: go-libp2p peer lists several transports for each of its interfaces.
@@ -39,13 +39,13 @@ _ROUTE_PROBE_HOSTS: Final = {"ip4": "192.0.2.1", "ip6": "2001:db8::1"}
 
 
 def parse_bootstrap(text: str) -> tuple[str, Address]:
-    """Split a bootstrap node's multiaddress into its peer id and transport address.
+    """Split a bootstrap node's multiaddress into its peer ID and transport address.
 
-    Raises ValueError if the multiaddress is invalid or has no peer id.
+    Raises ValueError if the multiaddress is invalid or has no peer ID.
     """
     address = parse_multiaddr(text)
     if address.peer_id is None:  # The handshake needs an id to authenticate.
-        raise ValueError(f"bootstrap address {text!r} has no peer id; expected {FULL}")
+        raise ValueError(f"bootstrap address {text!r} has no peer ID; expected {FULL}")
     return address.peer_id, replace(address, peer_id=None)
 
 
@@ -95,7 +95,7 @@ def list_resolved(address: Address, results: Iterable[tuple[int, str]]) -> list[
 
 
 def encode_multiaddr(address: Address) -> bytes:
-    """Encode an address, without its peer id, in the binary multiaddr format."""
+    """Encode an address, without its peer ID, in the binary multiaddr format."""
     if address.is_name:
         name = address.host.encode()
         length = [len(name)] if len(name) < 0x80 else [len(name) | 0x80, 1]  # up to 254, as varint

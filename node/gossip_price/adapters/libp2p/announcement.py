@@ -52,7 +52,7 @@ def parse_announcement(data: bytes) -> Announcement | None:
     """Parse an announcement, or return None if it is invalid.
 
     Wildcard addresses and port 0 are invalid because they cannot be dialed. An address that
-    includes a peer id is also invalid, because only the handshake establishes a peer's identity.
+    includes a peer ID is also invalid, because only the handshake establishes a peer's identity.
     """
     if len(data) > ANNOUNCEMENT_BYTES_MAX:
         return None

@@ -68,11 +68,11 @@ class LibP2pConfig:
     open_access: bool = False
     """Whether to admit any peer. If False, only `allowed` and the bootstrap nodes may connect."""
     allowed: frozenset[str] = frozenset()
-    """Peer ids of the members at startup. `LibP2pTransport.admit` replaces them."""
+    """Peer IDs of the members at startup. `LibP2pTransport.admit` replaces them."""
     is_bootstrap: bool = False
     """Whether this is a bootstrap node, which serves discovery but relays no oracle messages."""
     known_peers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The persisted peer store: addresses by peer id, in order of preference."""
+    """The persisted peer store: addresses by peer ID, in order of preference."""
     tuning: Tuning = Tuning()
 
     def __post_init__(self) -> None:

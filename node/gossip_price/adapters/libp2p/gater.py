@@ -1,4 +1,4 @@
-"""Connection gating by peer id.
+"""Connection gating by peer ID.
 
 Members and bootstrap nodes may connect, and in an open network so may any other peer. A banned peer
 is always refused. Callers pass in the current time.
@@ -14,7 +14,7 @@ BANS_MAX: Final = 1024
 
 
 class Gater:
-    """Decides which peers may connect, from an allowlist of peer ids and temporary bans."""
+    """Decides which peers may connect, from an allowlist of peer IDs and temporary bans."""
 
     def __init__(self, allowed: frozenset[str], trusted: frozenset[str], open_access: bool) -> None:
         self._members = allowed

@@ -45,7 +45,7 @@ REPLAY_WINDOW_NS: Final = 60 * 10**9
 
 @dataclass(frozen=True)
 class Topic:
-    """A topic's validator and delivery callback. Both take the author's peer id and the data."""
+    """A topic's validator and delivery callback. Both take the author's peer ID and the data."""
 
     admit: Callable[[str, bytes], bool]
     deliver: Callable[[str, bytes], None]
@@ -91,7 +91,7 @@ class MessageRules:
     def validate(self, message: Any, forwarder: str) -> str | None:
         """Return the author of a message to deliver and forward, or None to drop the message.
 
-        `forwarder` is the peer id of the connection on which it arrived. An invalid message is
+        `forwarder` is the peer ID of the connection on which it arrived. An invalid message is
         counted but not penalized, because the forwarder may not be at fault.
         """
         try:
@@ -112,7 +112,7 @@ class MessageRules:
     def _authenticate(self, message: Any, forwarder: str) -> str | None:
         """Return the author, or None to ignore the message. Raises ValueError to reject it."""
         # [ignore] The message was already received or published here. An unseen message with this
-        # node's own peer id passes, because it comes from a duplicate instance.
+        # node's own peer ID passes, because it comes from a duplicate instance.
         from_id, seqno = message.from_id, message.seqno
         id_ = from_id + seqno
         if id_ in self.seen:
@@ -122,7 +122,7 @@ class MessageRules:
         metadata = message.ByteSize() - size
         if size > MESSAGE_BYTES_MAX or metadata > METADATA_BYTES_MAX:
             raise ValueError(f"oversized message: {size} bytes of data, {metadata} of metadata")
-        # [reject] The author's peer id does not contain a supported public key.
+        # [reject] The author's peer ID does not contain a supported public key.
         author = format_peer_id(from_id)
         # [reject] The sequence number is not a 64-bit integer.
         if len(seqno) != _SEQNO_BYTES:
@@ -164,7 +164,7 @@ class MessageRules:
 
 
 def compute_message_id(message: Any) -> bytes:
-    """Return libp2p's default message id: the binary peer id, then the sequence number."""
+    """Return libp2p's default message id: the binary peer ID, then the sequence number."""
     id_: bytes = message.from_id + message.seqno
     return id_
 
@@ -181,6 +181,6 @@ def _verify_message(message: Any) -> None:
     signed.ClearField("signature")
     if signed.HasField("key"):
         if signed.key != from_id[2:]:
-            raise ValueError("the attached public key does not match the author's peer id")
+            raise ValueError("the attached public key does not match the author's peer ID")
         signed.ClearField("key")
     verify_signature(from_id, message.signature, _SIGNATURE_PREFIX + signed.SerializeToString())

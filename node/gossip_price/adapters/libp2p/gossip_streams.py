@@ -1,9 +1,9 @@
 """Keeps one inbound and one outbound pubsub stream with each connected process.
 
-Duplicate instances share a peer id, so processes are distinguished by their Noise keys. go-libp2p
+Duplicate instances share a peer ID, so processes are distinguished by their Noise keys. go-libp2p
 uses a new key for each connection, and after simultaneous dials it looks like two processes. Unlike
 two processes, it opens only one stream and resets all but the newest of ours. A closed stream is
-therefore reopened only to a process that has a stream to this node, or if its peer id has no other.
+therefore reopened only to a process that has a stream to this node, or if its peer ID has no other.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ S = TypeVar("S", bound=Stream)
 
 @dataclass(eq=False)
 class Peer:
-    """One connected process. A duplicate instance or a restart can give a peer id two of them."""
+    """One connected process. A duplicate instance or a restart can give a peer ID two of them."""
 
     name: str
     process: bytes
@@ -68,7 +68,7 @@ class GossipStreams(Generic[S]):
         self._read = read
         self._greet = greet
         self._on_changed = on_changed
-        #: Connected processes by peer id, usually one each.
+        #: Connected processes by peer ID, usually one each.
         self.peers: dict[str, list[Peer]] = {}
         for protocol in PROTOCOLS:
             host.serve(protocol, self._handle_stream)
@@ -133,7 +133,7 @@ class GossipStreams(Generic[S]):
             self._on_changed(peer.name)
 
     def _reopen(self, name: str) -> None:
-        """Schedule the outbound streams that the processes of a peer id lack."""
+        """Schedule the outbound streams that the processes of a peer ID lack."""
         peers = self.peers.get(name, ())
         for peer in peers:
             if peer.stream or peer.opening or not self._is_connected(peer):

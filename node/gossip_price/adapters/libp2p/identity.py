@@ -1,4 +1,4 @@
-"""Peer ids, signing and signature verification, following libp2p's peer id specification.
+"""Peer IDs, signing and signature verification, following libp2p's peer ID specification.
 
 Nodes use secp256k1 identity keys. Ed25519 keys, the default in other implementations, are also
 accepted, so that a listener in an open network can use one.
@@ -23,7 +23,7 @@ _LENGTHS: Final = {_SECP256K1: 37, _ED25519: 36}
 class Identity:
     """A node's libp2p identity key.
 
-    `public_key` is the protobuf-encoded key, `id` the binary peer id, and `peer` its base58 form.
+    `public_key` is the protobuf-encoded key, `id` the binary peer ID, and `peer` its base58 form.
     """
 
     def __init__(self, secret: bytes) -> None:
@@ -39,15 +39,15 @@ class Identity:
 
 @lru_cache(maxsize=1024)  # Every message carries its author's id.
 def format_peer_id(id_: bytes) -> str:
-    """Return a binary peer id in base58. Raises ValueError unless it inlines a supported key."""
+    """Return a binary peer ID in base58. Raises ValueError unless it inlines a supported key."""
     key = id_[2:]
     if id_[:1] != b"\0" or id_[1:2] != bytes([len(key)]) or _LENGTHS.get(key[:4]) != len(key):
-        raise ValueError("peer id does not contain a secp256k1 or Ed25519 public key")
+        raise ValueError("peer ID does not contain a secp256k1 or Ed25519 public key")
     return str(base58.b58encode(id_), "ascii")
 
 
 def verify_signature(id_: bytes, signature: bytes, data: bytes) -> None:
-    """Raise ValueError unless `signature` over `data` is valid for the key in peer id `id_`."""
+    """Raise ValueError unless `signature` over `data` is valid for the key in peer ID `id_`."""
     kind, key = id_[2:6], id_[6:]
     try:
         if kind == _ED25519:

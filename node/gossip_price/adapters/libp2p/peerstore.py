@@ -1,6 +1,6 @@
 """The peer store: known addresses and dial backoff for each peer.
 
-Addresses are multiaddress strings without a peer id. They come from signed announcements,
+Addresses are multiaddress strings without a peer ID. They come from signed announcements,
 successful handshakes or persisted state. Unverified hints from the DHT and identify are kept
 separately. Callers pass in the time and the random jitter.
 """
@@ -27,7 +27,7 @@ class _Entry:
 
 
 class PeerStore:
-    """A bounded map from peer id to addresses and dial backoff."""
+    """A bounded map from peer ID to addresses and dial backoff."""
 
     def __init__(
         self,
@@ -37,7 +37,7 @@ class PeerStore:
         """Load the `known` addresses.
 
         Non-members are evicted before members, because an attacker can create any number of peer
-        ids.
+        IDs.
         """
         self._is_member = is_member
         self._entries: dict[str, _Entry] = {}
@@ -73,7 +73,7 @@ class PeerStore:
         return tuple(dict.fromkeys((*entry.addresses, *entry.hints)))
 
     def list_peers(self) -> list[str]:
-        """Return all stored peer ids, ordered by next dial time."""
+        """Return all stored peer IDs, ordered by next dial time."""
         return sorted(self._entries, key=lambda peer: self._entries[peer].next_dial)
 
     def get_next_dial(self, peer: str) -> float:
@@ -102,7 +102,7 @@ class PeerStore:
         return before != entry.addresses
 
     def snapshot(self) -> dict[str, tuple[str, ...]]:
-        """Return the addresses to persist, by peer id, without unverified hints."""
+        """Return the addresses to persist, by peer ID, without unverified hints."""
         return {peer: entry.addresses for peer, entry in self._entries.items() if entry.addresses}
 
     def _touch_entry(self, peer: str) -> _Entry:

@@ -14,7 +14,7 @@ from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.rate_limiter import LeakyBucket
 from gossip_price.network.multiaddrs import Address
 
-#: Receives a peer id and addresses at which that peer may be listening.
+#: Receives a peer ID and addresses at which that peer may be listening.
 Hint = Callable[[str, Iterable[str]], None]
 
 
@@ -26,11 +26,11 @@ class Session(Protocol):
 
     @property
     def peer(self) -> str:
-        """The remote peer id."""
+        """The remote peer ID."""
 
     @property
     def process(self) -> bytes:
-        """The peer's static Noise key, which distinguishes two processes with one peer id."""
+        """The peer's static Noise key, which distinguishes two processes with one peer ID."""
 
     @property
     def is_inbound(self) -> bool:
@@ -112,7 +112,7 @@ class Host(Protocol[Stream_co]):
 
     @property
     def sessions(self) -> Mapping[str, Sequence[Session]]:
-        """The open connections by peer id, oldest first."""
+        """The open connections by peer ID, oldest first."""
 
     def list_sessions(self) -> Sequence[Session]:
         """Return all open connections."""

@@ -396,10 +396,10 @@ def explain_held(status: StorageStatus) -> str:
     """Return the cause and the fix for prices that are due by the clock but are not deleted."""
     overdue = format_age(-(-status.retention_held_s // DAY_S) * DAY_S)
     return (
-        f"retention keeps prices that are up to {overdue} overdue by the clock, because no price"
-        " was stored for over a day, as after a clock jump or an outage; check the date on the"
-        " nodes and the database, and if it is right, run gossip-price compact --trust-clock with"
-        " the same retention to delete them now"
+        f"retention keeps prices that are up to {overdue} overdue for deletion, because the history"
+        " has a gap of over a day, which may be a clock jump instead of an outage. Check the date"
+        " on the nodes and the database, and if it is right, run gossip-price compact --trust-clock"
+        " with the same retention to delete them now"
     )
 
 

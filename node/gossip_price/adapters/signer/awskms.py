@@ -37,7 +37,7 @@ _CREDENTIALS_FIX: Final = (
 )
 #: The error codes that a person must act on, each with its fix.
 _KEY_ERRORS: Final = {
-    "NotFoundException": "check the key's id and the region",
+    "NotFoundException": "check the key ID and the region",
     "DisabledException": "enable the key",
     "KMSInvalidStateException": "the key is pending deletion or import; restore it",
     "InvalidKeyUsageException": _KEY_FIX,

@@ -224,7 +224,10 @@ class ChainClient:
                 "eth_call", {"to": address, "data": f"0x{data.hex()}"}, block
             )
         except SourceError as error:
-            hint = "; the pool has too few observations for the window" * ("OLD" in error.detail)
+            hint = (
+                "; the pool has too few observations for the window, so shorten `window` or call"
+                " the pool's increaseObservationCardinalityNext"
+            ) * ("OLD" in error.detail)
             raise SourceError(error.reason, f"{function}: {error.detail}{hint}") from None
         result = response.find_text(("result",))
         if not _WORDS.fullmatch(result) or (words and len(result) != 2 + 64 * words):

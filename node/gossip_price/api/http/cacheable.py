@@ -132,7 +132,7 @@ def _pack(parts: Iterable[bytes], size_max: int) -> Iterator[bytes | None]:
     packer, packed = zlib.compressobj(wbits=_GZIP_WBITS), bytearray()
     for piece in _split(parts):
         packed += packer.compress(piece)
-        # An epoch document that exceeds gzip's window of 32 KiB is stored again for each price.
+        # An epoch that exceeds gzip's window of 32 KiB is stored again for each price.
         if len(packed) > size_max:
             return
         yield None

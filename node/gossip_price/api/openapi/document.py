@@ -128,8 +128,9 @@ ENDPOINTS: Final = (
         evidence.PATH,
         "getEvidence",
         "Get this member's evidence of a round",
-        "The quotes, observations and outcome that this member recorded for a pair. They are"
-        " diagnostic and unsigned. An Ingress or HTTPRoute needs `publishEvidence` for this route.",
+        "What this member recorded for a pair in one round: its sources' quotes, the members'"
+        " observed prices, and the outcome. They are diagnostic and unsigned. An Ingress or"
+        " HTTPRoute needs `publishEvidence` for this route.",
         evidence.Evidence,
         (
             Parameter("pair", "One of that round's pairs.", {"type": "string"}, required=True),
@@ -145,8 +146,9 @@ ENDPOINTS: Final = (
         "/api/v1/network",
         "getNetwork",
         "Get members and their connectivity",
-        "The members of the active epoch with the data from their signed heartbeats, "
-        "the connectivity matrix, this node's connections, and the quorum margin.",
+        "The members of the active epoch with the data from their signed heartbeats, which members"
+        " receive messages from which, this node's connections, and how many more members can fail"
+        " before prices stop.",
         network_responses.Network,
     ),
     Endpoint(
@@ -198,7 +200,11 @@ def _describe(one: Endpoint, by_type: dict[int, dict[str, Any]]) -> dict[str, An
         content = {"application/json": {"schema": schema}}
     responses: dict[str, Any] = {"200": {"description": one.title, "content": content}}
     if any(parameter.name == "If-None-Match" for parameter in one.parameters):
-        etag = {"description": "The response's version.", "schema": {"type": "string"}}
+        etag = {
+            "description": "Identifies this version of the response. Send it as `If-None-Match`"
+            " to get 304 while it is unchanged.",
+            "schema": {"type": "string"},
+        }
         responses["200"]["headers"] = {
             "ETag": etag,
             "Cache-Control": {

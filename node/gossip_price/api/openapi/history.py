@@ -60,7 +60,7 @@ HISTORY_ENDPOINTS: Final = (
     Endpoint(
         "/api/v1/pairs",
         "listPairs",
-        "List all pairs with their latest and earlier price",
+        "List all pairs with their latest price and that of 24 hours ago",
         "Every pair of the current epoch, without proofs. This endpoint also works while the"
         " database is unavailable.",
         history_responses.PairList,

@@ -16,7 +16,8 @@ _Complete = Annotated[
     bool,
     Meta(
         description="False if the database is unavailable and only this node's recent prices were"
-        " used, or if the request reached its work limit and older candles may be missing."
+        " used, or if the request covers more prices than the node aggregates at once, so that"
+        " older candles may be missing."
     ),
 ]
 
@@ -49,7 +50,10 @@ class PairSummary(ResponseBody):
     price: Annotated[Decimal | None, Meta(description="Null if this node knows no price.")]
     confidence: Annotated[
         Decimal | None,
-        Meta(description="The larger distance from `price` to its band's edges. Null without one."),
+        Meta(
+            description="The larger distance from `price` to the low or the high of its band. Null"
+            " if it has no band."
+        ),
     ]
     time: Time | None
     previous: Annotated[
@@ -59,7 +63,10 @@ class PairSummary(ResponseBody):
     previous_time: Time | None
     sources: Annotated[
         Count | None,
-        Meta(description="The number of sources that this node last used. Null before it asked."),
+        Meta(
+            description="The number of sources that this node last used. Null before its first"
+            " query."
+        ),
     ]
 
 

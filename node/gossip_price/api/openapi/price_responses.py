@@ -67,31 +67,38 @@ class Local(ResponseBody):
 
 
 class Edge(ResponseBody):
-    """One edge of a band. Its proof leads to the same `report.prices` as that of the price."""
+    """The low or high of a band. Its proof leads to the same `report.prices` as the price's."""
 
     price: Decimal
     proof: list[Hash]
 
 
 class Band(ResponseBody):
-    """How uncertain a price is (docs/sources.md#bands)."""
+    """A signed low and high price that show how uncertain a price is (docs/sources.md#bands)."""
 
     low: Edge
     high: Edge
     confidence: Annotated[
-        Decimal, Meta(description="The larger distance from the price to an edge. Not signed.")
+        Decimal,
+        Meta(
+            description="The larger distance from the price to `low` or `high`. It is computed from"
+            " them, and not signed itself."
+        ),
     ]
 
 
 class BriefPrice(ResponseBody, kw_only=True):
-    """A price and its proof. Verifying it needs the epoch document from `/api/v1/epochs`."""
+    """A price and its proof. Verifying it needs the epoch from `/api/v1/epochs`."""
 
     id: Annotated[Hash, Meta(description="Keccak-256 of the report ID and the price's leaf.")]
     pair: Pair
     price: Decimal
     time: Annotated[Time, Meta(description="The start of the round.")]
     observed_at: Annotated[Time, deprecated("equal to `time`")]
-    network_id: Annotated[Hash, Meta(description="The salt of the EIP-712 domain.")]
+    network_id: Annotated[
+        Hash,
+        Meta(description="The network ID, which is the salt of the signatures' EIP-712 domain."),
+    ]
     report: Report
     proof: Annotated[
         list[Hash], Meta(description="Merkle proof from the (pair, price) leaf to `report.prices`.")
@@ -111,7 +118,10 @@ class BriefPrice(ResponseBody, kw_only=True):
     band: (
         Annotated[
             Band | None,
-            Meta(description="Omitted if the pair has no band. Null if an edge is missing."),
+            Meta(
+                description="Omitted if the pair has no band. Null if it has one, but the low or"
+                " the high is missing for this round."
+            ),
         ]
         | UnsetType
     ) = UNSET
@@ -129,15 +139,24 @@ class Price(BriefPrice):
     ]
     document: Annotated[
         Document,
-        Meta(description="The signers' epoch document. Its Keccak-256 hash is `report.epoch`."),
+        Meta(
+            description="The epoch in which the price was signed, with its members. Its hash is"
+            " `report.epoch`."
+        ),
     ]
     local: Local
 
 
 class Epoch(ResponseBody):
-    """An epoch document, with its members' signatures that approve the next epoch."""
+    """An epoch, with its members' signatures that approve the next epoch."""
 
-    hash: Annotated[Hash, Meta(description="Keccak-256 of the document, as passed to `--trust`.")]
+    hash: Annotated[
+        Hash,
+        Meta(
+            description="The epoch's hash: the Keccak-256 of its encoding. `--trust` takes such a"
+            " hash."
+        ),
+    ]
     document: Document
     handover: Annotated[
         list[Signature],
@@ -177,9 +196,9 @@ class PriceAt(Price):
     final: Annotated[
         bool,
         Meta(
-            description="True if the time has passed and the price is of the last round scheduled "
-            "at or before it. Otherwise a later request may return a newer price. The signatures "
-            "do not cover this field."
+            description="True if the answer cannot change: the requested time has passed, and the"
+            " price is from the last round that started at or before it. Otherwise a later request"
+            " may return a newer price. The signatures do not cover this field."
         ),
     ]
 
@@ -353,8 +372,8 @@ class SourceAnswer(ResponseBody):
     reason: Annotated[
         str | None,
         Meta(
-            description="What is wrong with the result, as a metric label value, or null. Among"
-            " three or more sources, an `outlier` or `out_of_range` price may still count."
+            description="A short label for what is wrong with the result, such as `stale`, or null."
+            " Among three or more sources, an `outlier` or `out_of_range` price may still count."
         ),
     ]
     detail: Annotated[
@@ -372,16 +391,17 @@ class SourceAnswers(ResponseBody):
     ]
     needed: Annotated[
         int,
-        Meta(ge=1, description="Live sources that the pair needs, or the default without `pair`."),
+        Meta(
+            ge=1,
+            description="Number of usable sources that the pair needs. Without `pair`, the node's"
+            " default.",
+        ),
     ]
     answers: list[SourceAnswer]
     counted: SourceCounts = None
     warnings: Annotated[
         list[str] | None,
-        Meta(
-            description="Weaknesses of the node's source settings, each with its remedy. Version"
-            " 0.1.0 omits it."
-        ),
+        Meta(description="Weaknesses of the node's source settings, each with its remedy."),
     ] = None
     available: SourcesAvailable = None
 
@@ -417,7 +437,8 @@ class Problem(ResponseBody):
     ]
     parameter: Annotated[str, Meta(description="The name of the invalid parameter.")] = ""
     missing: Annotated[
-        list[MissingPrice], Meta(description="The requested pairs, if `maxAge` left no price.")
+        list[MissingPrice],
+        Meta(description="The requested pairs, if none has a price as recent as `maxAge`."),
     ] = field(default_factory=list)
 
 

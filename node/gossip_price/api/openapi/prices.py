@@ -35,8 +35,8 @@ _LATEST: Final = (
     ),
     Parameter(
         "brief",
-        "`true` omits each price's `document`, `observed` and `local`. Get the documents from "
-        "`/api/v1/epochs`. Default: `false`.",
+        "`true` omits each price's `document`, `observed` and `local`. Get the epochs from"
+        " `/api/v1/epochs`. Default: `false`.",
         {"type": "boolean"},
     ),
 )
@@ -76,9 +76,9 @@ PRICE_ENDPOINTS: Final = (
             Parameter("cursor", "The `next` value from the previous page.", {"type": "string"}),
             Parameter(
                 "Prefer",
-                f"`{prices.INCLUDE_FUTURE}` also lists rounds that start more than "
-                f"{AHEAD_MAX_S} s after the node's clock, and `{prices.INCLUDE_EDGES}` the "
-                "edges of bands as prices of their own. Default: both are skipped.",
+                f"`{prices.INCLUDE_FUTURE}` also lists rounds that start more than {AHEAD_MAX_S} s"
+                f" after the node's clock, and `{prices.INCLUDE_EDGES}` lists the low and high of"
+                " each band as pairs, such as ETH-USDLOW. Default: both are skipped.",
                 {"type": "string"},
                 "header",
             ),
@@ -130,10 +130,9 @@ PRICE_ENDPOINTS: Final = (
         "/api/v1/prices/{id}",
         "getPrice",
         "Get and verify one price",
-        "The node verifies the price's Merkle proof, checks that each signature is from"
-        " a member of the epoch, and checks that the epoch is in its own chain. To "
-        "verify the price without trusting this node, pass it to `gossip-price verify "
-        "--trust HASH`.",
+        "The node verifies the price's Merkle proof, checks that each signature is from a member of"
+        " the epoch, and checks that the epoch is one of its own network's. To verify the price"
+        " without trusting this node, pass it to `gossip-price verify --trust HASH`.",
         price_responses.CheckedPrice,
         (
             Parameter(
@@ -151,8 +150,9 @@ PRICE_ENDPOINTS: Final = (
         "/api/v1/epochs",
         "listEpochs",
         "List epochs and their handover signatures",
-        "`gossip-price verify --trust HASH` uses the handovers to extend trust from one"
-        " epoch to later ones. A handover is listed as soon as the node has its signatures.",
+        "A handover is the signatures by which an epoch's members endorse the next epoch."
+        " `gossip-price verify --trust HASH` uses the handovers to extend trust from one epoch to"
+        " later ones. A handover is listed as soon as the node has its signatures.",
         price_responses.EpochList,
         (IF_NONE_MATCH,),
         (400, 404, 429),

@@ -1,4 +1,4 @@
-"""`/api/v1/epochs`: the epoch documents and their handover signatures.
+"""`/api/v1/epochs`: the epochs and their handover signatures.
 
 Clients poll this route for handovers, so the response is encoded once per change and has an ETag.
 """

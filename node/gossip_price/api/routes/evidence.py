@@ -68,7 +68,8 @@ async def _read(recorder: EvidenceRecorder, unix_s: int) -> tuple[int, Entry]:
     if (oldest := recorder.file.oldest) is None:
         raise _make_absent(recorder.describe().problem or "this node has recorded no round yet")
     raise _make_absent(
-        f"this member no longer has the round, or never did; its oldest is {format_s(oldest)}"
+        "this member no longer has the round, or never recorded it; its oldest is"
+        f" {format_s(oldest)}"
     )
 
 

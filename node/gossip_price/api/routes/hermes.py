@@ -164,7 +164,8 @@ class _Hermes(PriceStream):
             raise ProblemError(
                 404,
                 f"Update data not found: no round starts at {time_s}, the first multiple of"
-                f" GP_PYTH_GRID ({self._grid_s} s) from that time, so it has no unique price",
+                f" GP_PYTH_GRID ({self._grid_s} s) from that time, so it has no unique price; the"
+                " network's interval must divide the grid",
             )
         if round_ * 1000 > self._proven.wall_ms():
             raise ProblemError(404, f"Update data not found: round {round_} has not started")

@@ -18,10 +18,10 @@ from gossip_price.readmodel.archive import FoundPrice, ProvenReport
 
 #: Maximum signatures in an event, which shortens events in large networks.
 EVENT_SIGNATURES_MAX: Final = 512
-#: Maximum total size of the epoch documents in an event.
+#: Maximum total size of the epochs in an event.
 EVENT_DOCUMENT_BYTES_MAX: Final = 1024 * 1024
 #: No further events are kept for sharing once they have this size. The same limit applies to
-#: single prices, without their epoch documents.
+#: single prices, without their epochs.
 SHARED_BYTES_MAX: Final = 8 * 1024 * 1024
 _T = TypeVar("_T")
 

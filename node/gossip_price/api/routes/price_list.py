@@ -1,6 +1,6 @@
 """A JSON response with a list of prices, encoded in small steps.
 
-Every price repeats its epoch document, which lists all pairs, so the latest prices of 2,000 pairs
+Every price repeats its epoch, which lists all pairs, so the latest prices of 2,000 pairs
 take about 50 MB. The parts of a response share one copy of each document until they are sent.
 """
 
@@ -57,7 +57,7 @@ def describe_price(price: FoundPrice, *, is_brief: bool = False) -> dict[str, An
 
 
 def encode_price(price: FoundPrice, *, is_brief: bool) -> Sequence[bytes]:
-    """Return the parts of a price's JSON, which refer to the epoch document without copying it."""
+    """Return the parts of a price's JSON, which refer to the epoch without copying it."""
     return next(encode_prices((price,), is_brief=is_brief))
 
 

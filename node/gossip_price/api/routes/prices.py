@@ -40,7 +40,7 @@ from gossip_price.readmodel.archive import (
 )
 
 LIMIT_DEFAULT: Final = 50
-#: Maximum total size of the epoch documents in a response, which is enough for the latest prices of
+#: Maximum total size of the epochs in a response, which is enough for the latest prices of
 #: 2,000 pairs with long names.
 DOCUMENT_BYTES_MAX: Final = 128 * 1024 * 1024
 #: The Retry-After value while the database is unavailable. The node reconnects after a second, but

@@ -41,16 +41,22 @@ def configure(parser: argparse.ArgumentParser) -> None:
         metavar="TIME",
         nargs="?",
         type=_parse_time,
-        help=f"any time in the round: Unix seconds, {TIME_HELP} (default: the latest round)",
+        help=f"any time in the round, as Unix seconds or as {TIME_HELP} (default: the latest"
+        " round)",
     )
     parser.add_argument(
         "--url",
         action="extend",
         nargs="+",
-        help="HTTP addresses of the members to ask, after PAIR and TIME (default: as for `status`)",
+        help="HTTP addresses of one or more members to query; put this option after PAIR and TIME"
+        " (default: the node that `gossip-price status` queries)",
     )
     parser.add_argument("--json", action="store_true", help="print the result as one JSON object")
-    parser.epilog = "Exit codes: 0 if every member gave its evidence, 1 if some did, 2 if none did."
+    parser.epilog = (
+        "Each member keeps evidence of past rounds: what its sources quoted and what the other"
+        " members observed. Exit codes: 0 if every queried member returned its evidence, 1 if only"
+        " some did, 2 if none did."
+    )
 
 
 def run(options: argparse.Namespace) -> int:
@@ -92,7 +98,11 @@ async def _ask_all(urls: Sequence[str], pair: str, unix_s: int | None) -> list[A
         if unix_s is None and answer.evidence and _name_round(answer.evidence) != chosen:
             answer = await _ask(url, pair, chosen[0])
         if answer.evidence and _name_round(answer.evidence) != chosen:
-            return Answer(answer.url, problem="its network or round differs from the others'")
+            return Answer(
+                answer.url,
+                problem="its network or round differs from that of the other members; check --url,"
+                " and give a TIME",
+            )
         return answer
 
     return await asyncio.gather(*map(align, urls, answers))
@@ -130,5 +140,8 @@ def _explain_failure(status: int | None, text: str) -> str:
         is_known = detail.startswith(NO_EVIDENCE)
         return detail if is_known else "too old to keep evidence; upgrade it to 0.3.0 or later"
     if status in (403, 404):
-        return f"{text}; a proxy publishes evidence only by opt-in, so ask the member directly"
+        return (
+            f"{text}; a proxy blocks /evidence unless you opt in, so set --url to the member's own"
+            " address"
+        )
     return text

@@ -86,9 +86,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_trust_options(parser)
     add_jobs_option(parser)
     parser.epilog = (
-        "Every price is verified before it is written; without --trust or --network, only against"
-        " the source's own epochs. Exit codes: 0 the export is complete; 1 a row failed"
-        " verification; 2 the export could not run; 130 it was interrupted."
+        "Every price is verified before it is written. Without --trust or --network, the list of"
+        " members comes from the same database or node as the prices, so a forgery of both would"
+        " pass. Exit codes: 0 the export is complete; 1 a row failed verification; 2 the export"
+        " could not run; 130 it was interrupted."
     )
 
 

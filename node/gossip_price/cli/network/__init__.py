@@ -62,9 +62,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         metavar="ADDRESS",
-        help="multiaddress that nodes dial first: that of the generated bootstrap node, such as"
-        " /dns4/bootstrap/tcp/8000, or that of any node followed by /p2p/PEERID (repeatable;"
-        " default: none)",
+        help="address that nodes dial at start-up to find their peers, such as"
+        " /dns4/a.example/tcp/8000/p2p/PEERID; omit /p2p/PEERID for the bootstrap node whose key"
+        " this command generates (repeatable; default: none)",
     )
     command.add_argument(
         "--keep",
@@ -72,7 +72,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="if the directory already contains a network, leave it unchanged instead of failing",
     )
     add_override_options(command, interval=format_duration(NetworkSpec().price.interval))
-    summary = "append an epoch to a network file, as the next safe step towards a requested change"
+    summary = (
+        "change a network's members, pairs or parameters by appending an epoch to its network file"
+    )
     next_epoch.configure(add_command(commands, "next", summary))
     summary = "print a network file's settings, trusted hash and fingerprint, and check it"
     show.configure(add_command(commands, "show", summary))
@@ -105,12 +107,7 @@ def run(options: argparse.Namespace) -> int:
     print(f"network    {document.network_id}\nepoch      0x{document.hash.hex()}")
     print(f"signers    {document.minimum_signers} of {len(document.members)}")
     if document.protocol > PROTOCOL_VERSION:
-        print(
-            f"protocol   {document.protocol}, for one-character symbols; nodes and verifiers of"
-            " protocol 1 do not support it (see docs/compatibility.md)"
-        )
-    if document.bands:
-        print("bands      members and pushers of version 0.1.0 do not support them")
+        print(f"protocol   {document.protocol}, for one-character symbols")
     for address in bootstraps:
         print(f"bootstrap  {address}")
     print(f"file       {options.data / NETWORK_FILE}")
@@ -119,8 +116,18 @@ def run(options: argparse.Namespace) -> int:
     if members:
         print(f"fingerprint {compute_fingerprint(file)}")
         warn(list_risks(file, document))
+        # Members that keep their own keys also choose their own version.
+        if document.bands or document.protocol > PROTOCOL_VERSION:
+            feature = "bands" if document.bands else "one-character symbols"
+            warn([f"check that all members and pushers support {feature} (version 0.2.0 or later)"])
         if not bootstraps:
-            warn(["without --bootstrap, nodes need GP_BOOTSTRAPADDR or access.peers.bootstrap"])
+            warn(
+                [
+                    "the network file has no bootstrap address, so nodes cannot find each other;"
+                    " set GP_BOOTSTRAPADDR on each node, or add one with `network next"
+                    " --add-bootstrap`"
+                ]
+            )
     if options.keep:
         warn(f"--keep: {text}" for text in _list_ignored(spec, file, members))
     return 0
@@ -133,7 +140,7 @@ def _check_options(members: Sequence[Member], own: Sequence[str], nodes: str | N
         problems.append(f"--nodes: got {nodes}, but --add gives {len(members)}; omit --nodes")
     if members:
         problems += (
-            f"--bootstrap: {address} has no peer id; with --add no bootstrap key is generated, so"
+            f"--bootstrap: {address} has no peer ID; with --add no bootstrap key is generated, so"
             " append /p2p/ and the peer ID of the node at that address"
             for address in own
         )

@@ -19,14 +19,15 @@ from gossip_price.parsing.fields import parse_deviation
 #: The durations of an epoch, with the help of their options.
 _TIMES: Final = {
     "interval": "new round length, such as 15s or 10m (default: unchanged)",
-    "settle": "time to wait for more signatures after the latest one before storing a price"
-    " (default: unchanged)",
-    "settle_cap": "longest wait for more signatures after a report is proven (default: unchanged;"
-    " if it is three times the settle time, it follows --settle)",
-    "skew": "tolerated clock difference between members (default: unchanged; if it is at its"
-    " default, it follows --interval)",
-    "fallback_delay": "length of a leader slot (default: unchanged; if it is at its default, it"
-    " follows --interval)",
+    "settle": "how long to wait after the last new signature before a price is stored (default:"
+    " unchanged)",
+    "settle_cap": "longest total wait for more signatures once a quorum has signed (default:"
+    " unchanged; if it is three times the settle time now, it stays three times --settle)",
+    "skew": "tolerated clock difference between members (default: unchanged; a default value is"
+    " recomputed for a new --interval)",
+    "fallback_delay": "time that each member in turn has to propose a round's report before the"
+    " next one may take over (default: unchanged; a default value is recomputed for a new"
+    " --interval)",
 }
 _PAIR_OPTIONS: Final = ("pairs", "add_pair", "remove_pair", "add_band", "remove_band")
 _NUMBERS: Final = ("minimum_signers", "faulty", "protocol")
@@ -36,14 +37,15 @@ def add_change_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that `read_change` and `change_peers` read."""
     add = parser.add_argument
     add("-f", "--file", dest="manifest", type=Path, metavar="MANIFEST",
-        help="PriceNetwork manifest whose pairs, bands, interval, settle time and maxDeviation to"
-        " adopt; fields that it omits, the members and the threshold stay unchanged (default:"
-        " none)")  # fmt: skip
+        help="take the pairs, bands, interval, settle time and maxDeviation from this PriceNetwork"
+        " manifest, where it sets them; the members and minimumSigners are never taken from it"
+        " (default: none)")  # fmt: skip
     add("--allow-removal", action="store_true",
         help="with -f, remove the pairs and bands that the manifest does not list")  # fmt: skip
     add("--add", action="append", default=[], metavar=MEMBER_METAVAR,
-        help="signing address and peer ID of a member to add, or a file with the output of"
-        " `keys show --json`; a current member gets the given peer ID (repeatable)")  # fmt: skip
+        help="signing address and peer ID of a member to add, or a file with the output of `keys"
+        " show --json`; if the address is already a member's, its peer ID is replaced"
+        " (repeatable)")  # fmt: skip
     add("--remove", action="append", default=[], metavar="ADDRESS|FILE",
         help="signing address of a member to remove, or a file as for --add"
         " (repeatable)")  # fmt: skip
@@ -55,24 +57,24 @@ def add_change_options(parser: argparse.ArgumentParser) -> None:
     add("--remove-pair", action="append", default=[], metavar="PAIR,…",
         help="pairs to remove, with their bands (repeatable)")  # fmt: skip
     add("--add-band", action="append", default=[], metavar="PAIR,…",
-        help="pairs that get a band, which says how uncertain the price is; needs --url or"
-        " --all-upgraded (repeatable)")  # fmt: skip
+        help="pairs that get a band: a signed low and high price that show how uncertain the price"
+        " is; needs --url or --all-upgraded (repeatable)")  # fmt: skip
     add("--remove-band", action="append", default=[], metavar="PAIR,…",
         help="pairs whose band to remove (repeatable)")  # fmt: skip
     add("--max-deviation", metavar="PERCENT",
-        help="how far from the median an observation may be and still count, such as 2%%"
+        help="how far a member's price may be from the members' median and still count, such as 2%%"
         " (default: unchanged)")  # fmt: skip
     for name, summary in _TIMES.items():
         add(_name_option(name), metavar="DURATION", help=summary)
     add("--minimum-signers", type=int, metavar="K",
-        help="signatures needed to prove a report (default: unchanged, unless the resulting"
-        " members need another number)")  # fmt: skip
+        help="number of members that must sign a price (default: unchanged, unless the new number"
+        " of members requires another)")  # fmt: skip
     add("--faulty", type=int, metavar="F",
-        help="number of Byzantine members to tolerate (default: unchanged, unless the resulting"
-        " members allow more or need fewer)")  # fmt: skip
+        help="number of dishonest (Byzantine) members to tolerate (default: adjusted to the new"
+        " number of members)")  # fmt: skip
     add("--protocol", type=int, metavar="VERSION",
-        help="protocol version to activate, 1 or 2; members that do not support it stop signing"
-        " (default: unchanged, or with --url the lowest version that the pairs need)")  # fmt: skip
+        help="protocol version to activate: 1, or 2 to allow one-character symbols as in S-USD"
+        " (default: unchanged; with --url, raised if the pairs need it)")  # fmt: skip
     add("--add-bootstrap", action="append", default=[], metavar="ADDRESS",
         help="multiaddress, ending in /p2p/PEERID, that nodes dial at start-up"
         " (repeatable)")  # fmt: skip

@@ -142,7 +142,7 @@ def _find_member_conflicts(document: Document, change: Change) -> Iterator[str]:
         owner = peers.get(member.peer_id, member.address)
         if owner != member.address and owner not in change.remove:
             yield (
-                f"--add: peer id {member.peer_id} belongs to member {owner}; give"
+                f"--add: peer ID {member.peer_id} belongs to member {owner}; give"
                 f" {member.address} its own identity key"
             )
 
@@ -195,7 +195,7 @@ def _find_present(document: Document, change: Change) -> Iterator[str]:
 
 
 def find_repeated_members(members: Collection[Member]) -> Iterator[str]:
-    """Yield an error for each address or peer id that occurs in more than one of `members`."""
+    """Yield an error for each address or peer ID that occurs in more than one of `members`."""
     yield from _find_repeated("--add", (member.address for member in members))
     yield from _find_repeated("--add", (member.peer_id for member in set(members)))
 

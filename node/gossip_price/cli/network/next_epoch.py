@@ -41,7 +41,11 @@ from gossip_price.parsing.redaction import show_url
 from gossip_price.spec.consumer_impact import describe_impact
 from gossip_price.spec.parse import SpecError
 
-_BAND_RISK: Final = "a member of version 0.1.0 takes a band for markets, and may sign a wrong one"
+_BAND_RISK: Final = "a member of version 0.1.0 does not support bands, and may sign a wrong one"
+_PROTOCOL_RISK: Final = (
+    "nodes that do not support protocol {} stop signing and may reject this file; upgrade all of"
+    " them before you distribute it"
+)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -51,23 +55,25 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="network file to update; distribute it to all members afterwards")  # fmt: skip
     add_change_options(parser)
     add("--url",
-        help="HTTP address of a member, whose heartbeats must show that all members support a new"
-        " protocol version or band before it is activated (default: no check)")  # fmt: skip
+        help="HTTP address of a member, used to check that all members are online and support a new"
+        " band or protocol version before it is activated (default: no check)")  # fmt: skip
     add("--all-upgraded", action="store_true",
-        help="confirm that all members support bands, to add one without --url")  # fmt: skip
+        help="confirm that all nodes and pushers support bands; this lets you add one without"
+        " --url, and omits the warnings about their versions")  # fmt: skip
     add("--lead", default=f"{LEAD_S}s", metavar="DURATION",
         help="minimum delay before the new epoch starts, so that all members can receive the file"
         f" (default: {format_duration(LEAD_S)})")  # fmt: skip
     add("--proven", action="store_true",
-        help="confirm that the members have adopted the newest epoch, as shown by a round proven"
-        " in it; without this flag, no epoch is appended")  # fmt: skip
+        help="confirm that the network has signed a price in the file's newest epoch, which shows"
+        " that the members have adopted it; without this flag, no epoch is appended")  # fmt: skip
     add("--dry-run", action="store_true",
         help="print the differences and the plan, and leave the file unchanged")  # fmt: skip
     parser.epilog = (
-        "Values that you do not name are kept; docs/organisations.md lists the exceptions, which"
-        " the output explains. Exit codes: 0 the file was updated, needs no change, or --dry-run"
-        " found a plan; 1 the next epoch cannot be appended yet; 2 the request or the file is"
-        " invalid."
+        "Values that you do not name are kept, unless they depend on one that changes; the output"
+        " lists every change. A large change of members can need several epochs. The command"
+        " appends one at a time, so repeat it while it prints a `remaining` line. Exit codes: 0 the"
+        " file was updated, needs no change, or --dry-run found a plan; 1 the next epoch cannot be"
+        " appended yet; 2 the request or the file is invalid."
     )
 
 
@@ -115,8 +121,8 @@ def _change(options: argparse.Namespace) -> int:
     adds_band = _adds_band(target.origin, target.document)
     if adds_band and options.url is None and not options.all_upgraded:
         raise DocumentError(
-            f"{manifest or '--add-band'}: {_BAND_RISK}; upgrade all members, then pass --url with a"
-            " member's HTTP address to check them, or --all-upgraded to skip the check"
+            f"{manifest or '--add-band'}: the members' versions are unknown, and {_BAND_RISK}; pass"
+            " --url with a member's HTTP address to check them, or --all-upgraded to skip the check"
         )
     plan = plan_next(
         newest,
@@ -149,10 +155,10 @@ def _change(options: argparse.Namespace) -> int:
         print(f"change     {line}")
     _print_outcome(plan, None if updated == network else updated, options)
     warn(target.warnings)
-    if adds_band:
-        warn(["pushers of version 0.1.0 push a band's edges as pairs; upgrade them first"])
-    if target.document.bands and set(target.document.members) - set(target.origin.members):
-        warn([f"{_BAND_RISK}; check a new member's version, which --url cannot do"])
+    if not options.all_upgraded:
+        warn(_list_version_risks(target.origin, target.document))
+        if options.url is None and plan.document and plan.document.protocol > newest.protocol:
+            warn([_PROTOCOL_RISK.format(plan.document.protocol)])
     removed = [pair for pair in target.origin.listed_pairs if pair not in target.document.pair_set]
     if options.pairs is not None and removed:
         warn([f"--pairs removes {format_pairs(removed)}; --add-pair keeps the current pairs"])
@@ -169,6 +175,18 @@ def _adds_band(before: Document, after: Document) -> bool:
     return not after.bands.keys() <= before.bands.keys()
 
 
+def _list_version_risks(before: Document, after: Document) -> Iterator[str]:
+    """Yield a warning for each program that may not support bands, and that --url cannot check."""
+    # The pushers of a network that has a band have met one already.
+    if after.bands and not before.bands:
+        yield (
+            "cannot check the pushers' versions; any of version 0.1.0 would pay to push a band's"
+            " low and high as pairs, so upgrade them first"
+        )
+    if after.bands and set(after.members) - set(before.members):
+        yield f"{_BAND_RISK}; check a new member's version yourself, because --url cannot see it"
+
+
 def _require_known_protocol(target: Target) -> None:
     """Raise DocumentError if members of this release could not sign in the target epoch."""
     protocol = target.document.protocol
@@ -176,9 +194,15 @@ def _require_known_protocol(target: Target) -> None:
         return
     known = " and ".join(map(str, sorted(PROTOCOLS_KNOWN)))
     if protocol == target.origin.protocol:
-        remedy = f"epoch {target.origin.epoch} has it, so upgrade or choose another with --protocol"
+        remedy = (
+            f"epoch {target.origin.epoch} has it, so upgrade gossip-price or choose another"
+            " protocol with --protocol"
+        )
     else:
-        remedy = "omit --protocol (the number that nodes report is a support level, not a protocol)"
+        remedy = (
+            "omit --protocol (the `protocol` in a node's status describes its features, and is not"
+            " a value for this option)"
+        )
     raise DocumentError(
         f"protocol {protocol} would stop the network, because this release implements only"
         f" protocols {known}; {remedy}"
@@ -212,15 +236,9 @@ def _write(path: Path, network: NetworkFile) -> None:
 def _check_support(plan: Plan, newest: Document, document: Document, url: str | None) -> Plan:
     """Return `plan`, without its document if a member may not support its new protocol or bands.
 
-    Without `url`, this only prints a warning. Raises DocumentError.
+    Without `url`, nothing is checked. Raises DocumentError.
     """
     raises_protocol, adds_band = document.protocol > newest.protocol, _adds_band(newest, document)
-    if url is None and raises_protocol:
-        risk = (
-            f"nodes that do not support protocol {document.protocol} stop signing and may reject"
-            " this file; upgrade all of them before you distribute it"
-        )
-        warn([risk])
     if url is None or not (raises_protocol or adds_band):
         return plan
     # Imported here so that offline use of the command does not need the HTTP client.

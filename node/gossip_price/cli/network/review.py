@@ -92,7 +92,7 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
     elif count - threshold < wanted.faulty:
         yield (
             f"with {threshold} of {count}, prices stop if {count - threshold + 1} members are"
-            f" offline, although faulty is {wanted.faulty}"
+            f" offline, although the network is meant to tolerate {wanted.faulty} faulty"
         )
     if wanted.fallback_delay > max(2, wanted.interval // 2):
         yield (

@@ -42,8 +42,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="require that the newest epoch has this member, given as for `network new --add`"
         " (repeatable)")  # fmt: skip
     add("--fingerprint", type=_read_fingerprint,
-        help="require this fingerprint, which the other organisations read from their copies"
-        " (default: no check)")  # fmt: skip
+        help="require this fingerprint, a checksum of the file; get it from another member to"
+        " check that your copies match (default: no check)")  # fmt: skip
     add("--json", action="store_true", help="print the result as one JSON object")
     parser.epilog = (
         "The trusted hash (trustedHash in JSON) is that of the active epoch; clients and `verify"
@@ -149,7 +149,7 @@ def _check_members(newest: Document, members: Sequence[Member]) -> Iterator[str]
             yield f"--member: {member.address} is not a member of epoch {newest.epoch}"
         elif listed[member.address] != member.peer_id:
             yield (
-                f"--member: epoch {newest.epoch} lists {member.address} with peer id"
+                f"--member: epoch {newest.epoch} lists {member.address} with peer ID"
                 f" {listed[member.address]} instead of {member.peer_id}"
             )
 

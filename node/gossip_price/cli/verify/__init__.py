@@ -62,9 +62,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--current",
         action="store_true",
-        help="also require that each price is recent, that its epoch is active and that no"
-        " handovers conflict; needs --trust or --network, and prices from the API (default: verify"
-        " history, of any age)",
+        help="also require that each price is recent, that its epoch is still active, and that the"
+        " members have not endorsed two different next epochs; needs --trust or --network, and"
+        " prices from the API (default: accept prices of any age)",
     )
     parser.add_argument(
         "--max-age",
@@ -76,8 +76,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--since",
         metavar="TIME",
-        help="verify only prices whose stated round starts at or after this time:"
-        f" {TIME_HELP} (default: all prices)",
+        help=f"verify only prices whose round starts at or after this time: {TIME_HELP} (default:"
+        " all prices)",
     )
     parser.add_argument(
         "--all",
@@ -89,10 +89,11 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     add_jobs_option(parser)
     parser.epilog = (
-        "Without --trust or --network, prices are verified only against the epochs supplied with"
-        " them. Exit codes: 0 all prices are proven, or the history is empty; 1 a price is invalid"
-        " or, with --current, not current, or a database's derived data is wrong; 2 the check could"
-        " not run, or a price is undecided."
+        "Without --trust or --network, the list of members comes from the same input as the prices,"
+        " so a forgery of both would pass. A price is undecided if data needed to check it, such as"
+        " its epoch, is missing. Exit codes: 0 all prices are proven, or the history is empty; 1 a"
+        " price is invalid or, with --current, not current, or a database's derived data (candles"
+        " and indexes) is wrong; 2 the check could not run, or a price is undecided."
     )
 
 

@@ -50,7 +50,7 @@ _Item = tuple[Record, AnyDocument | None]
 def check_file(name: str, trust: Trust, since: int | None, check: Check, jobs: int) -> None:
     """Verify each price in the file `name` (- for stdin) and record the result in `check`.
 
-    Epoch documents arrive with the prices in any order. Whether an epoch is trusted is therefore
+    Epochs arrive with the prices in any order. Whether an epoch is trusted is therefore
     checked at the end, against its newest price, or against every price if they must be current.
     Raises UncheckableError.
     """
@@ -258,7 +258,9 @@ def _verify(given: _Given, book: MixedEpochBook) -> tuple[bytes, ...]:
     elif isinstance(given, GivenPrice):
         document = book.find(price.report.epoch)
         if document.network_id != given.network_id:
-            raise UnprovenError("wrong_network", "networkId does not match the epoch document")
+            raise UnprovenError(
+                "wrong_network", "networkId does not match that of the price's epoch"
+            )
         signers, _ = verify_given(given, document)
     else:
         signers = verify_price(price, book.find(price.report.epoch))

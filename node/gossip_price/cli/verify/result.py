@@ -201,7 +201,8 @@ class Check:
             lines.append("all proven and current")
         if self.derived:
             lines.append(
-                f"derived data would mislead readers: {_count(self.derived, 'fault')}{more}"
+                "derived data (candles and indexes) does not match the prices:"
+                f" {_count(self.derived, 'fault')}{more}"
             )
         lines += self._list_warnings()
         if self._lacks_epochs:

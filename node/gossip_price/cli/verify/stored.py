@@ -136,7 +136,7 @@ def _verify(item: _Item, columns: Columns, pairs: frozenset[str]) -> Proven:
         case Format1Price() as price, Format1Document() as format1:
             signers = verify_format1(price, format1)
         case _:
-            raise TypeError(f"{name_row(item.stored)} has a document of the wrong format")
+            raise TypeError(f"{name_row(item.stored)} refers to an epoch of the wrong format")
     report = price.report
     rows: dict[bytes, Cells] = {}
     if columns != "none":

@@ -40,20 +40,21 @@ def add_trust_options(parser: argparse.ArgumentParser) -> None:
     trust.add_argument(
         "--network",
         metavar="FILE",
-        help="trust the epochs in this network file or epoch document (default: see below)",
+        help="trust the epochs in this network file; a file with a single epoch also works"
+        " (default: see below)",
     )
     trust.add_argument(
         "--trust",
         metavar="HASH",
-        help="trust the epoch with this hash, the epochs before it, and later epochs whose"
-        " handover a quorum signed (default: see below)",
+        help="trusted hash: the hash of an epoch, obtained from the members; earlier epochs are"
+        " then trusted too, as are later ones whose handover a quorum signed (default: see below)",
     )
     parser.add_argument(
         "--epochs",
         action="append",
         metavar="FILE",
-        help="read epoch documents and handover signatures from this file, which is an export or"
-        " the response of /api/v1/epochs; they count only if they link to a trusted epoch"
+        help="read more epochs and their handover signatures from this file, which is an export or"
+        " the response of /api/v1/epochs; they are checked against --trust or --network"
         " (repeatable; default: none)",
     )
 
@@ -140,9 +141,9 @@ def require_trust(book: MixedEpochBook, trusted: set[bytes] | None, place: str) 
                 book.find(stray.hash)
             except UnprovenError as error:
                 raise UncheckableError(
-                    f"the epochs in {place} do not form a single chain ({error.detail}), so"
-                    " some may be forged; pass --trust HASH with a hash obtained from the members,"
-                    " or --network FILE"
+                    f"the epochs in {place} do not follow one another ({error.detail}), so some may"
+                    " be forged; pass --trust HASH with a hash obtained from the members, or"
+                    " --network FILE"
                 ) from error
     elif trusted and newest is not None and not any(epoch in book for epoch in trusted):
         raise UncheckableError(

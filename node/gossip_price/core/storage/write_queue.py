@@ -59,7 +59,7 @@ class Backlog(Struct, frozen=True):
 
 
 class Settled(NamedTuple):
-    """A settled report, whose signatures are final, together with its epoch document."""
+    """A settled report, whose signatures are final, together with its epoch."""
 
     record: ProvenRecord
     document: Document

@@ -55,7 +55,7 @@ class _Holder:
 class Repair:
     """Decides which open report to request from which peer, and when.
 
-    Peers are identified by libp2p peer id. All times are monotonic.
+    Peers are identified by libp2p peer ID. All times are monotonic.
     """
 
     def __init__(self) -> None:

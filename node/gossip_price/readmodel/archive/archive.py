@@ -31,7 +31,7 @@ from gossip_price.readmodel.archive.proven import ProvenPrices, ProvenReport
 from gossip_price.readmodel.archive.recent import RecentPage, RecentPrices, Wanted
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
-#: Maximum prices per page. With four members that is 1.4 MB, half of it epoch documents.
+#: Maximum prices per page. With four members that is 1.4 MB, half of it epochs.
 PAGE_MAX: Final = 500
 #: Maximum signatures per page, which shortens pages in large networks (8 prices, or 1 MB, with 256
 #: members). Verifying this many takes 0.1 s.
@@ -88,7 +88,7 @@ class History(Protocol):
         """Return the rows of the `wanted` pairs of each report, and possibly others."""
 
     async def read_epochs(self) -> Mapping[Document, Handover]:
-        """Return the stored epoch documents that match their hashes, with their handovers."""
+        """Return the stored epochs that match their hashes, with their handovers."""
 
 
 class Archive:

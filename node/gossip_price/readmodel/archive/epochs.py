@@ -28,7 +28,7 @@ class EpochList(NamedTuple):
 
 
 class KnownEpochs:
-    """This node's chain of epochs, and the ancestors and handovers that only the database has.
+    """This node's epochs, and the ancestors and handovers that only the database has.
 
     `read_table` reads the database's epochs, or raises StoreUnavailableError. `get_handover`
     returns the signatures that approve the successor of the epoch with a given hash.

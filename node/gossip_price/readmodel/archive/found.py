@@ -33,7 +33,7 @@ def make_band(
 
 
 class FoundPrice(Struct, frozen=True):
-    """A price with its epoch document and storage state.
+    """A price with its epoch and storage state.
 
     `stored_ms` is in Unix milliseconds, or None if unknown. An unknown `row.writer` is empty, and
     an unknown `row.last_signed_ms` is 0.

@@ -32,7 +32,7 @@ _FEW_PAIRS: Final = 16
 
 
 class SettledReport(NamedTuple):
-    """A settled report with its epoch document and storage state."""
+    """A settled report with its epoch and storage state."""
 
     record: ProvenRecord
     document: Document

@@ -66,7 +66,7 @@ def test_invalid_multiaddress_error_describes_expected_value(text: str) -> None:
 
 
 def test_rejects_bootstrap_address_without_peer_id() -> None:
-    with pytest.raises(ValueError, match=r"has no peer id; expected .* followed by /p2p/"):
+    with pytest.raises(ValueError, match=r"has no peer ID; expected .* followed by /p2p/"):
         parse_bootstrap("/ip4/127.0.0.1/tcp/4001")
 
 

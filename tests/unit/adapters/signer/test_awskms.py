@@ -107,7 +107,7 @@ async def test_unusable_key_is_refused_at_startup(kms, connect):
         await connect(kms.make_uri("alias/absent"))
     for key, message in [
         (kms.create_key("ECC_NIST_P256").id, "key spec ECC_SECG_P256K1"),
-        ("alias/absent", "check the key's id and the region"),
+        ("alias/absent", "check the key ID and the region"),
         (kms.create_key().id, "does not recover.*ignores MessageType DIGEST"),
     ]:
         with pytest.raises(SignerSetupError, match=message):

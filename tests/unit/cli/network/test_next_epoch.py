@@ -313,9 +313,25 @@ def test_rejects_invalid_bands(banded, capsys, options, expected):
     assert len(read_network(banded).epochs) == 1
 
 
-def test_warns_that_a_new_member_must_support_bands(banded, capsys):
-    assert next_epoch(banded, *add(NEW), "--proven") == 0
-    assert "check a new member's version" in capsys.readouterr().err
+@pytest.mark.parametrize("confirmed", [[], ["--all-upgraded"]])
+def test_warns_of_a_new_members_version_unless_it_is_confirmed(banded, capsys, confirmed):
+    assert next_epoch(banded, *add(NEW), "--proven", *confirmed) == 0
+    assert ("check a new member's version" in capsys.readouterr().err) == (not confirmed)
+
+
+@pytest.mark.parametrize("change", ["--add-band=ETH-USD", "--protocol=2"])
+def test_all_upgraded_omits_the_notes_on_old_versions(file, capsys, change):
+    assert next_epoch(file, change, "--all-upgraded", "--proven") == 0
+    warnings = capsys.readouterr().err
+    assert "upgrade" not in warnings
+    assert "version" not in warnings
+
+
+def test_only_the_first_band_warns_of_old_pushers(banded, capsys):
+    with run_node() as node:
+        node.serve(describe_upgraded_network())
+        assert next_epoch(banded, "--add-band=BTC-FLOW", "--url", node.url, "--proven") == 0
+    assert "pusher" not in capsys.readouterr().err
 
 
 def test_prints_a_diff_and_keeps_a_raised_threshold(

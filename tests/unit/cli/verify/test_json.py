@@ -161,8 +161,8 @@ def test_rejects_epoch_without_handover_quorum(verify: Any, tmp_path: Path) -> N
 @pytest.mark.parametrize(
     ("price", "trusted", "without", "detail"),
     [
-        (TODAY, 0, None, "the document of the trusted epoch is missing"),
-        (OLD, 5, None, "the document of the trusted epoch is missing"),
+        (TODAY, 0, None, "the epoch with the trusted hash is missing"),
+        (OLD, 5, None, "the epoch with the trusted hash is missing"),
         (TODAY, 0, 2, "epoch 3"),
         (f"{OLD}\n{TODAY}", None, None, "epoch 1"),
     ],

@@ -129,7 +129,7 @@ class Dht:
         return response
 
     def _find_target(self, key: bytes) -> str | None:
-        """Return the peer id in `key` if it is that of this node or a connected peer."""
+        """Return the peer ID in `key` if it is that of this node or a connected peer."""
         try:
             peer = format_peer_id(key)
         except ValueError:

@@ -214,7 +214,7 @@ class Gossip:
             self._mark_link_broken(author)
         self._cache_message(id_, topic, author, message)
         self._topics[topic].deliver(author, message.data)
-        # Also forward to other processes with the author's peer id, so that duplicate instances
+        # Also forward to other processes with the author's peer ID, so that duplicate instances
         # detect each other.
         recipients = [
             peer

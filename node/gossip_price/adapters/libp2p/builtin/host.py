@@ -98,7 +98,7 @@ class Host(BaseHost[Session, Channel]):
                 await propose(channel, [NOISE])
                 found, process = await self._noise.secure(channel, is_initiator=True)
                 if found != peer:
-                    raise ConnectionError(f"peer id mismatch: expected {peer}, got {found}")
+                    raise ConnectionError(f"peer ID mismatch: expected {peer}, got {found}")
                 await propose(channel, [YAMUX])
             self._start_session(channel, peer, process, is_inbound=False)
         except BaseException as error:

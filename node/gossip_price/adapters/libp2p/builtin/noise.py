@@ -35,8 +35,8 @@ class Noise:
     async def secure(self, channel: Channel, *, is_initiator: bool) -> tuple[str, bytes]:
         """Perform the handshake and switch the channel to encrypted transport.
 
-        Returns the authenticated peer id and the peer's static Noise key, which distinguishes two
-        processes with the same peer id. Raises ValueError if the identity key or its signature is
+        Returns the authenticated peer ID and the peer's static Noise key, which distinguishes two
+        processes with the same peer ID. Raises ValueError if the identity key or its signature is
         invalid, and ConnectionError if a message is malformed or the connection closes.
         """
         noise = NoiseConnection.from_name(_PATTERN)
@@ -68,7 +68,7 @@ def _read(noise: Any, message: bytes) -> bytes:
 
 
 def _verify_payload(payload: bytes, state: Any) -> str:
-    """Verify the handshake payload's signature of the remote static key; return the peer id."""
+    """Verify the handshake payload's signature of the remote static key; return the peer ID."""
     proof = decode(NoisePayload, payload)
     id_ = b"\0" + bytes([len(proof.identity_key) % 256]) + proof.identity_key
     peer = format_peer_id(id_)

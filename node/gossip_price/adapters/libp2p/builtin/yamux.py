@@ -281,7 +281,7 @@ class Session:
         """Create a session that calls `accept(stream)` for each inbound stream.
 
         `process` is the peer's static Noise key, which distinguishes processes with the same peer
-        id.
+        ID.
         """
         self.peer = peer
         self.process = process

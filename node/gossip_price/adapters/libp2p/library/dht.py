@@ -130,7 +130,7 @@ class _View:
         self._protocol = protocol
         self._hint = hint
         self._peerstore = peerstore
-        #: The peer id and the key of the request that is being answered.
+        #: The peer ID and the key of the request that is being answered.
         self.request: tuple[str, bytes] | None = None
         self.get_id = host.library.get_id
         self.get_addrs = host.library.get_addrs

@@ -1,6 +1,6 @@
 """py-libp2p's Pubsub, which signs messages and tracks subscriptions, connected to its streams.
 
-The library knows one stream per peer id, opens it in a race with itself, and forgets a peer's
+The library knows one stream per peer ID, opens it in a race with itself, and forgets a peer's
 subscriptions when a write fails. `GossipStreams` therefore manages the streams of each process.
 Frames are processed in order, in a task that is charged to the sender.
 """
@@ -45,7 +45,7 @@ class _Pubsub(Service, Pubsub):  # type: ignore[misc]  # The library is untyped.
 
     async def push_msg(self, msg_forwarder: Any, msg: Any) -> None:
         """Route a message that the library has just signed."""
-        msg.ClearField("key")  # The specification omits a key that the peer id contains.
+        msg.ClearField("key")  # The specification omits a key that the peer ID contains.
         self._rules.mark_seen(compute_message_id(msg))
         await self.router.publish(msg_forwarder, msg)
 
@@ -154,7 +154,7 @@ class Gossip:
             self._on_direct_peers_changed()
 
     def _update_processes(self, name: str) -> None:
-        """Update the library's tables after a change in the streams of a peer id."""
+        """Update the library's tables after a change in the streams of a peer ID."""
         connected = self._streams.peers.get(name, [])
         for peer in [each for each in self._ids if each.name == name and each not in connected]:
             id_ = self._ids.pop(peer)

@@ -3,7 +3,7 @@
     TCP ─▶ multistream-select ─▶ Noise ─▶ gating ─▶ multistream-select ─▶ Yamux ─▶ swarm
 
 This module upgrades each connection step by step, because the library's upgrader has no gate for
-peer ids and no limits. The swarm has no transports and none of its background services run.
+peer IDs and no limits. The swarm has no transports and none of its background services run.
 """
 
 from __future__ import annotations

@@ -36,7 +36,7 @@ REPLAY_COST_S: Final = 5e-9
 
 
 class ProcessId(ID):  # type: ignore[misc]  # The library is untyped.
-    """The peer id of one process. To the library, a duplicate instance is then another peer."""
+    """The peer ID of one process. To the library, a duplicate instance is then another peer."""
 
     def __eq__(self, other: object) -> bool:
         return self is other
@@ -46,7 +46,7 @@ class ProcessId(ID):  # type: ignore[misc]  # The library is untyped.
 
 
 class _Backoffs(UserDict[object, int]):
-    """The library's backoffs of one topic, keyed by peer id so that they outlast a connection."""
+    """The library's backoffs of one topic, keyed by peer ID so that they outlast a connection."""
 
     def __contains__(self, peer_id: object) -> bool:
         return super().__contains__(str(peer_id))
@@ -127,7 +127,7 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
         self._advertiser.add(author, topic)
         recipients = self.pubsub.peer_topics.get(topic, ())
         if msg_forwarder is not self.pubsub.my_id:
-            # Other processes with the author's peer id get it too, and so detect each other.
+            # Other processes with the author's peer ID get it too, and so detect each other.
             names = {*self._plan(author, topic).forward, author}
             recipients = [
                 each for each in recipients if str(each) in names and each != msg_forwarder

@@ -63,7 +63,7 @@ class Session:
         """Wrap the library's Noise session. `on_error` is called for a task that fails."""
         self.socket = socket
         self.peer = str(secured.get_remote_peer())
-        #: The peer's static Noise key, which distinguishes two processes with one peer id.
+        #: The peer's static Noise key, which distinguishes two processes with one peer ID.
         self.process: bytes = secured.get_remote_public_key().to_bytes()
         self.is_inbound = not socket.is_initiator
         self.since_ms = time.time_ns() // 1_000_000

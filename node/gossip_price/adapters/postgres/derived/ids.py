@@ -86,7 +86,10 @@ class IdCheck:
         is_new = await self._compare(connection, pause) and not self._has_fault
         self._has_fault |= is_new
         self.is_done = self._share.start == BUCKETS
-        detail = f"the id index of {format_day(self._first)} differs from the packed reports"
+        detail = (
+            f"the index of price IDs for {format_day(self._first)} differs from the compacted"
+            " prices"
+        )
         return [Fault("packed_ids", detail)] if is_new else []
 
     async def _start_share(self, connection: Connection) -> None:

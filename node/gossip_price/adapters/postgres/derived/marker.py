@@ -70,11 +70,20 @@ async def check_marker(
         if repairs:
             await connection.execute(_SET, day)
             await connection.execute(MARK, range(day, day + DAY_S, BUCKET_S))
-        return [Fault("maintenance", f"expired_before hides the prices of {format_day(day)}")]
+        return [
+            Fault(
+                "maintenance",
+                f"expired_before hides the prices of {format_day(day)}: it marks them as deleted,"
+                " but they are still stored",
+            )
+        ]
     if (end := await _find_expired_end(connection, expired, now_s)) is not None:
         if repairs:
             await connection.execute(_SET, end)
-        detail = f"expired_before precedes the expired prices of {format_day(end - 1)}"
+        detail = (
+            f"expired_before precedes the expired prices of {format_day(end - 1)}: it marks them as"
+            " stored, but they were deleted"
+        )
         return [Fault("maintenance", detail)]
     return []
 

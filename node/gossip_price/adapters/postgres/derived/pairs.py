@@ -1,4 +1,4 @@
-"""Check `packed_pairs` against the epoch documents."""
+"""Check `packed_pairs` against the epochs."""
 
 from __future__ import annotations
 
@@ -67,6 +67,6 @@ async def check_pairs(
         for epoch in set(wrong).intersection(known):
             await connection.execute(INSERT_PAIRS, epoch, documents[epoch].pairs)
     return [
-        Fault("packed_pairs", f"the pairs of epoch 0x{epoch[:32].hex()} match no epoch document")
+        Fault("packed_pairs", f"the pairs of epoch 0x{epoch[:32].hex()} match no stored epoch")
         for epoch in wrong
     ]

@@ -72,7 +72,7 @@ def classify_unknown(
     """Classify a row whose id this node has not proven, although other members may have.
 
     `protocols` lists the supported protocol versions; rows of other versions cannot be verified.
-    `stored_round` is the newest round that this node's epoch chain has proven and stored.
+    `stored_round` is the newest round that this node knows to be proven and stored in its epochs.
     """
     document = _find_document(claim.epoch, chain)
     if document is None:

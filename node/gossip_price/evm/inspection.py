@@ -55,20 +55,21 @@ def identify(rpc: Rpc, address: str, transaction: bytes | None) -> Deployed:
 def trace_epochs(rpc: Rpc, network: Deployed, trusted: Sequence[Document]) -> Document:
     """Return a PriceNetwork's newest epoch, if every epoch that it has adopted is `trusted`.
 
-    `trusted` is a chain of epochs, oldest first. Raises MismatchError or RpcError.
+    `trusted` has consecutive epochs, oldest first. Raises MismatchError or RpcError.
     """
     arguments = [f"0x{split_creation(make_network_code(one))[1].hex()}" for one in trusted]
     if network.first_epoch is None or network.constructor_arguments not in arguments:
         raise MismatchError(
             f"{network.address}: it is not a PriceNetwork that began with the network ID, signers"
-            " and threshold of a trusted epoch, unless your epochs are out of date"
+            " and threshold of a trusted epoch; it belongs to another network, or your network"
+            " file is out of date"
         )
     trusted = trusted[arguments.index(network.constructor_arguments) :]
     newest, terms = read_view(rpc, network.address, "newest()"), list(map(hash_terms, trusted))
     if newest not in terms:
         raise MismatchError(
-            f"{network.address}: it follows an epoch that is not trusted; unless your epochs are"
-            " out of date, other keys control it"
+            f"{network.address}: it follows an epoch that is not trusted; either other keys"
+            " control it, or your network file or node is out of date"
         )
     adopted = trusted[: terms.index(newest) + 1]
     # Starts only increase, so an epoch in between would have ended its predecessor earlier.

@@ -102,7 +102,7 @@ def _read_listing(id_: bytes, pair: bytes, low: bytes, high: bytes, decimals: in
     name = _read_pair(pair)
     # The PullFeed of version 0.2.0 does not check this itself.
     if (low, high) != tuple(map(pad_pair, name_edges(name))):
-        raise ValueError(f"it takes the band of {name} from other pairs")
+        raise ValueError(f"it reads the band of {name} from other pairs than its edges")
     if id_ != pair and PAIR_PATTERN.fullmatch(id_.rstrip(b"\0").decode("latin-1")):
         raise ValueError(f"it lists {name} under the ID of {_read_pair(id_)}")
     return Listing(name, _format_hex(id_), decimals)

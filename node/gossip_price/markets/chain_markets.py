@@ -14,7 +14,7 @@ from gossip_price.parsing.problems import make_hidden_error
 MARKETS_MAX: Final = 32
 ARGUMENTS_MAX: Final = 4
 RESULTS_MAX: Final = 64
-#: Chainlink's functions, whose first result is a round id that looks like a price.
+#: Chainlink's functions, whose first result is a round ID that looks like a price.
 _ROUND_DATA: Final = ("latestRoundData(", "getRoundData(")
 
 _ADDRESS: Final = "^0x[0-9a-fA-F]{40}$"
@@ -116,7 +116,7 @@ class ContractRate(Part):
             raise ValueError(f"one argument for each parameter of {self.function}")
         if self.result is None and self.is_round_data:
             raise make_hidden_error(
-                f"the first result of {self.function} is a round id, not a price; set result: 1"
+                f"the first result of {self.function} is a round ID, not a price; set result: 1"
                 " and timeResult: 3",
                 is_sentence=True,
             )

@@ -311,7 +311,7 @@ class Source:
         if self.listing.quotes and quote not in self.listing.quotes:
             return f"the source quotes prices only in {', '.join(self.listing.quotes)}"
         if self.listing.needs_id and base not in self._aliases:
-            return f"no asset id is known for {base}; add one to the source's aliases"
+            return f"no asset ID is known for {base}; add one to the source's aliases"
         if self.chain is not None and self.chain.find_market(f"{base}-{quote}") is None:
             return f"the source has no market for {base}-{quote}"
         return None

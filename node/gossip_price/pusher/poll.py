@@ -372,7 +372,7 @@ class Pusher:
             for node in self.reader.nodes
             if (error := node.epochs_error or node.prices_error)
         ]
-        return f"{list_names(errors, '; ')}; check --node and the nodes"
+        return f"{list_names(errors, '; ')}; check --url and the nodes"
 
     def _report_funds(self, status: Status) -> None:
         ether = (self.balance or 0) / ETHER

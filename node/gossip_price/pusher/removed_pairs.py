@@ -64,6 +64,6 @@ class RemovedPairs:
         if is_partial and len(self._epochs) < active.epoch:
             status.add(
                 "epochs_missing",
-                "the nodes lack old epochs, so the frozen feed of a pair that only those had may"
+                "the nodes lack old epochs, so the frozen feed of a pair removed long ago may"
                 " go unreported; check the nodes' database",
             )

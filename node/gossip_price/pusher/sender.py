@@ -124,8 +124,8 @@ class Sender:
                 return {}
             status.add(
                 "rpc_stale",
-                f"the RPC endpoint's state lacks mined transaction 0x{oldest.transaction.hex()};"
-                " use an endpoint that is in sync",
+                f"transaction 0x{oldest.transaction.hex()} was mined, but the RPC endpoint still"
+                " shows the state before it; use an endpoint that is in sync",
             )
         return hidden
 

@@ -75,7 +75,7 @@ def test_the_operator_warns_once_per_generation_and_after_an_upgrade():
     [
         ("GEL-USD", {"name": "coinbase"}, "GEL denotes the Georgian lari"),
         ("XBT-USD", {"name": "kraken"}, "XBT denotes BTC"),
-        ("GNO-USD", {"name": "coingecko"}, "no asset id is known for GNO"),
+        ("GNO-USD", {"name": "coingecko"}, "no asset ID is known for GNO"),
         ("ETH-USD", {"name": "kraken", "exclude": ["ETH"]}, "excluded by"),
     ],
 )

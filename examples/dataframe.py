@@ -1,4 +1,4 @@
-"""Load a pair's price history from a running network into pandas, and plot them.
+"""Load a pair's price history from a running network into pandas, and plot it.
 
     pip install pandas matplotlib
     python examples/dataframe.py http://127.0.0.1:8081 ETH-USD prices.png

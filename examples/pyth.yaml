@@ -1,5 +1,5 @@
 # A network for Pyth consumers: short rounds, and a band that says how uncertain each price is.
-# docs/pyth.md has the steps.
+# docs/guides/replace-an-oracle.md shows how to deploy the contracts.
 apiVersion: gossip-price.io/v1alpha1
 kind: PriceNetwork
 metadata:

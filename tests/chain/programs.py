@@ -17,11 +17,15 @@ from support.localnet.live_network import make_environment
 KEY = (7).to_bytes(32)
 
 
+def find_program(name: str) -> Path:
+    programs = list(Path(__file__).parent.glob(f"node_modules/@foundry-rs/{name}-*/bin/{name}"))
+    assert programs, f"{name} is not installed; run `make test-chain`"
+    return programs[0]
+
+
 @contextmanager
 def start_anvil(*options: str) -> Iterator[Anvil]:
-    programs = list(Path(__file__).parent.glob("node_modules/@foundry-rs/anvil-*/bin/anvil"))
-    assert programs, "anvil is not installed; run `make test-chain`"
-    command = [programs[0], "--host", "127.0.0.1", "--port", "0", *options]
+    command = [find_program("anvil"), "--host", "127.0.0.1", "--port", "0", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             address = next(line for line in process.stdout if "Listening on" in line).split()[-1]

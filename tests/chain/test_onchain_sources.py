@@ -2,59 +2,15 @@
 
 from __future__ import annotations
 
-from fractions import Fraction
-from math import isqrt
-
 import pytest
 
+from chain.uniswap import LIQUIDITY, Pool
 from gossip_price.markets.source_mapping import parse_source
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import ONE, observe_all
 
-LIQUIDITY = 10**18
 #: A pool stores whole ticks, which are 0.01% apart.
 TICK = 1.1e-4
-
-
-class Pool:
-    """A pool of an 18-decimal base token and a 6-decimal quote token, starting at 2,000."""
-
-    def __init__(self, anvil, *, is_base_first: bool = True, liquidity: int = LIQUIDITY) -> None:
-        self._anvil, self._is_base_first, self._price = anvil, is_base_first, 2_000
-        while True:
-            self.base, self.quote = (
-                anvil.deploy("Token", decimals).address for decimals in (18, 6)
-            )
-            if (int(self.base, 16) < int(self.quote, 16)) == is_base_first:
-                break
-        factory = anvil.deploy("UniswapV3Factory").functions
-        anvil.send(factory.createPool(self.base, self.quote, 3_000))
-        self.address = factory.getPool(self.base, self.quote, 3_000).call()
-        pool = anvil.attach("UniswapV3Pool", self.address).functions
-        anvil.send(pool.initialize(self._compute_sqrt_price(2_000)))
-        anvil.send(pool.increaseObservationCardinalityNext(8))
-        self._trader = anvil.deploy("Trader").functions
-        self.add_liquidity(liquidity)
-
-    def _compute_sqrt_price(self, price: int) -> int:
-        ratio = Fraction(price * 10**6, 10**18) ** (1 if self._is_base_first else -1)
-        return isqrt(int(ratio * 2**192))
-
-    def add_liquidity(self, amount: int) -> None:
-        if amount:
-            self._anvil.send(self._trader.addLiquidity(self.address, amount))
-
-    def move_to(self, price: int) -> None:
-        is_down = (price < self._price) == self._is_base_first
-        self._anvil.set_next_time(self._anvil.get_time_s() + 1)
-        self._anvil.send(
-            self._trader.movePrice(self.address, is_down, self._compute_sqrt_price(price))
-        )
-        self._price = price
-
-    def to_market(self, **changes: object) -> dict:
-        twap = {"pool": self.address, "base": self.base, "quote": self.quote} | changes
-        return {"pair": "ETH-USDC", "uniswapV3": twap}
 
 
 async def observe(anvil, market: dict, *others, pair="", age_s=0, chain_id=31_337, **options):

@@ -50,7 +50,7 @@ def read_examples():
         assert "\n\n    " not in prose, f"{page} has an indented block, which is not run"
         examples |= zip(names, blocks, strict=True)
     for page in ("README.md", "docs/tour.md"):
-        lines = re.findall(r"^    (curl .*)", (ROOT / page).read_text(), re.MULTILINE)
+        lines = re.findall(r"^ *(curl .*)", (ROOT / page).read_text(), re.MULTILINE)
         examples |= {f"curl-{Path(page).stem}-{number}": one for number, one in enumerate(lines)}
     return examples
 

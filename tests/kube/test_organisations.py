@@ -14,6 +14,7 @@ from support.kube.kube_operator import Operator
 from support.localnet.guide import (
     EXCHANGES_IN_SPEC,
     FOUNDERS,
+    JOINT,
     NEWCOMER,
     Organisation,
     found_network,
@@ -48,7 +49,7 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
         json.loads((acme.directory / f"{name}.json").read_text()) for name in FOUNDERS
     )
     kubelet.list_peers = lambda _: {other["peerId"] for other in others}
-    await asyncio.to_thread(acme.run, read_block("On Kubernetes", 0, edits))
+    await asyncio.to_thread(acme.run, read_block(JOINT, "On Kubernetes", 0, edits))
     await wait_condition(api, "Reconciling", "True", "AddressMissing", name="acme")
     services = await api.list("services")
     exposed = {
@@ -58,12 +59,12 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
     for number, name in enumerate(exposed):
         status = {"loadBalancer": {"ingress": [{"ip": f"127.0.1.{number + 1}"}]}}
         await api.change("services", name, {"status": status}, "status")
-    await asyncio.to_thread(acme.run, read_block("On Kubernetes", 1, {"10m": "60s"}))
+    await asyncio.to_thread(acme.run, read_block(JOINT, "On Kubernetes", 1, {"10m": "60s"}))
     assert await has_shared_epochs()
     assert kubelet.nodes["acme-node-0"].identity.address == member["address"]
 
     await asyncio.to_thread(introduce, Organisation(NEWCOMER, tmp_path), everyone)
-    await asyncio.to_thread(propose_change, everyone, read_block("Propose"), 60)
-    await asyncio.to_thread(acme.run, read_block("Review and adopt", 2))
+    await asyncio.to_thread(propose_change, everyone, read_block(JOINT, "Add a member"), 60)
+    await asyncio.to_thread(acme.run, read_block(JOINT, "Review and adopt"))
     await eventually("the nodes' file has epoch 2", has_shared_epochs)
     assert kubelet.started == ["acme-node-0"]

@@ -1,4 +1,4 @@
-"""Four hosts follow the commands of docs/organisations.md. `pytest -s` prints a transcript."""
+"""Four hosts follow the host guide and docs/organisations.md. `pytest -s` prints a transcript."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from typing import Any, Final
 import httpx
 import pytest
 
-from compat.database import create_database, query
+from compat.database import query
 from compat.source_tree import SourceTree, extract_release
 from gossip_price import __version__
 from gossip_price.localnet.postgres import EmbeddedPostgres
@@ -26,7 +26,10 @@ from support.localnet.guide import (
     EXCHANGES,
     EXCHANGES_IN_SPEC,
     FOUNDERS,
+    HOST,
+    JOINT,
     NEWCOMER,
+    check_output,
     found_network,
     introduce,
     propose_change,
@@ -71,20 +74,34 @@ class Hosts(ExitStack):
         port = self._first_port + 1 + 2 * len(self.everyone)
         one = self.enter_context(closing(Host(name, self._directory, port=port)))
         self.everyone.append(one)
-        url = create_database(self._postgres, f"{name}_{time.monotonic_ns()}")
-        self.databases[name] = url
-        for file, text in {"database-url": url, "password": PASSWORD, "paid/key": API_KEY}.items():
+        self._create_database(one)
+        for file, text in {"password": PASSWORD, "paid/key": API_KEY}.items():
             path = one.directory / "secrets" / file
             path.parent.mkdir(exist_ok=True)
             path.touch(mode=0o600)
             path.write_text(f"{text}\n")
         return one
 
+    def _create_database(self, one: Host) -> None:
+        """Create the guide's database and roles under unique names, since hosts share a server."""
+        name = f"{one.name}_{time.monotonic_ns()}"
+        psql = shlex.join([str(self._postgres.psql), self._postgres.get_url("postgres")])
+        self.databases[one.name] = self._postgres.get_url(name)
+        script = '"$CHECKOUT/deploy/roles.sql"'
+        edits = {
+            "runuser -u postgres -- psql": psql,
+            script: f"<(sed s/prices/{name}/g {script})",
+            "//prices_": f"//{name}_",
+            "localhost/prices": self.databases[one.name].partition("@")[2],
+        }
+        one.run(read_block(HOST, "Create the database", 0, edits))
+
     def found(self) -> None:
         """Found the network. Globex signs with a keystore and Initech with a remote signer."""
         acme, globex, initech, _ = map(self.add, FOUNDERS)
         acme.start_service("feed", f"exec gossip-price feed --port {self._first_port}")
-        globex.key_block, initech.key_block = 1, 2
+        globex.key_block = read_block("signers.md", "Use a signer on a host")
+        initech.key_block = read_block("signers.md", "Use a signer on a host", 1)
         remote = self.enter_context(FakeWeb3Signer().serve())
         initech.variables["SIGNER"] = remote.add_key(generate_secret())
         paid = self._feed | {"headers": {"X-Key": {"secret": {"name": "paid", "key": "key"}}}}
@@ -108,17 +125,18 @@ class Hosts(ExitStack):
             shutil.move(one.directory / name, old)
         shutil.copy(one.directory / "secrets/password", old)
         one.variables |= {"OLD": str(old), "OLD_UNIT": "old"}
-        signers = ("file:keys/signing.key", "keystore:keys/signing.json?password-file=password")
+        keystore = "keystore:keys/signing.json?password-file=password"
+        local = keystore if (old / "keys/signing.json").exists() else "file:keys/signing.key"
         variables = (
             f"PYTHONPATH={release.path / 'node'}",
-            f"DATABASE_URL={self.databases[one.name]}",
-            f"SIGNER={one.variables.get('SIGNER') or signers[one.key_block]}",
+            f"DATABASE_URL={(one.directory / 'owner-url').read_text().strip()}",
+            f"SIGNER={one.variables.get('SIGNER') or local}",
         )
         edits = {
             ",".join(EXCHANGES): json.dumps([self._feed]),
             "gossip-price node": "exec gossip-price node",
         }
-        block = one.localise(read_block("On a host", 0, edits, release.path))
+        block = one.localise(read_block(release.path / "docs" / JOINT, "On a host", 0, edits))
         one.start_service("old", f'cd "$OLD"; export {shlex.join(variables)}\n{block}')
 
     def start(self, one: Host, block: str) -> None:
@@ -141,7 +159,7 @@ class Hosts(ExitStack):
             self._review_s = time.monotonic() - began
             start = read_json(founders[0], "proposed.json")["epochs"][-1]["start"]
             if time.time() + needed_s < start:
-                run_everywhere(founders, read_block("Review and adopt", 1))
+                run_everywhere(founders, read_block(HOST, "Adopt a new network file", 1))
                 return output, start
             self._review_s *= 2
         pytest.fail("no review ended within its lead time")
@@ -177,8 +195,18 @@ class Hosts(ExitStack):
 
     def check(self, one: Host) -> None:
         """Wait until the guide's checks pass."""
-        block = read_block("Check the member")
-        self.wait(f"the checks of {one.name}", lambda: one.attempt(block)[0] == 0)
+        heading = "Check the member"
+        block = read_block(HOST, heading) + read_block(HOST, heading, 1)
+        output = ""
+
+        def passes() -> bool:
+            nonlocal output
+            code, output = one.attempt(block)
+            return code == 0 and "all proven" in output
+
+        self.wait(f"the checks of {one.name}", passes)
+        check_output(HOST, heading, output, "must sign: margin", "healthy")
+        check_output(HOST, heading, output, "all proven", number=1)
 
     def wait_for_log(self, one: Host, text: str) -> None:
         self.wait(f"{text!r} from {one.name}", lambda: text in one.read_log(MEMBER))
@@ -205,9 +233,21 @@ def read_version(one: Host) -> str:
 
 
 def configure(one: Host) -> None:
-    one.run(read_block("On a host"))
-    if one.key_block:
-        one.run(read_block("On a host", one.key_block))
+    one.run(read_block(HOST, "Create the database", 1))
+    one.run(read_block(HOST, "Configure the member"))
+    one.run(read_block(HOST, "Configure the member", 1))
+
+
+def change_interval_and_upgrade(hosts: Hosts) -> None:
+    """Double the interval, and meanwhile upgrade a member in place, except for `pip install`."""
+    acme, *_ = everyone = hosts.everyone
+    longer = {"30s": f"{2 * INTERVAL_S}s"}
+    _, slowed = hosts.change(read_block(JOINT, "Change the interval", 0, longer))
+    run_everywhere(everyone, read_block(JOINT, "Change the interval", 1, longer))
+    acme.run(read_block(HOST, "Upgrade the member", edits={"/opt/gossip-price/bin/pip": "true"}))
+    hosts.start(acme, read_block(HOST, "Start the member"))
+    assert hosts.wait_for_all_to_sign(slowed) % (2 * INTERVAL_S) == 0
+    assert "manifest_differs" not in acme.read_log(MEMBER)
 
 
 @pytest.fixture
@@ -223,40 +263,42 @@ def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_p
     for one in others:
         hosts.start_release(one, release)
     configure(acme)
-    acme.run(read_block("Start the member"))
+    acme.run(read_block(HOST, "Start the member"))
     first = hosts.wait_for_all_to_sign(0)
     assert list(map(read_version, others)) == ["0.2.0"] * 3
     assert "manifest_" not in acme.read_log(MEMBER)
 
     # For three members, the upgrade is also the restart that the new pair needs.
-    run_everywhere(everyone, read_block("Add a pair"))
-    hosts.start(acme, read_block("Restart the member"))
+    run_everywhere(everyone, read_block(JOINT, "Add a pair"))
+    hosts.start(acme, read_block(HOST, "Restart the member"))
     assert "manifest_differs" in acme.read_log(MEMBER)
     for one in others:
         restarted = time.time()
         configure(one)
         hosts.wait_for_all_to_sign(restarted)
-        one.run(read_block("Move from 0.2.0 to the unit"))
-        hosts.start(one, read_block("Start the member"))
+        one.run(read_block("compatibility.md", "Move from 0.2.0 to the unit"))
+        hosts.start(one, read_block(HOST, "Start the member"))
         assert read_version(one) == __version__
-    _, added = hosts.change(read_block("Add a pair", 1))
+    _, added = hosts.change(read_block(JOINT, "Add a pair", 1))
     hosts.wait_for_all_to_sign(added)
 
-    code, refusal = acme.attempt(read_block("Remove a pair", edits={" --allow-removal": ""}))
+    code, refusal = acme.attempt(read_block(JOINT, "Remove a pair", edits={" --allow-removal": ""}))
     assert (code, "would remove BTC-USD" in refusal) == (2, True)
-    _, removed = hosts.change(read_block("Remove a pair"))
+    _, removed = hosts.change(read_block(JOINT, "Remove a pair"))
     hosts.wait_for_all_to_sign(removed)
     hosts.wait_for_log(others[0], "BTC-USD, ETH-USD requested")
     acme.send("proposed.yaml", others)
-    run_everywhere(everyone, read_block("Remove a pair", 1))
+    run_everywhere(everyone, read_block(JOINT, "Remove a pair", 1))
 
-    acme.run(read_block("Rotate a key"))
+    acme.run(read_block(JOINT, "Rotate a key"))
     acme.send("acme.json", others)
-    output, both = hosts.change(read_block("Rotate a key", 1), spare_s=5 + 3 * hosts.startup_s)
+    output, both = hosts.change(
+        read_block(JOINT, "Rotate a key", 1), spare_s=5 + 3 * hosts.startup_s
+    )
     assert "remaining" in output
-    hosts.start(acme, read_block("Rotate a key", 2))
+    hosts.start(acme, read_block(JOINT, "Rotate a key", 2))
     hosts.wait_for_all_to_sign(both)
-    output, rotated = hosts.change(read_block("Rotate a key", 1))
+    output, rotated = hosts.change(read_block(JOINT, "Rotate a key", 1))
     assert "remaining" not in output
     last = hosts.wait_for_all_to_sign(rotated)
     members = read_json(acme, "network.json")["epochs"][-1]["members"]
@@ -269,7 +311,9 @@ def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_p
     for one in everyone:
         keys = [path.read_text().strip() for path in one.directory.glob("keys/*.key")]
         public = one.read_public(MEMBER)
-        assert not any(s in public for s in (*keys, PASSWORD, API_KEY, hosts.databases[one.name]))
+        url = (one.directory / "secrets/database-url").read_text().strip()
+        assert not any(secret in public for secret in (*keys, PASSWORD, API_KEY, url))
+    change_interval_and_upgrade(hosts)
     with ThreadPoolExecutor() as pool:
         list(pool.map(hosts.check, everyone))
     print(f"\nAll {len(ether)} rounds are stored, {len(bitcoin)} of them with BTC-USD.")
@@ -281,14 +325,14 @@ def test_fifth_organisation_joins_without_a_restart(hosts: Hosts) -> None:
     founders[1].variables["GP_TRANSPORT"] = "py-libp2p"
     for one in founders:
         configure(one)
-        hosts.start(one, read_block("Start the member"))
+        hosts.start(one, read_block(HOST, "Start the member"))
     hosts.wait_for_all_to_sign(0)
     newcomer = hosts.add(NEWCOMER)
     introduce(newcomer, founders)
-    _, joined = hosts.change(read_block("Propose"))
+    _, joined = hosts.change(read_block(JOINT, "Add a member"))
     founders[0].send("network.json", [newcomer])
-    newcomer.run(read_block("Review it"))
+    newcomer.run(read_block(HOST, "Review the network file"))
     configure(newcomer)
-    hosts.start(newcomer, read_block("Start the member"))
+    hosts.start(newcomer, read_block(HOST, "Start the member"))
     hosts.wait_for_all_to_sign(joined)
     hosts.check(newcomer)

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/organisations.md, in a separate directory for each organisation."""
+"""Runs the commands of the host guide and docs/organisations.md, in one directory per member."""
 
 from __future__ import annotations
 
@@ -14,8 +14,11 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
-from support.localnet.live_network import DEADLINE_S, ROOT, make_environment
+from support import manual
+from support.localnet.live_network import DEADLINE_S, make_environment
 
+HOST: Final = "guides/host.md"
+JOINT: Final = "organisations.md"
 FOUNDERS: Final = ("acme", "globex", "initech", "umbrella")
 NEWCOMER: Final = "hooli"
 #: The guide's price sources, which tests must replace: they are real exchanges.
@@ -25,16 +28,19 @@ EXCHANGES_IN_SPEC: Final = ", ".join(f"{{name: {name}}}" for name in EXCHANGES)
 Edits = Mapping[str, str]
 
 
-def read_block(heading: str, number: int = 0, edits: Edits | None = None, root: Path = ROOT) -> str:
-    """Return a shell block of a section, with each key of `edits` replaced by its value."""
-    page = (root / "docs" / "organisations.md").read_text()
-    (section,) = re.findall(rf"^##+ {heading}\n(.*?)(?=^##+ |\Z)", page, re.MULTILINE | re.DOTALL)
-    block: str = re.findall(r"^```sh\n(.*?)^```", section, re.MULTILINE | re.DOTALL)[number]
-    for old, new in (edits or {}).items():
-        assert old in block, f"{heading}: the guide no longer contains {old!r}"
-        block = block.replace(old, new)
+def read_block(page: str | Path, heading: str, number: int = 0, edits: Edits | None = None) -> str:
+    """Return a shell block as `manual.read_block` does, provided that it names no exchange."""
+    block = manual.read_block(page, heading, number, edits)
     assert not any(name in block for name in EXCHANGES), f"{heading} would contact an exchange"
     return block
+
+
+def check_output(page: str, heading: str, output: str, *phrases: str, number: int = 0) -> None:
+    """Assert that each phrase is both in `output` and in the output that the section shows."""
+    shown = manual.read_block(page, heading, number, language="text")
+    for phrase in phrases:
+        assert phrase in shown, f"{page}, {heading}: {phrase!r} is not shown"
+        assert phrase in output, f"{phrase!r} is not in:\n{output}"
 
 
 @dataclass
@@ -46,8 +52,8 @@ class Organisation:
     variables: dict[str, str] = field(default_factory=dict)
     #: Shell code that runs before each block, such as a function that wraps a command.
     preamble: str = ""
-    #: The number of its block in "Generate keys".
-    key_block: int = 0
+    #: The block that generates its keys.
+    key_block: str = read_block(HOST, "Generate keys")
 
     def __post_init__(self) -> None:
         self.directory = self.parent / self.name
@@ -107,19 +113,21 @@ def found_network(founders: Sequence[Organisation], manifest: Edits, addresses: 
     """Follow "Found the network", with edits to the manifest and to the bootstrap addresses."""
     acme = founders[0]
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda one: one.run(read_block("Generate keys", one.key_block)), founders))
+        list(pool.map(lambda one: one.run(one.key_block), founders))
     for one in founders:
         one.send(f"{one.name}.json", founders)
-    acme.run(read_block("Write the manifest", edits=manifest))
-    written = acme.run(read_block("Write the network file", edits=addresses))
+    acme.run(read_block(JOINT, "Write the manifest", edits=manifest))
+    written = acme.run(read_block(JOINT, "Write the network file", edits=addresses))
     acme.send("manifest.yaml", founders)
     acme.send("network.json", founders)
-    _compare_fingerprints([written, *run_everywhere(founders, read_block("Review it"))])
+    reviews = run_everywhere(founders, read_block(HOST, "Review the network file"))
+    check_output(HOST, "Review the network file", reviews[0], "trusted hash", "ETH-USD")
+    _compare_fingerprints([written, *reviews])
 
 
 def introduce(newcomer: Organisation, founders: Sequence[Organisation]) -> None:
     """Generate a newcomer's keys, and exchange the public files with the founders."""
-    newcomer.run(read_block("Generate keys"))
+    newcomer.run(newcomer.key_block)
     newcomer.send(f"{newcomer.name}.json", founders)
     founders[0].send("manifest.yaml", [newcomer])
     for one in founders:
@@ -131,7 +139,9 @@ def propose_change(founders: Sequence[Organisation], block: str, lead_s: int) ->
     assert "--lead 1h" in block
     proposal = founders[0].run(block.replace("--lead 1h", f"--lead {lead_s}s"))
     founders[0].send("proposed.json", founders)
-    _compare_fingerprints([proposal, *run_everywhere(founders, read_block("Review and adopt"))])
+    reviews = run_everywhere(founders, read_block(HOST, "Adopt a new network file"))
+    check_output(HOST, "Adopt a new network file", reviews[0], "with 1 new epoch", "\nchange ")
+    _compare_fingerprints([proposal, *reviews])
     return proposal
 
 

@@ -1,4 +1,4 @@
-"""A host of docs/organisations.md, whose system directories are under a temporary one.
+"""A host of docs/guides/host.md, whose system directories are under a temporary one.
 
 Tests cannot assume a running systemd, so `Host` carries out the guide's `systemctl` lines. It
 applies a unit's command, variables, credentials and state directory, but not its sandbox.
@@ -18,7 +18,7 @@ from pathlib import Path
 from string import Template
 from textwrap import indent
 
-from support.localnet.guide import Organisation, read_block
+from support.localnet.guide import HOST, Organisation, read_block
 from support.localnet.live_network import DEADLINE_S, ROOT
 
 
@@ -43,7 +43,7 @@ class Host(Organisation):
         self.services: dict[str, subprocess.Popen[str]] = {}
         self.variables |= {"CHECKOUT": str(ROOT), "PUBLIC_HOST": "localhost"}
         (self.root / "etc/systemd/system").mkdir(parents=True)
-        self.run(read_block("Prepare a host", 1))
+        self.run(read_block(HOST, "Install", 1))
         self.directory = self.root / "etc/gossip-price"
 
     def localise(self, text: str) -> str:
@@ -67,7 +67,7 @@ class Host(Organisation):
                 output += text
                 if code:
                     return code, output
-        commands = indent(block.partition("\n")[2], f"{self.name}# ")
+        commands = indent(block, f"{self.name}# ")
         sys.stdout.write(f"\n[{time.strftime('%T')}]\n{commands}{output}")
         return 0, output
 

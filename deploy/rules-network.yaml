@@ -46,7 +46,7 @@ groups:
       severity: critical
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: No price has been stored for 2 intervals.
+      summary: No price has been stored for at least two rounds.
       description: '{{ if eq $value $value }}The newest stored round is {{ $value | humanizeDuration }}
         old. If rounds are still being proven, check the database. Otherwise, check the quorum and the
         price sources.{{ else }}No round has been stored for two intervals plus the maximum settle time.
@@ -82,7 +82,7 @@ groups:
       network_job: '{{ $labels.job }}'
     annotations:
       summary: No node can reach the database.
-      description: Restore Postgres. Nodes keep signing prices and store them when it is available again.
+      description: Check Postgres. Nodes keep signing prices and store them when it is available again.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceDatabaseDown.md
   - alert: GossipPriceDatabaseFilling
     expr: (max by (job) (gossip_price:database_capacity_bytes) - max by (job) (gossip_price_database_size_bytes))
@@ -119,8 +119,8 @@ groups:
       network_job: '{{ $labels.job }}'
     annotations:
       summary: The journal of {{ $labels.instance }} is full or will be within two days.
-      description: The node keeps signing, but bridges a shorter database outage. Restore the database
-        if it is down; otherwise enlarge the journal's volume.
+      description: The node keeps signing, but drops its oldest prices once the journal is full. Bring
+        the database back if it is down; otherwise enlarge the journal's volume.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalFilling.md
   - alert: GossipPriceJournalDropping
     expr: sum without (kind) (increase(gossip_price_journal_dropped_total{kind="pending"}[1h])) > 0 or
@@ -135,7 +135,7 @@ groups:
       network_job: '{{ $labels.job }}'
     annotations:
       summary: The journal of {{ $labels.instance }} is full and drops prices that may not be stored.
-      description: Restore the database now. A price that every journal has dropped is lost.
+      description: Bring the database back now. A price that every journal has dropped is lost.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalDropping.md
   - alert: GossipPriceMaintenanceBehind
     expr: max by (job, task) (gossip_price_maintenance_lag_seconds) > 3 * 3600 unless max by (job, task)
@@ -218,8 +218,8 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: No member is spare. Prices stop if any member of the quorum fails.
-      description: Restore the other members before restarting any other node.
+      summary: Prices stop if one more member fails.
+      description: Run gossip-price status to find the missing members. Restart no others until they return.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceQuorumWithoutSpare.md
   - alert: GossipPriceMemberSilent
     expr: max by (job, member) (gossip_price_member_present) == 0 or NaN * max without (alertname, alertstate,
@@ -311,8 +311,8 @@ groups:
       summary: '{{ if eq $value $value }}{{ $labels.instance }} has observed no price for {{ $value }}
         pairs in 3 consecutive rounds.{{ else }}A node''s sources have given no price for a pair in three
         consecutive rounds.{{ end }}'
-      description: Check gossip_price_source_answers_total by outcome. The node still signs reports based
-        on other members' observations.
+      description: The node's source_failing log events give the errors. It still signs the prices that
+        other members observe.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNoObservation.md
   - alert: GossipPriceSourceFailing
     expr: count by (job, source) (time() - (gossip_price_source_failing_since_timestamp_seconds > 0) >
@@ -395,8 +395,8 @@ groups:
       network_job: '{{ $labels.job }}'
     annotations:
       summary: The price of {{ $labels.pair }} jumped between two rounds.
-      description: The price was signed and stored normally. Compare it with the market; if it is wrong,
-        check the members' sources.
+      description: It moved by more than 10%, and consumers already have it. Compare it with the market,
+        and run gossip-price explain to see what the sources quoted.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJump.md
   - alert: GossipPriceMemberOff
     expr: avg by (job, member) (gossip_price_member_rounds_off_in_a_row) >= 3 or NaN * max without (alertname,
@@ -427,8 +427,8 @@ groups:
       network_job: '{{ $labels.job }}'
     annotations:
       summary: '{{ $labels.member }} signed two different reports for one round.'
-      description: The member's key is duplicated or compromised, or its journal was rolled back. Stop
-        the member, then rotate its key.
+      description: Two processes use the member's key, its journal was restored from an old copy, or the
+        key is stolen. Unless you find one of the first two, rotate the key.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceEquivocation.md
   - alert: GossipPriceRowsQuarantined
     expr: max by (job) (increase(gossip_price_rows_quarantined_total[1h])) > 0 or NaN * max without (alertname,

@@ -269,7 +269,7 @@ async def test_outages_do_not_look_like_forgeries(
     await page.locator("#trusted").fill("0x" + node.document.hash.hex())
     await expect_price(page, node.proven[0], f"Not checked: cannot load the epoch list: {MARKUP}")
     node.responses["epochs"] = JSONResponse(make_epochs(node.epochs) | {"partial": True})
-    await expect_text(page, VERDICT, "current price, against your trusted epoch hash")
+    await expect_text(page, VERDICT, "current price, against your trusted hash")
     await page.locator("#trusted").fill("0x" + "ab" * 32)
     await expect_price(page, node.proven[0], "Not checked: cannot load the epoch list: the oldest")
     await page.locator("[data-verify]").first.press("Enter")

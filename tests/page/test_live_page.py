@@ -249,7 +249,7 @@ async def test_verifies_price_in_the_browser(node: FakeNode, open_page: OpenPage
     await expect_text(page, ".proof", "Proven in your browser")
     await expect_text(page, ".proof", node.prices[0]["id"])
     await expect_text(page, ".proof", "0x" + node.document.hash.hex())
-    await expect_text(page, ".proof", "This node supplied the document")
+    await expect_text(page, ".proof", "This node supplied the epoch")
     for signature in node.prices[0]["signatures"]:
         await expect_text(page, ".proof .signed", signature["signer"])
     await expect(button).to_be_focused()
@@ -259,7 +259,7 @@ async def test_verifies_price_in_the_browser(node: FakeNode, open_page: OpenPage
 
 async def test_verifies_against_the_trusted_epoch_hash(node: FakeNode, open_page: OpenPage) -> None:
     page = await open_page(node.url)
-    trusted = page.get_by_label("Trusted epoch hash (optional)")
+    trusted = page.get_by_label("Trusted hash (optional)")
     await trusted.fill("0x" + "ab" * 32)
     await page.locator("[data-verify]").first.click()
     await expect_text(page, ".proof", "NOT PROVEN")
@@ -270,7 +270,7 @@ async def test_verifies_against_the_trusted_epoch_hash(node: FakeNode, open_page
 
 
 GREEN = ":is(.headline, .proofs) [data-good=true]"
-HASH_LABEL = "Trusted epoch hash (optional)"
+HASH_LABEL = "Trusted hash (optional)"
 
 
 async def test_malformed_trusted_hash_shows_error_and_blocks_verification(
@@ -289,16 +289,16 @@ async def test_malformed_trusted_hash_shows_error_and_blocks_verification(
         await expect(field).to_have_accessible_description(re.compile("64 hex digits.*clear"))
         for button in ("#verify-all", "[data-verify] >> nth=0"):
             await page.locator(button).dispatch_event("click")
-        await expect_text(page, "#verify-summary", "could not run: the trusted epoch hash")
+        await expect_text(page, "#verify-summary", "could not run: the trusted hash")
         await expect_text(page, "#verify-summary", "correct it or clear the field")
         await expect(page.locator("[data-verify]").first).to_have_text("Not checked")
-        await expect_text(page, "#newest-verdict", "Not checked: the trusted epoch hash is not")
+        await expect_text(page, "#newest-verdict", "Not checked: the trusted hash is not")
         await expect(page.locator(GREEN)).to_have_count(0)
         await field.fill(f" {valid.upper().replace('0X', '0x')}, 0x{'ab' * 32} ")
         await expect(field).to_have_attribute("aria-invalid", "false")
         await expect(page.locator("#trusted-problem")).to_be_empty()
     await page.get_by_role("button", name="Verify all shown").click()
-    await expect_text(page, "#verify-summary", "against your trusted epoch hash")
+    await expect_text(page, "#verify-summary", "against your trusted hash")
 
 
 async def test_changing_trusted_hash_cancels_bulk_verification(

@@ -185,7 +185,7 @@ NETWORK_ALERTS: Final = add_hold(
         f" > {_RECENT_INTERVAL} + clamp_min({_RECENT_INTERVAL}, 120) + {_SETTLE_CAP}",
         "1m",
         "critical",
-        "No price has been stored for 2 intervals.",
+        "No price has been stored for at least two rounds.",
         "The newest stored round is {{ $value | humanizeDuration }} old. If rounds are still being"
         " proven, check the database. Otherwise, check the quorum and the price sources.",
         holds=(f"on ($by) max by ($by) ({_STORED}) == 0",),
@@ -211,7 +211,7 @@ NETWORK_ALERTS: Final = add_hold(
         "2m",
         "critical",
         "No node can reach the database.",
-        "Restore Postgres. Nodes keep signing prices and store them when it is available again.",
+        "Check Postgres. Nodes keep signing prices and store them when it is available again.",
         holds=(_until_next_round(f"min_over_time(({_STORE_UP})[10m:1m]) == 0"),),
     ),
     Alert(
@@ -236,8 +236,8 @@ NETWORK_ALERTS: Final = add_hold(
         "1h",
         "warning",
         "The journal of $node is full or will be within two days.",
-        "The node keeps signing, but bridges a shorter database outage. Restore the database if it"
-        " is down; otherwise enlarge the journal's volume.",
+        "The node keeps signing, but drops its oldest prices once the journal is full. Bring the"
+        " database back if it is down; otherwise enlarge the journal's volume.",
         holds=(
             "on ($by, instance) increase(gossip_price_journal_dropped_total{$m}[1h]) > 0",
             _WHILE_NODE_ABSENT,
@@ -251,7 +251,7 @@ NETWORK_ALERTS: Final = add_hold(
         "0m",
         "critical",
         "The journal of $node is full and drops prices that may not be stored.",
-        "Restore the database now. A price that every journal has dropped is lost.",
+        "Bring the database back now. A price that every journal has dropped is lost.",
         holds=("on ($by, instance) gossip_price_store_up{$m} == 0", _WHILE_NODE_ABSENT),
     ),
     Alert(
@@ -304,8 +304,8 @@ NETWORK_ALERTS: Final = add_hold(
         " > max by ($by) (gossip_price_minimum_signers{$m})",
         "5m",
         "warning",
-        "No member is spare. Prices stop if any member of the quorum fails.",
-        "Restore the other members before restarting any other node.",
+        "Prices stop if one more member fails.",
+        "Run gossip-price status to find the missing members. Restart no others until they return.",
     ),
     Alert(
         "GossipPriceMemberSilent",
@@ -371,8 +371,8 @@ NETWORK_ALERTS: Final = add_hold(
         "0m",
         "warning",
         "$node has observed no price for {{ $value }} pairs in 3 consecutive rounds.",
-        "Check gossip_price_source_answers_total by outcome. The node still signs reports based"
-        " on other members' observations.",
+        "The node's source_failing log events give the errors. It still signs the prices that"
+        " other members observe.",
         holds=(_WHILE_NODE_ABSENT,),
     ),
     Alert(
@@ -440,8 +440,8 @@ NETWORK_ALERTS: Final = add_hold(
         "0m",
         "warning",
         "The price of {{ $labels.pair }} jumped between two rounds.",
-        "The price was signed and stored normally. Compare it with the market; if it is wrong,"
-        " check the members' sources.",
+        "It moved by more than 10%, and consumers already have it. Compare it with the market, and"
+        " run gossip-price explain to see what the sources quoted.",
     ),
     Alert(
         "GossipPriceMemberOff",
@@ -460,8 +460,8 @@ NETWORK_ALERTS: Final = add_hold(
         "0m",
         "critical",
         "{{ $labels.member }} signed two different reports for one round.",
-        "The member's key is duplicated or compromised, or its journal was rolled back. Stop the"
-        " member, then rotate its key.",
+        "Two processes use the member's key, its journal was restored from an old copy, or the key"
+        " is stolen. Unless you find one of the first two, rotate the key.",
     ),
     Alert(
         "GossipPriceRowsQuarantined",

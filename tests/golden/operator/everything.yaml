@@ -4255,7 +4255,7 @@ spec:
         severity: critical
         network_job: prices/treasury-nodes
       annotations:
-        summary: No price has been stored for 2 intervals.
+        summary: No price has been stored for at least two rounds.
         description: '{{ if eq $value $value }}The newest stored round is {{ $value | humanizeDuration
           }} old. If rounds are still being proven, check the database. Otherwise, check the quorum and
           the price sources.{{ else }}No round has been stored for two intervals plus the maximum settle
@@ -4296,7 +4296,7 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: No node can reach the database.
-        description: Restore Postgres. Nodes keep signing prices and store them when it is available again.
+        description: Check Postgres. Nodes keep signing prices and store them when it is available again.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceDatabaseDown.md
     - alert: GossipPriceDatabaseFilling
       expr: (min by (namespace, app_kubernetes_io_instance) (label_replace(kubelet_volume_stats_available_bytes{namespace="prices",persistentvolumeclaim=~"treasury-postgres"},
@@ -4340,8 +4340,8 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: The journal of {{ $labels.pod }} is full or will be within two days.
-        description: The node keeps signing, but bridges a shorter database outage. Restore the database
-          if it is down; otherwise enlarge the journal's volume.
+        description: The node keeps signing, but drops its oldest prices once the journal is full. Bring
+          the database back if it is down; otherwise enlarge the journal's volume.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalFilling.md
     - alert: GossipPriceJournalDropping
       expr: sum without (kind) (increase(gossip_price_journal_dropped_total{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node",kind="pending"}[1h]))
@@ -4357,7 +4357,7 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: The journal of {{ $labels.pod }} is full and drops prices that may not be stored.
-        description: Restore the database now. A price that every journal has dropped is lost.
+        description: Bring the database back now. A price that every journal has dropped is lost.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalDropping.md
     - alert: GossipPriceMaintenanceBehind
       expr: max by (namespace, app_kubernetes_io_instance, task) (gossip_price_maintenance_lag_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4458,8 +4458,9 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: No member is spare. Prices stop if any member of the quorum fails.
-        description: Restore the other members before restarting any other node.
+        summary: Prices stop if one more member fails.
+        description: Run gossip-price status to find the missing members. Restart no others until they
+          return.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceQuorumWithoutSpare.md
     - alert: GossipPriceMemberSilent
       expr: max by (namespace, app_kubernetes_io_instance, member) (gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4558,8 +4559,8 @@ spec:
         summary: '{{ if eq $value $value }}{{ $labels.pod }} has observed no price for {{ $value }} pairs
           in 3 consecutive rounds.{{ else }}A node''s sources have given no price for a pair in three
           consecutive rounds.{{ end }}'
-        description: Check gossip_price_source_answers_total by outcome. The node still signs reports
-          based on other members' observations.
+        description: The node's source_failing log events give the errors. It still signs the prices that
+          other members observe.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNoObservation.md
     - alert: GossipPriceSourceFailing
       expr: count by (namespace, app_kubernetes_io_instance, source) (time() - (gossip_price_source_failing_since_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
@@ -4651,8 +4652,8 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: The price of {{ $labels.pair }} jumped between two rounds.
-        description: The price was signed and stored normally. Compare it with the market; if it is wrong,
-          check the members' sources.
+        description: It moved by more than 10%, and consumers already have it. Compare it with the market,
+          and run gossip-price explain to see what the sources quoted.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJump.md
     - alert: GossipPriceMemberOff
       expr: avg by (namespace, app_kubernetes_io_instance, member) (gossip_price_member_rounds_off_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4687,8 +4688,8 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: '{{ $labels.member }} signed two different reports for one round.'
-        description: The member's key is duplicated or compromised, or its journal was rolled back. Stop
-          the member, then rotate its key.
+        description: Two processes use the member's key, its journal was restored from an old copy, or
+          the key is stolen. Unless you find one of the first two, rotate the key.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceEquivocation.md
     - alert: GossipPriceRowsQuarantined
       expr: max by (namespace, app_kubernetes_io_instance) (increase(gossip_price_rows_quarantined_total{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[1h]))

@@ -54,7 +54,7 @@ function findTrust(state, { report, document }, trusted) {
   const isLoaded = isListed || (epochs.length > 0 && epochsProblem === null);
   if (trusted.length > 0) {
     if (!isLoaded || lacksTrusted(state, trusted)) return null;
-    return { hashes: trusted, epochs, source: "your trusted epoch hash" };
+    return { hashes: trusted, epochs, source: "your trusted hash" };
   }
   const source = "this node’s member list";
   // The newest epoch vouches for all earlier ones, so no handover is needed.

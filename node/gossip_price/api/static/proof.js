@@ -39,13 +39,13 @@ function drawEvidence(verdict) {
       make("ul", { class: "signed" }, ...signers),
     ),
     makeItem(
-      `The member list comes from the document of epoch ${verdict.epoch}, whose recomputed hash is `,
+      `The member list comes from epoch ${verdict.epoch}, whose recomputed hash is `,
       makeCode(verdict.documentHash),
       verdict.isRelative
-        ? ". This node supplied the document, so compare the hash with one from an independent source."
+        ? ". This node supplied the epoch, so compare the hash with one from an independent source."
         : verdict.isDirectlyTrusted
           ? ". It matches your trusted hash."
-          : ". The epoch chain links it to your trusted hash.",
+          : ". The network’s epochs link it to your trusted hash.",
     ),
   );
 }
@@ -74,7 +74,7 @@ export function describeTotals(verdicts, elapsedMs) {
   const hashes = [...new Set(verdicts.map((one) => one.documentHash))];
   const trust = verdicts[0].isRelative
     ? `against epoch hash ${hashes.map(shorten).join(", ")}, supplied by this node`
-    : "against your trusted epoch hash";
+    : "against your trusted hash";
   const signatures = verdicts.flatMap((one) => one.signers).length;
   const elapsedS = (elapsedMs / 1000).toFixed(1);
   return [`All ${total} prices are proven ${trust} (${signatures} signatures checked in ${elapsedS} s).`, true];

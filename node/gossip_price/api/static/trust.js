@@ -8,7 +8,7 @@ const PARTIAL = "the oldest epochs are in the node’s database, which is unavai
 /** Why verification cannot run. */
 export const OBSTACLES = {
   verifier: "the verifier failed to load; reload the page",
-  hash: "the trusted epoch hash is not 0x and 64 hex digits; correct it or clear the field",
+  hash: "the trusted hash is not 0x and 64 hex digits; correct it or clear the field",
   epochs: (problem) => `cannot load the epoch list: ${problem}`,
 };
 

@@ -47,11 +47,11 @@ COUNTERS: Final[Mapping[DiagnosticKind, Family]] = {
         "gossip_price_epochs_learnt_total", "Epochs loaded since the process started."
     ),
     DiagnosticKind.EPOCH_ENTERED: _count(
-        "gossip_price_epochs_entered_total", "Epochs entered since the process started."
+        "gossip_price_epochs_entered_total", "Epochs that became active since the process started."
     ),
     DiagnosticKind.EPOCH_REFUSED: _count(
         "gossip_price_epochs_refused_total",
-        "Network file updates rejected because they do not extend the known chain of epochs.",
+        "Network file updates rejected because they do not continue the known epochs.",
     ),
     DiagnosticKind.PROTOCOL_UNKNOWN: _count(
         "gossip_price_epochs_unknown_protocol_total",
@@ -108,7 +108,7 @@ COUNTERS: Final[Mapping[DiagnosticKind, Family]] = {
     ),
     DiagnosticKind.IGNORED: _count(
         "gossip_price_ignored_total",
-        "Messages or message parts from peers that were ignored without penalty, by reason.",
+        "Messages or message parts that were ignored without blaming the sender, by reason.",
         ("reason",),
     ),
     DiagnosticKind.REJECTED: _count(
@@ -137,19 +137,20 @@ COUNTERS: Final[Mapping[DiagnosticKind, Family]] = {
     ),
     DiagnosticKind.CAUGHT_UP: _count(
         "gossip_price_catchups_total",
-        "Catch-ups that recovered missing reports from a peer whose history for a day differed.",
+        "Times this node found that it lacked reports of a day, and fetched them from a peer.",
     ),
     DiagnosticKind.POISON: _count(
         "gossip_price_reports_refused_total", "Reports that the database rejected permanently."
     ),
     DiagnosticKind.AUDITED: _count(
         "gossip_price_audits_total",
-        "Completed database audits, by scope: recent, whole or receipts.",
+        "Completed comparisons of the database with the journal: of two hours (`recent`), seven"
+        " days (`whole`), or the reports that other members claim to have stored (`receipts`).",
         ("reason",),
     ),
     DiagnosticKind.AUDIT_FAILED: _count(
         "gossip_price_audit_failures_total",
-        "Times an audit failed to read or repair a page of rows.",
+        "Times an audit failed to read or repair a batch of database rows.",
     ),
     DiagnosticKind.RESTORED: _count(
         "gossip_price_rows_restored_total",
@@ -180,7 +181,7 @@ COUNTERS: Final[Mapping[DiagnosticKind, Family]] = {
     ),
     DiagnosticKind.SIGNATURE_DROPPED: _count(
         "gossip_price_signatures_dropped_total",
-        "Messages given up because the remote signer did not sign them in time, by purpose.",
+        "Messages not sent because the remote signer did not sign them in time, by purpose.",
         ("reason",),
     ),
     DiagnosticKind.JOURNAL_FAILED: _count(

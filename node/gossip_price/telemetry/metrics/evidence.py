@@ -23,8 +23,8 @@ _OUTLIER_SINCE = Family(
 _DISTANCE = Family(
     "gauge",
     "gossip_price_source_distance_ratio",
-    "The source's typical distance from the signed price, as a fraction of it: the mean over its"
-    f" pairs, and the median of that over {SAMPLES} recent rounds. NaN before the first.",
+    "The source's typical distance from the signed price, where 0.01 is 1%. Each round gives a"
+    f" mean over its pairs, and this is the median of {SAMPLES} recent rounds. NaN at first.",
     ("source",),
 )
 _FAILURES = Family(

@@ -67,8 +67,8 @@ _DEAF = _gauge(
 )
 _DEVIATION = _gauge(
     "member_deviation_ratio",
-    "Signed relative difference between the member's observation and the agreed price in the"
-    " newest settled round, for the pair where it is largest. NaN if it observed no price.",
+    "How far the member's observation was from the agreed price in the newest settled round, for"
+    " its worst pair: -0.01 is 1% below. NaN if it observed no price.",
 )
 _OFF = _gauge(
     "member_rounds_off_in_a_row",

@@ -35,19 +35,19 @@ _STALE_PERIODS = Family(
 _LAG = Family(
     "gauge",
     "gossip_price_maintenance_lag_seconds",
-    "How long the oldest price is overdue for `compaction` or `retention`, or 0 if that is off.",
+    "How far `compaction` or `retention` is behind schedule, or 0 if it is turned off.",
     ("task",),
 )
 _HELD = Family(
     "gauge",
     "gossip_price_retention_held_seconds",
-    "How long by the clock the oldest price is overdue that retention keeps because of a gap in"
-    " the prices, such as a clock jump.",
+    "How long the oldest price has been kept beyond the retention period because the history has"
+    " a gap, as after an outage or a clock jump.",
 )
 _REPAIRS = Family(
     "counter",
     "gossip_price_derived_repairs_total",
-    "Faults in a table of derived data that this node repaired.",
+    "Faults that this node repaired in a table computed from the prices, such as `candles`.",
     ("table",),
 )
 _BLOCKED = Family(

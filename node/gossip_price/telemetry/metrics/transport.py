@@ -14,7 +14,7 @@ _PEERS = Family("gauge", "gossip_price_peers", "Number of connected peers.")
 _DELIVERED = Family(
     "counter",
     "gossip_price_messages_delivered_total",
-    "Gossip messages received from peers and passed to the engine.",
+    "Gossip messages received from peers and queued for processing.",
 )
 _EVENTS = Family(
     "counter",

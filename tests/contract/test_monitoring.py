@@ -154,7 +154,11 @@ def test_alerts_and_runbooks_correspond_one_to_one() -> None:
 @pytest.mark.parametrize("alert", [alert.name for alert in ALERTS])
 def test_runbook_queries_select_one_network(alert: str, exported: Mapping[str, set[str]]) -> None:
     page = (RUNBOOKS / f"{alert}.md").read_text()
-    queries = [code for code in page.split("`")[1::2] if "gossip_price_" in code]
+    queries = [
+        code
+        for code in page.replace("```promql", "```").split("`")[1::2]
+        if "gossip_price_" in code
+    ]
     assert "".join(queries).count("gossip_price_") == page.count("gossip_price_")
     for query in queries:
         named = find_names(query)

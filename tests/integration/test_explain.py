@@ -1,15 +1,24 @@
-"""`gossip-price explain` names five causes after all members were killed. `-s` shows its output."""
+"""`gossip-price explain` names five causes after all members were killed, and the commands of the
+investigation guide work on the same network. `-s` shows their output.
+"""
 
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 import time
 from contextlib import closing
+from pathlib import Path
 
+from gossip_price.crypto import get_address
 from gossip_price.formats.rfc3339 import format_s
-from support.localnet.live_network import run_command
+from support.evm.evm_rpc import RpcChain, serve
+from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment, run_command
 from support.localnet.members import Members
+from support.manual import read_block
 
+GUIDE = "guides/investigate.md"
 PRICES = {"BTC": 60_000, "ETH": 3_000, "SOL": 150, "XRP": 2, "USDT": 1}
 SKEWS = {"alpha": 1, "beta": 1.001, "gamma": 1.002}
 EVERYONE = "members 0, 1, 2 and 3"
@@ -39,21 +48,85 @@ def reply(member, source, pair):
     return 200, {"price": round(price * (1.1 if pair == "XRP-USD" and is_odd else 1), 4)}
 
 
-def start_all(members):
+def start_all(members, database):
     for index in range(4):
         sources = [
             {"name": name, "url": f"{members.feed}/{index}/{name}/{{pair}}", "path": ["price"]}
             | ({} if name == "alpha" else {"quotes": {"EUR": "USDT"}})
             for name in SKEWS
         ]
-        members.start(index, sources, GP_MINSOURCES="2")
+        members.start(index, sources, GP_MINSOURCES="2", GP_DATABASEURL=database)
     for index in range(4):
         members.wait_for(index, "/api/v1/status")
 
 
-def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch):
+def run_step(members, heading, number=0, setup="", edits=None):
+    """Run a block of the guide, and check that it prints the lines shown, apart from times."""
+
+    def normalise(text):
+        return " ".join(re.sub(r"[\d-]{10}T[\d:]{8}Z", "TIME", text).split())
+
+    environment = make_environment()
+    environment["PATH"] = f"{Path(sys.executable).parent}:{environment['PATH']}"
+    done = subprocess.run(
+        ["bash", "-euc", setup + read_block(GUIDE, heading, number, edits)],
+        cwd=members.folder,
+        env=environment,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=DEADLINE_S,
+        check=False,
+    )
+    print(done.stdout)
+    assert done.returncode == 0
+    for shown in re.split("[\n…]", read_block(GUIDE, heading, language="text")):
+        assert normalise(shown) in normalise(done.stdout)
+
+
+def follow_guide(members, round_, database):
+    members.wait_for(
+        0,
+        f"/api/v1/prices/at?pair=BTC-USD&time={format_s(round_)}",
+        lambda one: one["final"] and one["state"] == "stored",
+    )
+    edits = {
+        f"127.0.0.1:{8081 + index}": url.removeprefix("http://")
+        for index, url in enumerate(members.urls)
+    }
+    edits |= {f"2026-12-29T23:03:{56 + s}Z": format_s(round_ + s) for s in (-4, 2, 3)}
+    setup = read_block(GUIDE, "Describe the complaint", edits=edits)
+    setup += f"export GP_DATABASEURL='{database}'\n"
+    run_step(members, "Check what was signed", 0, setup)
+    run_step(members, "A wrong price", 0, setup)
+    run_step(members, "A missing price", 0, setup)
+    run_step(members, "Check that it was stored", 1, setup)
+    run_step(members, "Keep the evidence", 0, setup)
+
+
+def check_pusher_below_base_fee(members):
+    chain, key, secret = RpcChain(), members.folder / "wallet.key", bytes(range(32))
+    key.touch(0o600)
+    key.write_text(secret.hex())
+    chain.balances["0x" + get_address(secret).hex()] = 10**20
+    with serve(chain) as url:
+        options = ["--chain", url, "--key", str(key), "--record", str(members.folder / "record")]
+        network = str(members.folder / "network.json")
+        run_command("deploy", *options, "--network", network).check_returncode()
+        port = str(find_free_ports(1))
+        options += ["--url", members.urls[0], "--pair=BTC-USD", "--fee-max=5", "--metrics", port]
+        command = [sys.executable, "-m", "gossip_price", "push", *options]
+        wait = f"until curl -s 127.0.0.1:{port}/status | grep -q fee_limit; do sleep 0.2; done\n"
+        with subprocess.Popen(command, env=make_environment()) as pusher:
+            try:
+                run_step(members, "Check that it was pushed", 1, wait, {"9100": port})
+            finally:
+                pusher.kill()
+
+
+def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch, postgres_url):
     monkeypatch.delenv("COLUMNS", raising=False)
-    options = "--interval", "4s", "--pairs", ",".join(SENTENCES)
+    options = "--interval", "4s", "--settle", "2s", "--pairs", ",".join(SENTENCES)
     path = "/evidence/v1/round?pair=BTC-USD"
     with closing(Members(tmp_path, reply, *options)) as members:
 
@@ -72,7 +145,7 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch):
                 for one in found
             )
 
-        start_all(members)
+        start_all(members, postgres_url)
         signed = members.wait_for(0, path, is_undisturbed)["round"]
         assert (
             'distance_ratio{source="gamma"} 0.0'
@@ -87,7 +160,7 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch):
         # The round is over, so the members that return cannot take part in it.
         members.wait_for(0, path, lambda one: one["round"] > lost["round"])
         members.kill(0, 1)
-        start_all(members)
+        start_all(members, postgres_url)
 
         results = [explain(pair, signed) for pair in SENTENCES] + [
             explain("BTC-USD", lost["round"])
@@ -99,3 +172,5 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch):
         assert [one.returncode for one in results[:4]] == [0, 0, 0, 0]
         assert "back to 20" in run_command("status", "--url", members.urls[0]).stdout
         assert re.search("unpriced.* names=.*SOL-EUR", (members.folders[0] / "log").read_text())
+        follow_guide(members, signed, postgres_url)
+        check_pusher_below_base_fee(members)

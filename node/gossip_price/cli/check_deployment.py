@@ -190,9 +190,9 @@ def _describe(
             if unlisted := sorted(active.bands.keys() - {one.pair for one in feed.pyth_feeds}):
                 is_served = read_view(rpc, feed.address, "getFeed(bytes32)", bytes(32))
                 state = (
-                    ("served with the default ID and decimals")
+                    "served with the default ID and decimals"
                     if is_served
-                    else ("NOT SERVED by this version of the contract")
+                    else "NOT SERVED by this version of the contract"
                 )
                 print(f"  {list_names(unlisted)}: not listed, {state}")
         else:

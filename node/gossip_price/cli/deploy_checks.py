@@ -156,13 +156,11 @@ def _warn_of_decimals(
     pairs_by_warning: dict[str, list[str]] = defaultdict(list)
     for pair, decimals, find_fault, advice in checks:
         if find_fault is find_pull_fault and pair not in document.bands:
-            pairs_by_warning[
-                f"listed in advance: the PullFeed has no price until the pair gets a band; {advice}"
-            ].append(pair)
+            text = "listed in advance: the PullFeed has no price until the pair gets a band"
+            pairs_by_warning[f"{text}; {advice}"].append(pair)
         elif (price := prices.get((document.hash, pair))) is None:
-            pairs_by_warning[
-                f"cannot check the price against the feed's decimals ({cause}); {advice}"
-            ].append(pair)
+            text = f"cannot check the price against the feed's decimals ({cause})"
+            pairs_by_warning[f"{text}; {advice}"].append(pair)
         elif fault := find_fault(pair, decimals, price.price):
             pairs_by_warning[fault].append(pair)
     for warning, pairs in pairs_by_warning.items():

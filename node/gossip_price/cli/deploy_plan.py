@@ -37,11 +37,8 @@ def make_plan(
     bands = dict.fromkeys(pair for document in ahead for pair in document.bands)
     for pair, _ in options.feed:
         if pair not in pairs:
-            cause = (
-                ("a feed cannot serve the band edge")
-                if pair in ahead[0].pair_set
-                else "unknown pair"
-            )
+            is_edge = pair in ahead[0].pair_set
+            cause = "a feed cannot serve the band edge" if is_edge else "unknown pair"
             raise ValueError(f"--feed: {cause} {pair!r}; use one of {', '.join(pairs)}")
     existing = [(one.pair, one.decimals) for one in recorded]
     feeds = [feed for feed in dict.fromkeys(options.feed) if feed not in existing]

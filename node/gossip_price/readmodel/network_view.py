@@ -139,7 +139,7 @@ def _find_member_problems(
     if version and network.get("bands") and parse_advertised_protocol(version) < LEVEL_BANDS:
         yield (
             "does not support bands",
-            ("(it treats a band's low and high as ordinary pairs; upgrade it)"),
+            "(it treats a band's low and high as ordinary pairs; upgrade it)",
         )
     offset_s = (member["clockOffsetMs"] or 0) / 1000
     if abs(offset_s) > network["skew"]:

@@ -225,7 +225,7 @@ class JournalFile:
         for name, expected in self._owner.items():
             if found.get(name) != expected:
                 raise ForeignJournalError(
-                    f"journal {self._path} belongs to {name.replace('_', ' ')}"
+                    f"journal {self._path} belongs to {name.replace('_id', ' ID')}"
                     f" 0x{_to_hex(found.get(name))}, but this node uses 0x{expected.hex()};"
                     " remedy: use a separate journal file for each signing key and network"
                 )

@@ -177,7 +177,7 @@ def _adds_band(before: Document, after: Document) -> bool:
 
 def _list_version_risks(before: Document, after: Document) -> Iterator[str]:
     """Yield a warning for each program that may not support bands, and that --url cannot check."""
-    # The pushers of a network that has a band have met one already.
+    # If the network has a band already, its pushers had to be upgraded for that one.
     if after.bands and not before.bands:
         yield (
             "cannot check the pushers' versions; any of version 0.1.0 would pay to push a band's"

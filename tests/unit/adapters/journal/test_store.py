@@ -328,7 +328,7 @@ def test_second_process_is_rejected_with_the_lock_path(path: Path) -> None:
     ("changes", "expected"),
     [
         ({"address": bytes(20)}, "belongs to address 0x000102.*this node uses 0x0000"),
-        ({"network_id": bytes(32)}, "belongs to network id 0x000102.*this node uses 0x0000"),
+        ({"network_id": bytes(32)}, "belongs to network ID 0x000102.*this node uses 0x0000"),
     ],
 )
 def test_a_journal_of_another_key_or_network_is_refused(

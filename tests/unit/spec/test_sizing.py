@@ -132,6 +132,17 @@ def test_examples_fit_their_volumes_for_a_year(name: str) -> None:
     assert find_days_until_full(shape, spec.history, volume, 365) is None
 
 
+def test_a_band_triples_the_space_of_a_pair() -> None:
+    banded = [{"name": f"T{number}-USD", "band": True} for number in range(100)]
+    plain = [f"T{number}-USD" for number in range(300)]
+    first, second = (
+        check_storage(make_inputs({"pairs": pairs, "price": {"interval": 60}}).spec, None)
+        for pairs in (banded, plain)
+    )
+    assert first.reason == "VolumeTooSmall"
+    assert first == second
+
+
 def test_supplied_network_file_defines_the_shape() -> None:
     spec = parse_network(make_resource({"documentRef": {"name": "shared"}})).spec
     assert check_storage(spec, None).truth is Truth.UNKNOWN

@@ -1,4 +1,5 @@
-# A network that does not depend on any one exchange. Before you apply it or add a pair, run:
+# A network that does not depend on any one exchange. docs/guides/production.md deploys it.
+# Before you apply it or add a pair, run:
 #
 #   gossip-price sources --cross-check -f examples/production.yaml
 #

@@ -15,7 +15,7 @@ image:
 
 # The default image for networks whose spec does not set one.
 nodeImage:
-  # -- Repository of the default image for nodes, bootstraps, migrations and pushers.
+  # -- Repository of the default image for nodes, bootstrap nodes, migrations and pushers.
   repository: ghcr.io/gossip-price/node
   # -- Tag of the node image. Empty means the chart's appVersion. A change rolls out to networks that set no image.
   tag: ""
@@ -58,11 +58,11 @@ operator:
   logLevel: info
   # -- Log format: `text` or `json`.
   logFormat: json
-  # -- Reconciliation interval for a network in steady state.
+  # -- How often the operator rechecks a network that has no change in progress.
   resync: 60s
-  # -- Initial requeue delay for a progressing network. It increases while nothing changes.
+  # -- How soon the operator rechecks a network during a change. The delay grows while nothing happens.
   resyncMoving: 5s
-  # -- Duration of the leader election Lease.
+  # -- How long a standby operator waits before it replaces a leader that has stopped responding.
   leaseDuration: 15s
   # -- Base URL of the runbooks that alerts link to. Set it to your own copy of docs/runbooks.
   runbooks: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks

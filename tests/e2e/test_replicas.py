@@ -11,11 +11,13 @@ import pytest
 from e2e import measured
 from e2e.connections import try_to_reach
 from e2e.network import Network, is_pod_ready
+from e2e.port_forward import PortForward
 from e2e.programs import find_script, run
 from e2e.untrusted_pod import UntrustedPod
 from e2e.waiting import eventually
 from e2e.watching import Watch
 from gossip_price.network.document import NetworkFile
+from support.kube.production_guide import Guide
 
 _LATEST = "/api/v1/prices/latest?pair=ETH-USD"
 
@@ -32,6 +34,15 @@ def read_file(network: Network) -> NetworkFile:
 
 def list_uids(network: Network, component: str) -> set[str]:
     return {pod["metadata"]["uid"] for pod in network.list_pods(component)}
+
+
+def check_as_consumer(network: Network, directory: Path) -> None:
+    """Verify a replica's latest price with the commands of the production guide."""
+    cluster, namespace = network.cluster, network.namespace
+    port = PortForward(cluster, namespace, f"svc/{network.name}-replicas", 8080).open()
+    edits = {"https://prices.example.com": f"http://127.0.0.1:{port}"}
+    guide = Guide(directory, cluster.kubeconfig, namespace, network.name)
+    guide.run("Give consumers the trusted hash", edits=edits, shows="0x.*all proven and current")
 
 
 def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
@@ -65,6 +76,7 @@ def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
     run(find_script("gossip-price"), "verify", str(prices), "--network", str(document))
     print(f"{len(history)} prices verified, from epoch {first.epoch} to {newest.epoch}")
     assert json.loads(get(network, "/api/v1/sources"))["available"] is False
+    check_as_consumer(network, tmp_path)
 
     psql = ("psql", "-U", "postgres", "-Atc", "SELECT client_addr, usename FROM pg_stat_activity")
     sessions = network.kubectl("exec", f"{network.name}-postgres-0", "--", *psql).split()

@@ -16,6 +16,7 @@ from e2e.network import Network
 from e2e.recovery import ROTATED, read_rows, run_command
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
+from support.kube.production_guide import Guide
 
 
 @pytest.fixture
@@ -30,7 +31,7 @@ def target(rotating: Network) -> Iterator[Network]:
 def test_network_is_restored_into_another_namespace(
     rotating: Network, target: Network, tmp_path: Path
 ) -> None:
-    original, archive = rotating, tmp_path / "vault.zip"
+    original, archive = rotating, tmp_path / "prices.zip"
     original.wait(deadline_s=600)
     original.kubectl("delete", "secret", f"{original.name}-node-2")
     original.wait_condition("BackupSucceeded", "True")
@@ -42,12 +43,15 @@ def test_network_is_restored_into_another_namespace(
     original.database.wait_for_price()
     rows, keys = read_rows(original), original.read_secret(ROTATED)
 
-    run_command(original, "backup", original.name, "--output", archive)
+    guide = Guide(tmp_path, original.cluster.kubeconfig, original.namespace, original.name)
+    guide.run("Back up", shows="wrote prices.zip.* is readable")
     assert "is this network" in run_command(target, "restore", archive, code=1)
     print(f"$ kubectl delete namespace {original.namespace}")
     print(original.cluster.kubectl("delete", "namespace", original.namespace))
     started, stopped_at = time.monotonic(), time.time()
-    output = run_command(target, "restore", archive)
+    guide = Guide(tmp_path, target.cluster.kubeconfig, target.namespace, target.name)
+    moved = {"kubectl delete namespace price-network\n": "", "price-network": target.namespace}
+    output = guide.run("Rehearse a restore", edits=moved, shows="is ready with network ID")
     measured.report("a restore, until Ready", f"{time.monotonic() - started:.0f} s")
 
     assert output.endswith(f"is ready with network ID {status['networkId']}\n")
@@ -60,6 +64,7 @@ def test_network_is_restored_into_another_namespace(
     result = verify_database(target.database, document, tmp_path)
     print(f"{len(rows)} rows restored, {result['rows']} verified; new price in round {fresh.round}")
     assert result["rows"] > len(rows)
+    guide.run("Rehearse a restore", 1, shows="all proven")
     check_one_report_per_round(stored := target.database.read())
     # The restored members sign no round in which the original ones could have voted.
     assert min(price.round for price in stored if price.created > stopped_at) > stopped_at

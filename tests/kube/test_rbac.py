@@ -8,58 +8,18 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 
-import httpx
 import pytest
 
-from gossip_price_operator.cluster import kube as k
 from support.kube.access_cases import HTTP_ROUTE, INGRESS
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import UNPRIVILEGED_USER, Cluster
+from support.kube.kube_extensions import optional_kinds
 from support.kube.kube_kubelet import Kubelet
 from support.kube.kube_networks import make_network, wait_condition, wait_ready
 from support.kube.kube_operator import Operator
 from support.kube.kube_proxy import Proxy
 from support.kube.kube_rbac import find_denied, find_unused
-
-CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-OPTIONAL = (k.POD_MONITOR, k.PROMETHEUS_RULE, k.HTTP_ROUTE)
-
-
-@asynccontextmanager
-async def optional_kinds(client: httpx.AsyncClient) -> AsyncIterator[None]:
-    """Temporarily install schemaless stand-ins for the Prometheus and Gateway API CRDs."""
-    groups = {kind: kind.api_version.partition("/")[0] for kind in OPTIONAL}
-    # The API server requires this annotation for groups under k8s.io.
-    approval = {"api-approved.kubernetes.io": "unapproved, a stand-in for tests"}
-    anything = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
-    for kind, group in groups.items():
-        version = {"name": "v1", "served": True, "storage": True}
-        spec = {
-            "group": group,
-            "scope": "Namespaced",
-            "names": {"plural": kind.plural, "kind": kind.kind},
-            "versions": [version | {"schema": {"openAPIV3Schema": anything}}],
-        }
-        body = {
-            "metadata": {"name": f"{kind.plural}.{group}", "annotations": approval},
-            "spec": spec,
-        }
-        response = await client.post(CRDS, json=body)
-        assert response.status_code == 201, response.text
-
-    async def are_served() -> bool:
-        responses = [await client.get(f"/apis/{one.api_version}/{one.plural}") for one in OPTIONAL]
-        return all(response.status_code == 200 for response in responses)
-
-    await eventually("the CRDs are served", are_served)
-    try:
-        yield
-    finally:
-        for kind, group in groups.items():
-            await client.delete(f"{CRDS}/{kind.plural}.{group}")
 
 
 @pytest.mark.usefixtures("no_other_networks")

@@ -1,4 +1,4 @@
-"""Extensions that real clusters add to the API server: a webhook and an unavailable APIService."""
+"""Extensions that real clusters add to the API server: CRDs, a webhook and a broken APIService."""
 
 from __future__ import annotations
 
@@ -10,12 +10,16 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Final
 
+import httpx
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
+from gossip_price_operator.cluster import kube as k
 from support.kube.kube_api import Api, Object, eventually
 from support.sources.certificates import make_private_ca_certificates
 
+CRDS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+OPTIONAL: Final = (k.POD_MONITOR, k.PROMETHEUS_RULE, k.HTTP_ROUTE)
 MIRROR: Final = "mirror.example/"
 
 
@@ -107,3 +111,43 @@ async def break_api_group(api: Api, group: str, version: str) -> AsyncIterator[N
         await eventually("the API is unavailable", lambda: responds(503))
         yield
     await eventually("the API is removed", lambda: responds(404))
+
+
+@asynccontextmanager
+async def optional_kinds(client: httpx.AsyncClient) -> AsyncIterator[None]:
+    """Temporarily install schemaless stand-ins for the Prometheus and Gateway API CRDs."""
+    groups = {kind: kind.api_version.partition("/")[0] for kind in OPTIONAL}
+    # The API server requires this annotation for groups under k8s.io.
+    approval = {"api-approved.kubernetes.io": "unapproved, a stand-in for tests"}
+    anything = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    for kind, group in groups.items():
+        version = {"name": "v1", "served": True, "storage": True}
+        spec = {
+            "group": group,
+            "scope": "Namespaced",
+            "names": {"plural": kind.plural, "kind": kind.kind},
+            "versions": [version | {"schema": {"openAPIV3Schema": anything}}],
+        }
+        body = {
+            "metadata": {"name": f"{kind.plural}.{group}", "annotations": approval},
+            "spec": spec,
+        }
+        response = await client.post(CRDS, json=body)
+        assert response.status_code == 201, response.text
+
+    async def are_served() -> bool:
+        responses = [await client.get(f"/apis/{one.api_version}/{one.plural}") for one in OPTIONAL]
+        return all(response.status_code == 200 for response in responses)
+
+    async def are_removed() -> bool:
+        responses = [await client.get(f"{CRDS}/{one.plural}.{groups[one]}") for one in OPTIONAL]
+        return all(response.status_code == 404 for response in responses)
+
+    await eventually("the CRDs are served", are_served)
+    try:
+        yield
+    finally:
+        for kind, group in groups.items():
+            await client.delete(f"{CRDS}/{kind.plural}.{group}")
+    # The next test may install them again.
+    await eventually("the CRDs are removed", are_removed)

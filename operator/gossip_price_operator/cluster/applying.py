@@ -124,7 +124,7 @@ class Writer:
         if (claim := self._protected.get(key)) is not None:
             message = (
                 f"{_format_key(key)} is left unchanged, because stopping its pod would complete the"
-                f" deletion of claim {claim}; remedy: follow the ClaimsIntact condition"
+                f" deletion of claim {claim}; remedy: see the steps in the ClaimsIntact condition"
             )
             self.waits.append(Wait("ClaimTerminating", message, is_stalled=True))
         return claim is not None
@@ -239,7 +239,7 @@ class Writer:
         if known is None and now_s >= self._end_s:
             self.recheck_s = 0.0
             self.waits.append(
-                Wait("Retrying", f"{_format_key(key)}: deferred because writes are slow")
+                Wait("Retrying", f"{_format_key(key)}: postponed because the API server is slow")
             )
             return None
         if known is None or self._end_s > now_s >= known.next_s:

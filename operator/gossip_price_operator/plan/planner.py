@@ -116,7 +116,7 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
     if missing:
         # The next epoch's members are unknown, so existing nodes continue with the newest epoch.
         wait = Wait(
-            "IdentitiesMissing", f"{format_nodes(missing)}: waiting for the identity Secret"
+            "IdentitiesMissing", f"{format_nodes(missing)}: waiting for the Secret with keys"
         )
         epochs = Plan(observed.file, waits=(wait,))
     else:
@@ -158,8 +158,8 @@ def _plan_epochs(desired: Desired, observed: Observed, now: int) -> Plan:
         return _take_supplied(desired, observed)
     if desired.inputs.has_supplied and desired.inputs.has_external_members(observed.file):
         message = (
-            "spec.documentRef was removed, but the network has externally managed members that a"
-            " generated epoch would exclude; remedy: restore spec.documentRef"
+            "spec.documentRef was removed, but the network has members that run elsewhere, which"
+            " an epoch built from this spec would remove; remedy: restore spec.documentRef"
         )
         return Plan(observed.file, waits=(Wait("DocumentMissing", message, is_stalled=True),))
     spec, identities = desired.spec, desired.inputs.nodes
@@ -171,7 +171,8 @@ def _plan_epochs(desired: Desired, observed: Observed, now: int) -> Plan:
             return Plan(file)
         return _plan_next(desired, observed, observed.file, wanted_members, now)
     except DocumentError as error:
-        return Plan(observed.file, waits=(Wait("EpochImpossible", str(error), is_stalled=True),))
+        message = f"cannot build an epoch from the spec: {error}; remedy: correct the spec"
+        return Plan(observed.file, waits=(Wait("EpochImpossible", message, is_stalled=True),))
 
 
 def _plan_next(
@@ -251,8 +252,8 @@ def _find_pairs_wait(desired: Desired, observed: Observed, newest: Document) -> 
         return None
     added = sorted({*label_pairs(desired.spec.pairs)} - {*label_pairs(newest.pairs)})
     message = (
-        f"{format_pairs(added)}: will be added once all nodes have the current settings; waiting"
-        f" for {format_nodes(behind)}"
+        f"{format_pairs(added)}: will be added once all nodes have restarted with the new"
+        f" settings; waiting for {format_nodes(behind)}"
     )
     return Wait("PairsPending", message)
 
@@ -414,7 +415,7 @@ def _find_unreachable(inputs: Inputs) -> Iterable[Wait]:
             "AddressMissing",
             f"Service {', '.join(missing)}: no external address is assigned yet, so other clusters"
             " cannot connect; remedy: run kubectl describe on the Service; if the cluster has no"
-            " load balancer, set nodes.expose.type: NodePort",
+            " load balancer, set spec.nodes.expose.type: NodePort",
         )
 
 
@@ -438,7 +439,7 @@ def _plan_removal(desired: Desired, observed: Observed, file: NetworkFile, now: 
         past = [document for document in file.epochs if _has(document, address)]
         if _has(newest, address):
             message = (
-                "the supplied document lists it as a member"
+                "the network file in spec.documentRef lists it as a member"
                 if desired.spec.document_ref is not None
                 else f"it remains a member until the epoch after {newest.epoch}"
             )
@@ -454,8 +455,8 @@ def _plan_removal(desired: Desired, observed: Observed, file: NetworkFile, now: 
             waits.append(
                 Wait(
                     "NodeDraining",
-                    f"node {number} is kept until a round is proven without it and all earlier"
-                    " rounds have settled",
+                    f"node {number} is no longer a member, and will be deleted once the others have"
+                    " signed a price without it and its last rounds have ended",
                 )
             )
             recheck = _RECHECK_S
@@ -550,8 +551,9 @@ def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
     if not (is_swap and list_new_settings(spec)):
         return None
     message = (
-        "nodes are not updated, because the spec replaces all pairs and the new ones must wait for"
-        f" the nodes' settings; remedy: keep {current[0]} in spec.pairs until they are added"
+        "nodes are not updated, because the spec removes every current pair, and the new pairs can"
+        f" be added only after the update; remedy: keep {current[0]} in spec.pairs, wait until the"
+        " network is Ready, and then remove it"
     )
     return Wait("PairsReplaced", message, is_stalled=True)
 
@@ -616,7 +618,7 @@ def _choose_next(
     # A replaced key is offline for minutes, so a second one must wait even if there is a spare.
     allowed = others or [n for n in up if not (retired and desired.inputs.nodes[n].replaces)]
     if not others and retired and not (allowed and has_spare):
-        message = f"{format_nodes(up)}: will be updated once the replaced key has left the epochs"
+        message = f"{format_nodes(up)}: will be updated once the current key rotation is done"
         return None, Wait("RotationWaiting", message)
     first = allowed[0]
     message = f"{format_nodes(up)}: updating one at a time, currently node {first}"
@@ -629,7 +631,7 @@ def _choose_next(
     if unavailable:
         remedy = f"restore {format_nodes(unavailable)}"
     elif desired.spec.document_ref is not None or len(live[-1].members) == 1:
-        remedy = "have more members than the quorum"
+        remedy = "add members until they outnumber the quorum"
     message = (
         f"{format_nodes(up)}: the quorum needs all {live[-1].minimum_signers} available members, so"
         f" {effect}; {remedy} to avoid this"

@@ -39,12 +39,12 @@ def find_epoch_wait(inputs: Inputs, observed: Observed, protocol: int) -> Wait |
     image = inputs.spec.bootstrap.image or inputs.defaults.node_image
     if image not in images:
         message = (
-            f"{held}, and the bootstrap's image {image} is not known to support it; remedy: set"
+            f"{held}, and the bootstrap image {image} is not known to support it; remedy: set"
             f" spec.bootstrap.image to {inputs.node_image}"
         )
         return Wait(_UNSUPPORTED, message, is_stalled=True)
     if observed.bootstrap is not None and not _runs(observed.bootstrap, images):
-        return Wait(_PENDING, f"{held}; waiting for the bootstrap to be updated")
+        return Wait(_PENDING, f"{held}; waiting for the bootstrap nodes to be updated")
     return None
 
 
@@ -94,7 +94,7 @@ def find_supplied_wait(inputs: Inputs, observed: Observed, supplied: NetworkFile
     if not (outdated and (protocol > newest.protocol or adds_band)):
         return None
     feature = "add a band" if level == LEVEL_BANDS else f"use protocol {protocol}"
-    held = f"the new epochs in spec.documentRef are not published yet: they {feature}"
+    held = f"the new epochs in spec.documentRef are not passed to the nodes yet: they {feature}"
     if _is_image_outdated(inputs, observed, level):
         return Wait(_UNSUPPORTED, f"{held}; {_format_image_remedy(inputs)}", is_stalled=True)
     return Wait(_PENDING, f"{held}; waiting for {format_nodes(outdated)} to be upgraded")

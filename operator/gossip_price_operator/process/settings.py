@@ -59,7 +59,7 @@ class Settings(BaseModel):
 
     node_image: str = Field(
         alias="GPO_NODE_IMAGE",
-        description="Default image for nodes, bootstraps, migrations and pushers. Required.",
+        description="Default image for nodes, bootstrap nodes, migrations and pushers. Required.",
     )
     postgres_image: str = Field(
         default="postgres:17",
@@ -110,12 +110,12 @@ class Settings(BaseModel):
     resync_s: _Seconds = Field(
         default=60,
         alias="GPO_RESYNC",
-        description="Reconciliation interval for a network in steady state. Default: 60s.",
+        description="How often to reconcile a network that is not changing. Default: 60s.",
     )
     resync_moving_s: _Seconds = Field(
         default=5,
         alias="GPO_RESYNC_MOVING",
-        description="Initial requeue delay for a network that is still reconciling. It increases"
+        description="How soon to check again on a change in progress. The delay increases"
         " while nothing changes. Default: 5s.",
     )
     runbooks: str = Field(

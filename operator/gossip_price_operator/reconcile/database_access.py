@@ -89,9 +89,9 @@ async def ensure_database(kube: Kube, ctx: Context) -> Storage:
         return Storage(replace(database, is_format1=True, owner_key=None), held, (wait,))
     if secret is None and may_create and is_terminating:
         message = (
-            f"Secret {name} is not generated again yet, because new passwords need a restart that"
-            f" would complete the deletion of claim {name}; remedy: follow the ClaimsIntact"
-            " condition"
+            f"Secret {name} is missing and is not recreated, because new passwords would restart"
+            f" Postgres and so complete the deletion of claim {name}; remedy: see the steps in"
+            " the ClaimsIntact condition"
         )
         return Storage(database, held, (Wait("ClaimTerminating", message, is_stalled=True),))
     if secret is None:

@@ -270,7 +270,7 @@ def find_reader_problem(url: str, others: Sequence[str], remedy: str) -> Blocker
     elif _get_user(url) is None:
         problem = "the reader URL is malformed or names no role"
     elif _get_user(url) in map(_get_user, others):
-        problem = "the reader URL has the role of the nodes or the owner"
+        problem = "the reader URL uses the role of the nodes or the owner, which can write"
     else:
         return None
     return Blocker(READER_MISSING, f"{problem}; remedy: {remedy}")

@@ -110,7 +110,9 @@ async def track_history(ctx: Context, observed: Observed, last_dump: str) -> Los
     for live in holders:
         if ctx.may_write and _read_record([live]) != record:
             changes = {"annotations": {HISTORY: msgspec.json.encode(record).decode()}}
-            await ctx.writer.patch_metadata(live, changes, "it records where the history is")
+            await ctx.writer.patch_metadata(
+                live, changes, "it records which volumes hold the prices"
+            )
     is_reconnecting = database.is_awaited and database.is_replaced
     return Losses(
         database if is_database_lost else None,

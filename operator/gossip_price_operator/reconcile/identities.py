@@ -167,7 +167,9 @@ async def _ensure_bootstraps(
             manifest = make_bootstrap_identity(
                 inputs, ordinal, identity=generate_secret(), network_id=network_id
             )
-            if (made := await writer.create_unowned(manifest, "the bootstrap is new")) is not None:
+            if (
+                made := await writer.create_unowned(manifest, "the bootstrap node is new")
+            ) is not None:
                 bootstraps[ordinal] = read_identity(made, signs=False)
     return bootstraps
 
@@ -374,8 +376,8 @@ def _make_lost_keys_wait(gathered: Gathered, inputs: Inputs, number: int, name: 
 
 def _make_lost_bootstrap_wait(name: str) -> Wait:
     detail = (
-        f"Secret {name} does not exist, so that bootstrap cannot restart with the peer ID that new"
-        " nodes use to find peers; remedy: restore it from a backup, or replace the key as"
+        f"Secret {name} does not exist, so its bootstrap node cannot restart, and new nodes need it"
+        " to find peers; remedy: restore it from a backup, or replace the key as"
         ' described under "Rotate a bootstrap key" in docs/keys.md'
     )
     return Wait("IdentityMissing", detail, is_stalled=True)

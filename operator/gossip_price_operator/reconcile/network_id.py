@@ -127,7 +127,7 @@ def _make_differs_blocker(spec: NetworkSpec, source: str, expected: str, found: 
 
 
 def _describe_expected(spec: NetworkSpec, expected: str) -> str:
-    subject = "this PriceNetwork ran" if spec.network_id is None else "spec.networkId expects"
+    subject = "this PriceNetwork last ran" if spec.network_id is None else "spec.networkId expects"
     return f"{subject} network {expected}"
 
 

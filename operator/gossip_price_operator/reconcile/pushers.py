@@ -37,7 +37,7 @@ _OUTDATED: Final = re.compile(
     r"invalid choice: 'push'|push: needs |required: (--chain\b|--key\b)|arguments: --signer\b"
 )
 _SUSPENDED: Final = Blocker(
-    "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
+    "Suspended", "the network is paused or stalled; remedy: see its Ready condition"
 )
 _NOT_DELETED: Final = Blocker(
     "Retrying",

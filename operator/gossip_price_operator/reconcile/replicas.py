@@ -41,10 +41,10 @@ from gossip_price_operator.resources.replicas import (
 from gossip_price_operator.status.replica import STARTING, ObservedReplicas
 
 _SUSPENDED: Final = Blocker(
-    "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
+    "Suspended", "the network is paused or stalled; remedy: see its Ready condition"
 )
 _UNRESOLVED: Final = Blocker(
-    READER_MISSING, "the database is not resolved; remedy: see the Stalled condition"
+    READER_MISSING, "the database's URL is not known; remedy: see the Stalled condition"
 )
 
 

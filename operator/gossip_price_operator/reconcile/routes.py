@@ -26,7 +26,7 @@ _NO_GATEWAY_API: Final = Blocker(
     " Gateway API's CRDs and a controller for them, or use spec.ingress instead of spec.httpRoute",
 )
 _SUSPENDED: Final = Blocker(
-    "Suspended", "the network is paused or blocked; remedy: see its Ready condition"
+    "Suspended", "the network is paused or stalled; remedy: see its Ready condition"
 )
 
 

@@ -23,8 +23,8 @@ BACKUP_SUCCEEDED: Final = "BackupSucceeded"
 #: A dump may be late by a quarter of the schedule's longest gap, but at least by this long.
 _GRACE_MIN_S: Final = 600
 _HELD: Final = (
-    "the first dump waits for a restore; if that has failed, repeat it or remove the annotation"
-    f" {RESTORING}"
+    "the first dump waits for a restore to finish; if the restore has failed, repeat it or remove"
+    f" the annotation {RESTORING}"
 )
 
 

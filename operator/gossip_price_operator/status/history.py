@@ -44,7 +44,7 @@ def check_claims(terminating: Sequence[Claim] | None, previous: Mapping[str, Any
     listed, others = terminating[:_LISTED_MAX], terminating[_LISTED_MAX:]
     claims = ", ".join(one.name for one in listed) + (f" and {len(others)} more" if others else "")
     volumes = " ".join(one.volume for one in listed if one.volume) or "VOLUME"
-    message = f"PersistentVolumeClaim {claims}: being deleted, with its data, once its pod stops"
+    message = f"PersistentVolumeClaim {claims}: will be deleted with its data once its pod stops"
     return make(Truth.FALSE, "ClaimTerminating", message).with_remedy(
         f"leave the pod running, keep the data with kubectl patch pv {volumes} -p {_RETAIN}, save"
         " the database with gossip-price backup, and then bind the volume to a new claim (see"

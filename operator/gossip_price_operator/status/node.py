@@ -44,18 +44,18 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
     condition = make_condition_factory("BootstrapReady")
     workload, wanted = observed.bootstrap, spec.bootstrap.replicas
     if workload is None:
-        return condition(Truth.FALSE, "Creating", "the bootstrap is being created")
+        return condition(Truth.FALSE, "Creating", "the bootstrap nodes are being created")
     if workload.is_ready and workload.replicas == wanted:
-        return condition(Truth.TRUE, "Ready", f"{wanted} of {wanted} bootstraps are ready")
+        return condition(Truth.TRUE, "Ready", f"{wanted} of {wanted} bootstrap nodes are ready")
     if workload.ready >= wanted and not (workload.problem or workload.lost_machine):
-        return condition(Truth.FALSE, "NotReady", "the bootstrap is being updated")
+        return condition(Truth.FALSE, "NotReady", "the bootstrap nodes are being updated")
     problem = f" ({workload.problem})" if workload.problem else ""
     remedy = format_machine_remedy([workload.lost_machine]) if workload.lost_machine else ""
     return condition(
         Truth.FALSE,
         "NotReady",
-        f"{min(workload.ready, wanted)} of {wanted} bootstraps are ready{problem}; new nodes need"
-        f" at least one to find peers",
+        f"{min(workload.ready, wanted)} of {wanted} bootstrap nodes are ready{problem}; new nodes"
+        " need at least one to find peers",
         cause=workload.cause,
     ).with_remedy(remedy)
 
@@ -136,8 +136,8 @@ def check_peers(observed: Observed, responses: Mapping[int, NodeHealth]) -> Cond
     if alone:
         detail = f"{format_nodes(alone)}: no connected peers"
         return condition(Truth.FALSE, "NodesAlone", detail).with_remedy(
-            "check the bootstrap, NetworkPolicies on port 8000 and, in a shared network,"
-            " access.peers"
+            "check the BootstrapReady condition, that NetworkPolicies allow port 8000 and, if"
+            " members run elsewhere, the addresses in spec.access.peers"
         )
     up = [number for number, workload in observed.nodes.items() if workload.ready]
     unresponsive = [

@@ -68,7 +68,7 @@ def _add_hint(condition: Condition, network: str, policy: str, field: str) -> Co
         fix = f"if a Service or proxy remaps the port, add the target port to {field}"
     else:
         return condition
-    hint = f"; NetworkPolicy {policy} may block it: {fix}"
+    hint = f"; NetworkPolicy {policy} may block the connection: {fix}"
     return replace(
         condition, message=shorten(condition.message, MESSAGE_LENGTH_MAX - len(hint)) + hint
     )

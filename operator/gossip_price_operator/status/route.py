@@ -66,8 +66,8 @@ def check_routes(
     message = f"the API and dashboard are published at {urls}"
     if spec.read_replicas is None and not spec.sets_trusted_proxies:
         message += (
-            "; all clients of a proxy share one rate limit; to serve many, set spec.readReplicas,"
-            " or set spec.api.trustedProxies to the proxies' addresses"
+            "; all clients of a proxy share one rate limit; to serve many clients, set"
+            " spec.readReplicas, or set spec.api.trustedProxies to the proxies' addresses"
         )
     return [_condition(Truth.TRUE, "Published", message)] if routes else []
 

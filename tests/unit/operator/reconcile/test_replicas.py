@@ -308,7 +308,7 @@ async def test_database_with_a_single_role_needs_a_secret_for_the_reader() -> No
     await assert_no_reader(cluster, "set spec.readReplicas.databaseSecretName")
     put_secret(cluster, "own", {"reader-url": WRITER, "url": WRITER})
     await change(cluster, readReplicas={"databaseSecretName": "own"})
-    await assert_no_reader(cluster, "Secret own: the reader URL has the role of the nodes")
+    await assert_no_reader(cluster, "Secret own: the reader URL uses the role of the nodes")
     put_secret(cluster, "own", {"reader-url": READER})
     await cluster.reconcile()
     assert read_mounted(cluster)["database"] == {"url": READER}

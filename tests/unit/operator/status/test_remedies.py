@@ -166,7 +166,7 @@ def test_only_volumes_on_a_lost_kubernetes_node_are_to_be_deleted() -> None:
 
 def test_bootstrap_with_an_outdated_count_is_not_called_ready() -> None:
     observed = replace(observe_running(DESIRED), bootstrap=Workload("x", updated=0, ready=1))
-    assert get_message(observed, "BootstrapReady") == "the bootstrap is being updated"
+    assert get_message(observed, "BootstrapReady") == "the bootstrap nodes are being updated"
 
 
 @pytest.mark.parametrize("length", [10, 950])

@@ -330,7 +330,10 @@ def test_external_database_is_unknown_without_node_responses() -> None:
 def test_unready_bootstrap_is_reported_with_its_cause() -> None:
     status = make_status(observe_running(DESIRED, bootstrap=Workload("b", problem="ErrImagePull")))
     assert get_state(status, "BootstrapReady") == ("False", "NotReady")
-    assert "0 of 1 bootstraps are ready (ErrImagePull)" in find(status, "BootstrapReady")["message"]
+    assert (
+        "0 of 1 bootstrap nodes are ready (ErrImagePull)"
+        in find(status, "BootstrapReady")["message"]
+    )
 
 
 def test_a_rollout_is_reconciling_and_not_ready() -> None:

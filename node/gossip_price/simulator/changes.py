@@ -1,6 +1,6 @@
 """Epoch changes in a simulation, and the simulated operator that announces them.
 
-Like an administrator or the Kubernetes operator, it plans the next epoch document once a round has
+Like an administrator or the Kubernetes operator, it plans the next epoch once a round has
 been proven in the latest epoch. Each node receives the new network file promptly, late, or only
 after the fault period.
 """

@@ -267,7 +267,7 @@ def make_members(plan: Plan) -> tuple[tuple[bytes, ...], tuple[Member, ...]]:
 
 
 def make_first(plan: Plan, members: Sequence[Member]) -> Document:
-    """Return the first epoch document, with the first `plan.members` nodes as its roster."""
+    """Return the first epoch, with the first `plan.members` nodes as its roster."""
     faulty, pairs = compute_faulty_default(plan.members), make_pairs(plan.pairs)
     return Document(
         protocol=PROTOCOL_VERSION,
@@ -299,7 +299,7 @@ def _compute_quorum(members: int, faulty: int) -> int:
 
 
 def make_epoch_params(document: Document) -> EpochParams:
-    """Convert an epoch document to the checkers' representation."""
+    """Convert an epoch to the checkers' representation."""
     return EpochParams(
         epoch=document.hash,
         separator=document.separator,

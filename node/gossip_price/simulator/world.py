@@ -182,7 +182,7 @@ class World:
         )
 
     def make_stepper(self, node: Node) -> Stepper:
-        """Create a node's process state from its current journal and epoch chain."""
+        """Create a node's process state from its current journal and network file."""
         machine = self.make_machine(node, node.journal.load())
         signer = node.signer if node.remote is None else None
         return Stepper(machine, WatchedJournal(node, self.watchers), signer)

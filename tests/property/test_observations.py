@@ -114,6 +114,7 @@ def test_price_is_the_median_or_absent(seen: list[int], minimum_signers: int) ->
         ([1, 2, 2, 3], 2),
         ([1, 3, 3], 3),
         ([1, 1, 3], 1),
+        ([1, 2, 4], 2),
         ([1, 3, 5], 0),
         ([PRICE_MAX] * 3, PRICE_MAX),
     ],

@@ -127,6 +127,13 @@ def test_only_a_newer_heartbeat_changes_presence(
     assert (tracker.presence.changes > changes) is is_newer
 
 
+def test_boot_in_the_future_is_superseded_only_by_one_that_is_not(tracker: Tracker) -> None:
+    skew_ms = NETWORK.document.skew * 1000
+    assert tracker.receive_heartbeat([0] * 4, 1, boot=skew_ms + 2)
+    assert not tracker.receive_heartbeat([0] * 4, 1, boot=skew_ms + 1)
+    assert tracker.receive_heartbeat([0] * 4, 1, boot=skew_ms)
+
+
 def test_count_age_is_measured_from_its_last_increase(tracker: Tracker) -> None:
     """Beats accumulate across any number of heartbeats that repeat the same count."""
     for sequence, counts in enumerate(([5, 0, 5, 5], [5, 0, 6, 5], [5, 0, 7, 6], [5, 0, 7, 7]), 1):

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 import pytest
 
 from gossip_price import crypto
+from gossip_price.core import events as ev
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import (
     AUTHOR_RATE_MAX,
@@ -169,6 +170,14 @@ def test_messages_over_the_rate_limit_are_ignored_without_penalty() -> None:
     assert node.get_reasons(DiagnosticKind.IGNORED) == ["too_many_messages"] * 16
     assert node.penalized == []
     assert world.get_writers_known_to(0) == {2, 3}
+
+
+def test_non_members_share_one_rate_limit() -> None:
+    world = World(make_network(4), alive=[0])
+    for number in range(AUTHOR_RATE_MAX + 8):
+        world.give(0, ev.Received(f"non-member {number}", pack()))
+    world.run_until(START - 19)
+    assert world.nodes[0].get_reasons(DiagnosticKind.IGNORED) == ["too_many_messages"] * 8
 
 
 def test_replayed_heartbeat_does_not_keep_a_member_alive() -> None:

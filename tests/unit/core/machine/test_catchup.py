@@ -25,6 +25,7 @@ from gossip_price.core.wire import (
     SyncRequest,
     decode,
     decode_days,
+    decode_open,
     decode_sync_request,
     decode_sync_response,
     encode_days,
@@ -100,6 +101,19 @@ def test_caught_up_reports_have_prices_and_signatures_but_no_observations() -> N
     }
     for signed in past:
         assert given[signed.report] == msgspec.structs.replace(signed, observations=())
+
+
+def test_caught_up_reports_are_not_listed_as_open() -> None:
+    network = make_network(4, interval=600)
+    past = list(make_history(network, range(3)).values())
+    world = start_with_history(network, {0: past, 3: []})
+    node = world.nodes[3]
+    for second in range(0, 150, 10):
+        world.run_until(NEXT_DAY + second)
+        world.notify_store_up(3, bytes([second + 1]) * 32)  # Triggers a heartbeat.
+    assert len(node.journal.proven) == 3
+    beats = [beat for data in node.published for beat in decode(data).heartbeats]
+    assert not any(decode_open(beat.open) for beat in beats)
 
 
 def test_recovers_a_lost_volume_spanning_several_days_and_epochs() -> None:

@@ -131,3 +131,36 @@ def test_one_clock_that_is_ahead_prunes_nothing() -> None:
     world.run_until(START + 70)
     assert journal.votes == votes
     assert journal.proven.keys() >= proven
+
+
+def test_journal_created_with_a_slow_clock_is_still_new_after_the_correction() -> None:
+    """The lost journal had a vote for this round, so another would be equivocation."""
+    leader, *_, voter = get_leaders(NETWORK, 0)
+    world = World(NETWORK, start_s=START + 1, alive=[voter])
+    node = world.nodes[voter]
+    world.send(leader, pack(NETWORK.signed(members=(leader,))))
+    world.run_until(START + 4)
+    world.kill(voter)
+    node.clock_error_ms = -3_600_000
+    world.restart(voter, lost_volume=True)
+    world.run_until(START + 5)
+    node.clock_error_ms = 0
+    world.send(leader, pack(NETWORK.signed(0, PRICE + 1, (leader,))))
+    world.run_until(START + 10)
+    assert [vote.round for vote in node.past_votes] == [START]
+
+
+def test_peers_accept_heartbeats_after_a_small_correction_of_the_boot_time() -> None:
+    world = World(NETWORK, alive=[0, VICTIM])
+    world.run_until(START - 10)
+    set_clock(world, -3)
+    world.run_until(START - 9)
+    peer = world.nodes[0]
+    presence = peer.stepper.machine.describe_presence(world.now(peer))[VICTIM]
+    assert presence.boot == (START - 23) * 1000
+
+
+def test_member_that_gives_an_unknown_reason_is_not_counted() -> None:
+    world = World(NETWORK, alive=[0, VICTIM], version="9.0.0!maintenance")
+    world.run_until(START - 10)
+    assert get_obstacles(world, 0) == [Obstacle.NOT_VOTING]

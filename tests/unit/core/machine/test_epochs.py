@@ -17,6 +17,7 @@ from gossip_price.network.document import (
     compute_minimum_signers,
 )
 from gossip_price.network.epochs import EpochChain
+from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.proofs.proof import EpochBook, UnprovenError, verify_row
 from gossip_price.proofs.types import unpack_prices
 from gossip_price.simulator.database import make_claim
@@ -413,3 +414,38 @@ def test_protocol_2_epoch_prices_one_character_symbols_without_losing_a_round() 
     rows = world.get_rows()
     stored = {(row.report.round - START, row.pair) for row in rows}
     assert stored == {(0, "ETH-USD"), (15, "ETH-USD"), (30, "ETH-USD"), (30, "S-USD"), (30, "S-W")}
+
+
+def test_handover_is_signed_only_once_the_new_epoch_is_journaled() -> None:
+    """Otherwise the member could restart with a different successor and sign that too."""
+    world = World(ALL, chain=EpochChain([FOUR]), alive=(0, 1))
+    world.run_until(START - 15)
+    healthy, full = world.nodes[:2]
+    full.journal.full = True
+    announce(world, BOTH, (0, 1))
+    world.run_until(START - 5)
+    digest = compute_handover_digest(FOUR, FIVE)
+    assert digest in healthy.signer.signed
+    assert digest not in full.signer.signed
+    full.journal.full = False
+    world.run_until(START + 5)
+    assert digest in full.signer.signed
+
+
+def test_epoch_without_a_handover_restores_a_lost_quorum() -> None:
+    first = make_epoch(range(4), minimum_signers=4)
+    second = follow(first, range(4), START + 15)
+    world = World(ALL, chain=EpochChain([first, second]), alive=range(3))
+    world.run_until(START + 29)
+    node = world.nodes[0]
+    assert not node.get_diagnostics(DiagnosticKind.HANDED_OVER)
+    assert [one.epoch for one in node.get_diagnostics(DiagnosticKind.PROVEN)] == [second.hash]
+
+
+def test_member_does_not_add_its_vote_to_a_report_of_the_replaced_epoch() -> None:
+    old = as_network(FOUR)
+    world = World(ALL, chain=BOTH, start_s=START + 61, alive=(0,))
+    world.offer(1, old.signed(4, members=(1, 2, 3)), old)
+    world.run_until(START + 74)
+    assert world.nodes[0].get_diagnostics(DiagnosticKind.PROVEN)
+    assert get_votes(world.nodes[0]) == {}

@@ -422,6 +422,28 @@ def test_heartbeats_stay_frequent_while_a_signature_is_missing() -> None:
     assert min(count_beats(world, START + 611, START + 629)) >= 3
 
 
+@pytest.mark.parametrize(("listed", "is_sent"), [(OPEN_IDS_MAX - 1, True), (OPEN_IDS_MAX, False)])
+def test_omitted_report_is_readvertised_unless_the_list_is_full(listed: int, is_sent: bool) -> None:
+    network = make_network(4, interval=600)
+    world = World(network, start_s=START - 40)
+    world.run_until(START + 11)
+    world.nodes[0].published.clear()
+    open_ = encode_open([(number.to_bytes(32, "big"), 1) for number in range(listed)])
+    world.send(3, pack(make_heartbeat(network, 3, boot=2**50, open_=open_)))
+    world.run_until(START + 17)
+    assert bool(world.nodes[0].published) is is_sent
+
+
+def test_heartbeat_omits_a_report_that_is_known_only_from_a_vote() -> None:
+    network = make_network(4)
+    world = World(network, start_s=START + 1, alive=[0])
+    world.send(1, pack(network.signed(members=(1,))))
+    world.send(2, pack(network.vote(network.report(price=7), 2)))
+    world.run_until(START + 10)
+    *_, last = (beat for data in world.nodes[0].published for beat in decode(data).heartbeats)
+    assert list(decode_open(last.open)) == [network.compute_id(network.report())]
+
+
 def test_peer_claiming_to_lack_everything_cannot_exceed_the_heartbeat_rate() -> None:
     network = make_network(4, interval=600)
     byzantine = get_leaders(network, 0)[3]

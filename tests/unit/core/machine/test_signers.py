@@ -88,6 +88,27 @@ def test_vote_is_journaled_while_its_signature_is_outstanding() -> None:
     assert len(world.get_rows()[0].signatures) == 4
 
 
+def test_vote_is_not_signed_if_the_signer_recovers_after_the_round() -> None:
+    world, services = make_world()
+    voter = get_leaders(NETWORK, 0)[-1]
+    services[voter].refused = (Purpose.VOTE,)
+    world.run_until(START + NETWORK.document.voting_window + 1)
+    services[voter].refused = ()
+    world.run_until(START + 40)
+    node = world.nodes[voter]
+    assert node.journal.votes[START].id not in node.signer.signed
+
+
+def test_leader_with_a_failing_signer_keeps_its_vote_for_the_fallback() -> None:
+    world, services = make_world()
+    leader = get_leaders(NETWORK, 0)[0]
+    services[leader].refused = tuple(Purpose)
+    world.run_until(START + 1.5 * NETWORK.document.fallback_delay)
+    node = world.nodes[leader]
+    assert node.get_diagnostics(DiagnosticKind.SIGNER_FAILED)
+    assert START not in node.journal.votes
+
+
 def test_shutdown_does_not_wait_for_a_failing_signer() -> None:
     world, services = make_world()
     services[1].refused = tuple(Purpose)
@@ -175,3 +196,25 @@ def test_request_is_retried_for_as_long_as_it_is_of_use(purpose: Purpose, attemp
             sent += 1
             queue.signing.take_failure(ev.SignFailed(sign.digest, "refused"), mono_ms)
     assert sent == attempts
+
+
+def test_signer_fails_only_after_lasting_errors_and_is_then_retried_slowly() -> None:
+    queue = Queue()
+    queue.add(Purpose.VOTE, 4)
+    *burst, last = queue.dispatch()
+    for sign in burst:
+        queue.signing.take_failure(ev.SignFailed(sign.digest, "refused"), 0)
+    assert queue.signing.problem is None
+    assert queue.dispatch() == burst
+    queue.signing.take_failure(ev.SignFailed(last.digest, "refused"), 1_500)
+    assert queue.signing.problem == "refused"
+    assert queue.dispatch(2_499) == []
+    assert queue.dispatch(2_500) == [last]
+
+
+def test_waiting_votes_and_handovers_are_not_sent_after_a_journal_failure() -> None:
+    queue = Queue()
+    for purpose in (Purpose.VOTE, Purpose.HANDOVER, Purpose.OBSERVATION):
+        queue.add(purpose)
+    queue.signing.cancel_commitments(unsent=())
+    assert [one.purpose for one in queue.dispatch()] == [Purpose.OBSERVATION]

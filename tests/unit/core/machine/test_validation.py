@@ -187,6 +187,10 @@ PROPOSALS: dict[str, Case] = {
     "unsigned observation": reject(
         replace_observation(OTHER, replace(observe(OTHER), signature=bytes(65))), "bad_signature"
     ),
+    "altered copy of a known observation": reject(
+        replace_observation(RECEIVER, replace(observe(RECEIVER), prices=pack_prices((1, 1)))),
+        "bad_signature",
+    ),
     "round before the epoch": reject(
         replace(PROPOSAL, report=replace(REPORT, round=START - 15)), "epoch_not_started"
     ),
@@ -332,6 +336,7 @@ REPORTS: dict[str, Case] = {
     "old and signed by a quorum": accept(OLD),
     "old and signed by two": ignore(replace(OLD, signatures=OLD.signatures[:2]), "stale_round"),
     "old with a forged signature": reject(sign_as(OLD, 2, RECEIVER), "bad_signature"),
+    "old with other prices": reject(replace(OLD, prices=pack_prices((1, 1))), "wrong_root"),
     "future round": ignore(NETWORK.signed(3), "future_round"),
     "misaligned round": reject(
         replace(PROVEN, report=replace(REPORT, round=NOW + 1)), "round_misaligned"

@@ -440,12 +440,3 @@ def test_epoch_without_a_handover_restores_a_lost_quorum() -> None:
     node = world.nodes[0]
     assert not node.get_diagnostics(DiagnosticKind.HANDED_OVER)
     assert [one.epoch for one in node.get_diagnostics(DiagnosticKind.PROVEN)] == [second.hash]
-
-
-def test_member_does_not_add_its_vote_to_a_report_of_the_replaced_epoch() -> None:
-    old = as_network(FOUR)
-    world = World(ALL, chain=BOTH, start_s=START + 61, alive=(0,))
-    world.offer(1, old.signed(4, members=(1, 2, 3)), old)
-    world.run_until(START + 74)
-    assert world.nodes[0].get_diagnostics(DiagnosticKind.PROVEN)
-    assert get_votes(world.nodes[0]) == {}

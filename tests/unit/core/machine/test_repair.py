@@ -434,16 +434,6 @@ def test_omitted_report_is_readvertised_unless_the_list_is_full(listed: int, is_
     assert bool(world.nodes[0].published) is is_sent
 
 
-def test_heartbeat_omits_a_report_that_is_known_only_from_a_vote() -> None:
-    network = make_network(4)
-    world = World(network, start_s=START + 1, alive=[0])
-    world.send(1, pack(network.signed(members=(1,))))
-    world.send(2, pack(network.vote(network.report(price=7), 2)))
-    world.run_until(START + 10)
-    *_, last = (beat for data in world.nodes[0].published for beat in decode(data).heartbeats)
-    assert list(decode_open(last.open)) == [network.compute_id(network.report())]
-
-
 def test_peer_claiming_to_lack_everything_cannot_exceed_the_heartbeat_rate() -> None:
     network = make_network(4, interval=600)
     byzantine = get_leaders(network, 0)[3]

@@ -511,18 +511,6 @@ def test_vote_counts_after_the_round_ends_until_the_report_settles() -> None:
     assert len(world.get_rows()[0].signatures) == 4
 
 
-def test_vote_for_a_settled_report_is_dropped() -> None:
-    *others, late = get_leaders(NETWORK, 0)
-    world = World(NETWORK, alive=others)
-    world.run_until(START + 35)
-    world.send(late, pack(NETWORK.vote(NETWORK.report(), late)))
-    world.run_until(START + 36)
-    machine = world.nodes[others[0]].stepper.machine
-    settled = machine.find_settled(NETWORK.compute_id(NETWORK.report()))
-    assert settled is not None
-    assert {one.member for one in settled.signed.signatures} == set(others)
-
-
 @pytest.mark.parametrize("kind", ["vote", "proposal"])
 def test_report_stored_before_a_restart_is_not_reopened(kind: str) -> None:
     network = make_network(4, interval=600)

@@ -109,7 +109,7 @@ export class TrustedChain {
     if (!this.#known.some(({ hash }) => byHash.has(hash)))
       throw new Unproven(
         "epoch_untrusted",
-        "the node does not list the trusted epoch; check hash and URL",
+        "the node does not list the trusted epoch; check the trusted hash and the node's URL",
       );
   }
 
@@ -183,14 +183,14 @@ function readCopies(copies) {
   if (copies.length > SUCCESSORS_MAX) throw new Error("an epoch is listed too often");
   const epochs = copies.map((one) => readEpoch(one.document));
   if (epochs.some(({ hash }) => hash !== copies[0].hash))
-    throw new Error("a document does not match its hash");
+    throw new Error("an epoch does not match its hash");
   return epochs[0];
 }
 
 /** Whether a quorum of an epoch signed the hash that `entry` claims, which is cheaper to check. */
 function isHandedOver({ hash, document }, entry, handover) {
   const { start, members, minimumSigners } = readValidDocument(entry.document);
-  if (!matches(HASH, entry.hash)) throw new Error("a document does not match its hash");
+  if (!matches(HASH, entry.hash)) throw new Error("an epoch does not match its hash");
   const signers = members.map(({ address }) => address);
   const terms = { epoch: hash, next: entry.hash, start, signers, minimumSigners };
   const digest = computeHandover(terms, document.networkId);

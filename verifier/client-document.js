@@ -17,7 +17,7 @@ const PEER_ID_PREFIX = 0x002508021221n;
 /** Return a document with its fields in canonical order. Throws if it is invalid. */
 export function readValidDocument(given) {
   const require = (holds, field) => {
-    if (!holds) throw new Error(`a document has invalid ${field}`);
+    if (!holds) throw new Error(`an epoch has invalid ${field}`);
   };
   require(hasSize(given, FIELDS.length), "fields");
   const { members, pairs, minimumSigners, faulty } = given;

@@ -13,7 +13,7 @@ const PROOF_HASHES_MAX = 16;
 
 const bands = new WeakMap();
 
-/** Return the result of findBands for an epoch document, which must not change. */
+/** Return the result of findBands for an epoch, which must not change. */
 export function getBands(document) {
   if (!bands.has(document)) bands.set(document, findBands(document.pairs));
   return bands.get(document);
@@ -102,7 +102,7 @@ export class PriceChecker {
     return !band && getBands(this.epochs.chain.listLive()[0]).has(pair);
   }
 
-  /** Return a current report's epoch document, after a refresh if necessary. Throws Unproven. */
+  /** Return a current report's epoch, after a refresh if necessary. Throws Unproven. */
   async admit(report) {
     await this.epochs.ensureFresh();
     if (this.epochs.chain.view(report.epoch) === null) await this.epochs.refresh();

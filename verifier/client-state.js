@@ -66,7 +66,7 @@ export class SavedState {
     if (epochs === null)
       throw new ClientError(
         "state_unusable",
-        "the saved state is damaged or is not a client's state; restore it, or use a new storage with a recent epoch hash",
+        "the saved state is damaged or is not a client's state; restore it, or use a new storage with a recent trusted hash",
       );
     if (epochs[0].hash !== this.#trust)
       throw new ClientError(

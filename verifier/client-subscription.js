@@ -12,7 +12,7 @@ const BACKOFF_MAX_S = 10;
 const POLL_S = 1;
 /** How long to poll a node without a stream before checking whether it has one now. */
 const POLLING_S = 60;
-/** Each polled price can include its epoch document, so these requests are kept small. */
+/** Each polled price can include its epoch, so these requests are kept small. */
 const POLLED_PAIRS_MAX = 20;
 /** A pause after each polling request and refused price, which bounds the work for one node. */
 const PAUSE_S = 0.1;

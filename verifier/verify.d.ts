@@ -33,7 +33,7 @@ export interface Signature {
   signature: string;
 }
 
-/** An epoch document, which lists the members and the quorum size. Its hash is the trust anchor. */
+/** An epoch, which lists the members and the quorum size. Its hash can be the trusted hash. */
 export interface NetworkDocument {
   protocol: number;
   networkId: string;
@@ -67,7 +67,7 @@ export interface Proven {
   needed: number;
   /** The addresses of the members that signed. */
   signers: string[];
-  /** True if no trusted hash was given, so the result relies on the price's own epoch document. */
+  /** True if no trusted hash was given, so the result relies on the price's own epoch. */
   isRelative: boolean;
   /** Null if the price came without a band, which does not mean that it is certain. */
   band: Band | null;
@@ -79,7 +79,7 @@ export class Unproven extends Error {
 }
 
 /** The price could not be checked and may be valid: the JSON is incomplete (`malformed`), has
- * lost information (`rounded_price`, `unclear_time`) or lacks the epoch document (`unknown_epoch`).
+ * lost information (`rounded_price`, `unclear_time`) or lacks the epoch (`unknown_epoch`).
  * The message gives the fix. */
 export class Undecided extends Unproven {}
 
@@ -115,5 +115,5 @@ export function findNewestTrusted(
   epochs: Epoch[],
 ): { hash: string; document: NetworkDocument } | null;
 
-/** Return the Keccak-256 hash of an epoch document. */
+/** Return the Keccak-256 hash of an epoch. */
 export function computeDocumentHash(document: NetworkDocument): string;

@@ -86,7 +86,7 @@ class StateFile:
             raise ClientError(
                 "state_unusable",
                 f"{self._path} is damaged or is not a client's state; restore it, or use a new file"
-                " with a recent epoch hash",
+                " with a recent trusted hash",
             ) from None
         if saved.trust != self._trust:
             raise ClientError(

@@ -1,4 +1,4 @@
-// The digests, hashes and signatures of docs/protocol.md, the canonical epoch document, and the
+// The digests, hashes and signatures of docs/protocol.md, an epoch's encoding, and the
 // checks of VERIFY-2 that verify.js and the client share. A failed check throws Unproven.
 
 import { secp256k1 } from "./vendor/noble-curves/secp256k1.js";
@@ -104,7 +104,7 @@ function readAddress(value) {
   return typeof hex === "string" && ADDRESS.test(hex) ? formatAddress(fromHex(hex)) : value;
 }
 
-/** The fields of an epoch document, in the canonical order used for hashing. */
+/** The fields of an epoch, in the canonical order used for hashing. */
 export const DOCUMENT_FIELDS = {
   protocol: readInteger,
   networkId: readHex,
@@ -127,7 +127,7 @@ export const readSignatures = listOf(objectOf({ signer: readAddress, signature: 
 
 export const hashCanonical = (document) => toHex(keccakText(JSON.stringify(document)));
 
-/** Return an epoch document's hash, which is the Keccak-256 of its canonical JSON. */
+/** Return an epoch's hash, which is the Keccak-256 of its canonical JSON. */
 export function computeDocumentHash(document) {
   return hashCanonical(readDocument(document, "document"));
 }

@@ -81,7 +81,7 @@ class EpochBook {
   getDocument(hash) {
     if (this.#entries.has(hash)) return this.#find(hash);
     const fix = "pass the list from /api/v1/epochs";
-    throw new Undecided("unknown_epoch", `the document of epoch ${hash} is missing; ${fix}`);
+    throw new Undecided("unknown_epoch", `epoch ${hash} is missing; ${fix}`);
   }
 
   /** Check that a report's epoch is trusted and had not expired by its round (VERIFY-1). */
@@ -101,7 +101,7 @@ class EpochBook {
     if (missing)
       throw new Unproven(
         "epoch_untrusted",
-        `the document of the trusted epoch ${missing} is missing, and it may have replaced epoch ${document.epoch}`,
+        `the trusted epoch ${missing} is missing, and it may have replaced epoch ${document.epoch}`,
       );
     for (const hash of this.#conflicts.keys())
       if (this.#find(hash).networkId === document.networkId) throw this.#explainConflict(hash);
@@ -188,7 +188,7 @@ class EpochBook {
   #explainUntrusted(hash) {
     const numbers = new Set([...this.trusted.values()].map(({ epoch }) => epoch));
     const foreign = () =>
-      new Unproven("epoch_foreign", `epoch ${hash} conflicts with the trusted epoch chain`);
+      new Unproven("epoch_foreign", `epoch ${hash} conflicts with the trusted epochs`);
     for (let document = this.#find(hash); document; document = this.#find(document.previous)) {
       const { epoch, previous } = document;
       const before = this.#find(previous);

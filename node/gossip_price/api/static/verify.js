@@ -78,7 +78,7 @@ const readPrice = objectOf({
  * Verify `price`, a price object from the HTTP API, as history. This does not show that it is recent
  * or that its signers are still members; use verifyCurrentPrice for that.
  *
- * `trusted` lists trusted epoch hashes. If it is empty, the price is checked only against the epoch
+ * `trusted` lists trusted hashes. If it is empty, the price is checked only against the epoch
  * document that it includes. `epochs`, from /api/v1/epochs, links trusted epochs to other epochs.
  *
  * Returns {id, documentHash, epoch, needed, signers, isRelative, band}. Throws Unproven, or its
@@ -91,7 +91,7 @@ export function verifyPrice(price, trusted = [], epochs = []) {
 /**
  * Verify `price` as verifyPrice does, and check that it is recent and that its epoch is active.
  *
- * `trust` is a trusted epoch hash or a list of them. `epochs` is a fresh epoch list; a handover that
+ * `trust` is a trusted hash or a list of them. `epochs` is a fresh epoch list; a handover that
  * it omits cannot be detected. `maxAge` is in seconds from the start of the round, by default twice
  * the epoch's interval plus 60. `now` is a Date, or milliseconds as from Date.now().
  *
@@ -164,13 +164,13 @@ function prove(given, trusted, epochs, current) {
   if (report.epoch !== documentHash) {
     throw new Unproven(
       "wrong_epoch",
-      `the report belongs to epoch ${report.epoch}, but the included epoch document has hash ${documentHash}`,
+      `the report belongs to epoch ${report.epoch}, but the included epoch has hash ${documentHash}`,
     );
   }
   if (document.networkId !== networkId) {
     throw new Unproven(
       "wrong_network",
-      `the epoch document belongs to another network, ${document.networkId}`,
+      `the epoch belongs to another network, ${document.networkId}`,
     );
   }
   const book = trusted.length > 0 ? openBook(trusted, epochs, documentHash, document) : null;

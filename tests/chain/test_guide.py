@@ -11,6 +11,7 @@ import threading
 import time
 from pathlib import Path
 
+import httpx
 import pytest
 import yaml
 
@@ -89,6 +90,28 @@ def is_complete(event: dict) -> bool:
     return (event["event"], event.get("node"), event.get("prices")) == ("proven", "node-1", 3)
 
 
+def sign_with_real_pool(manifest: dict) -> float:
+    """Replace the exchanges with the guide's feed, and return the signed price of the pool."""
+    port = find_free_ports(6)
+    entry = read_block(GUIDE, "Rehearse with the real pool", 0, {"9000": str(port + 5)}, "yaml")
+    manifest["spec"]["price"]["sources"][:-1] = yaml.safe_load(entry)
+    manifest["spec"]["price"] |= {"minSources": 1, "interval": "2s"}
+    Path("oracle.yaml").write_text(yaml.safe_dump(manifest))
+    command = [sys.executable, "-m", "gossip_price", "feed", "--port", str(port + 5)]
+    options = ("-f", "oracle.yaml", "--feed", "live", "--port", str(port))
+    with subprocess.Popen(command, env=make_environment()) as feed:
+        try:
+            with LiveNetwork(*options, port=port) as network:
+                network.wait_for(lambda events: any(map(is_complete, events)), "complete round")
+                url = (
+                    f"http://127.0.0.1:{port + 1}/api/v1/prices/latest?pair=TOKEN-ETH&state=proven"
+                )
+                response = httpx.get(url, trust_env=False, timeout=DEADLINE_S)
+                return float(response.json()["prices"][0]["price"])
+        finally:
+            feed.terminate()
+
+
 def test_pool_is_priced_by_the_manifest(anvil, terminal) -> None:
     with start_anvil("--timestamp", str(int(time.time()) - 3_600), "--chain-id", "8453") as chain:
         chain.compiled = anvil.compiled
@@ -110,6 +133,8 @@ def test_pool_is_priced_by_the_manifest(anvil, terminal) -> None:
         )
         chain.request("evm_mine", int(time.time()))
         assert_shown(terminal.run("Check the pool", 1), "Check the pool", 1)
+        chain.request("evm_setIntervalMining", 1)  # members refuse an old block
+        assert sign_with_real_pool(manifest) == pytest.approx(0.0005, rel=0.001)
 
 
 def test_rehearsal_serves_chainlink_and_pyth_consumers(terminal) -> None:

@@ -63,7 +63,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--port",
         type=_parse_port,
         default=8080,
-        help="HTTP port of the bootstrap node; node-k listens on PORT+k (default: 8080)",
+        help="HTTP port of the bootstrap node; node-k listens on PORT+k, and libp2p uses other"
+        " free ports (default: 8080)",
     )
     add(
         "--for",

@@ -264,7 +264,7 @@ class DataDirectory:
         if not any(path.exists() for path in (self._bootstrap_key.parent, self.path / "node-1")):
             raise DataDirectoryError(
                 f"{self.path} has {NETWORK_FILE} but no keys; if the members keep their own keys,"
-                " start each with `gossip-price node` (docs/organisations.md); otherwise restore"
+                " start each with `gossip-price node` (docs/guides/host.md); otherwise restore"
                 " the keys from a backup"
             )
         try:

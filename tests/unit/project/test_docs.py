@@ -36,7 +36,8 @@ def test_pages_named_in_source_code_exist() -> None:
 
 def test_index_lists_every_page() -> None:
     linked = set(re.findall(r"\]\(([^)]+)\)", (DOCS / "README.md").read_text()))
-    assert {page.name for page in DOCS.glob("*.md")} - linked == {"README.md"}
+    pages = [*DOCS.glob("*.md"), *DOCS.glob("guides/*.md"), *DOCS.glob("*/README.md")]
+    assert {str(page.relative_to(DOCS)) for page in pages} - linked == {"README.md"}
 
 
 def test_command_reference_is_current() -> None:

@@ -1,0 +1,56 @@
+"""docs/audit.md lists the code that each part loads, and its size."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from support.localnet.live_network import ROOT, make_environment
+from support.manual import DOCS, read_block
+
+PACKAGE = ROOT / "node" / "gossip_price"
+LINES = dict(re.findall(r"^\| \[(.+?)\].* ([\d,]+) \|$", (DOCS / "audit.md").read_text(), re.M))
+#: Each part's entry points, and the files of other parts that they load.
+IMPORTS = {
+    "Verifier": ("verifier client", "markets/price_policy.py evm/calldata.py"),
+    "Pricing": ("adapters.sources", "core/events.py core/key_list.py"),
+    "State machine": ("engine adapters.journal.store", "markets/price_policy.py"),
+    "Pusher": (
+        "cli.push pusher.metrics",
+        "verifier.py markets/price_policy.py core/events.py core/key_list.py",
+    ),
+}
+
+
+def list_files(part):
+    files = set()
+    for path in read_block("audit.md", part, language="text").split():
+        pattern = path.lstrip("/") + ("**/*.py" if path.endswith("/") else "")
+        found = set((ROOT if path.startswith("/") else PACKAGE).glob(pattern))
+        assert found, f"{path} does not exist"
+        files |= found
+    return files
+
+
+def test_the_line_counts_are_current_and_no_file_counts_twice():
+    files = {part: list_files(part) for part in LINES}
+    counted = {part: sum(one.read_text().count("\n") for one in files[part]) for part in files}
+    stated = {part: int(lines.replace(",", "")) for part, lines in LINES.items()}
+    assert stated == pytest.approx(counted, rel=0.1)
+    assert sum(map(len, files.values())) == len(set.union(*files.values()))
+
+
+@pytest.mark.parametrize("part", IMPORTS)
+def test_a_part_loads_only_its_own_and_the_shared_code(part):
+    modules, borrowed = (names.split() for names in IMPORTS[part])
+    program = (
+        f"import sys, {', '.join(f'gossip_price.{name}' for name in modules)}\n"
+        "for name, module in list(sys.modules.items()):\n"
+        "    if name.startswith('gossip_price.'): print(module.__file__)"
+    )
+    output = subprocess.check_output([sys.executable, "-c", program], env=make_environment())
+    loaded = {Path(line) for line in output.decode().splitlines() if "__init__" not in line}
+    others = loaded - list_files(part) - list_files("Shared code")
+    assert {str(file.relative_to(PACKAGE)) for file in others} == set(borrowed)

@@ -5,7 +5,7 @@
 # PYTHON_IMAGE=… sets the base image (default: python:3.13-slim). IMAGES=… and TAG=… name the images.
 
 .DEFAULT_GOAL := help
-.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants lint bench bench-catchup bench-sources bench-evidence bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs screenshots test-js test-chain test-contracts check-symbols contracts manifests images clean
+.PHONY: help run kind kind-down test test-sim test-install test-compat test-interop test-long test-explore test-kube e2e faults sim mutants break-rules lint bench bench-catchup bench-sources bench-evidence bench-crash bench-events bench-latency bench-serving bench-history bench-page bench-operator bench-cluster docs site screenshots test-js test-chain test-contracts check-symbols contracts manifests images clean
 .DELETE_ON_ERROR:
 
 ARGS ?=
@@ -84,6 +84,9 @@ sim: .venv/.ready ## simulate SEEDS fault scenarios on all cores (default: 1000)
 mutants: .venv/.ready ## inject known bugs into the core and check that the simulator detects each one
 	@exec .venv/bin/gossip-price simulate --mutants $(ARGS)
 
+break-rules: .venv/.ready ## break each protocol rule in a copy of the source and check that its test fails
+	@exec .venv/bin/python scripts/break_rules.py $(ARGS)
+
 lint: .venv/.ready ## run ruff, strict mypy and the import contracts
 	.venv/bin/ruff check
 	.venv/bin/ruff format --check
@@ -141,6 +144,14 @@ docs: .venv/.ready ## regenerate the reference pages from the code
 	.venv/bin/python scripts/metrics_page.py docs/metrics.md
 	.venv/bin/python scripts/sizing_page.py docs/storage.md
 	.venv/bin/python scripts/chart_page.py charts/gossip-price/README.md
+	.venv/bin/python scripts/rules_page.py docs/development/rule-checks.md
+
+site: build/site-tools/.ready ## build the documentation site in build/site/html (needs Node.js)
+	@scripts/check-prerequisites js >/dev/null
+	@cd scripts/website && npm ci --silent --ignore-scripts
+	@.venv/bin/python scripts/website/stage.py
+	@cd build/site && ../site-tools/bin/zensical build --strict
+	@echo "To read it at http://127.0.0.1:8000/: python3 -m http.server --bind 127.0.0.1 --directory build/site/html"
 
 test-js: .venv/.ready ## test the npm package's verifier and client, and the viem example (needs Node.js)
 	@exec scripts/test-js
@@ -182,4 +193,9 @@ clean: ## remove .venv and caches, but not data/, which holds your network's key
 build/slither/.ready: tests/foundry/slither-requirements.txt constraints.txt | .venv/.ready
 	@.venv/bin/python -m venv --clear --without-pip $(@D)
 	@.venv/bin/python -m pip --python $(@D)/bin/python install --quiet --disable-pip-version-check --no-deps --no-compile -c constraints.txt -r $<
+	@touch $@
+
+build/site-tools/.ready: scripts/website/requirements.txt constraints.txt | .venv/.ready
+	@.venv/bin/python -m venv --clear --without-pip $(@D)
+	@.venv/bin/python -m pip --python $(@D)/bin/python install --quiet --disable-pip-version-check --no-compile -c constraints.txt -r $<
 	@touch $@

@@ -43,6 +43,7 @@ jobs:
       - run: make test-chain MARKERS=
       - run: make test-contracts
       - run: make contracts
+      - run: make site
       - run: git diff --exit-code
 
   test:

@@ -1,8 +1,9 @@
-"""A restart, key rotations and the recovery of keys, with the commands of docs/keys.md."""
+"""A restart, key rotations and the recovery of keys, with the commands of the manual."""
 
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,12 +12,12 @@ import pytest
 from e2e import measured
 from e2e.cluster import Cluster
 from e2e.network import Network, make_network
-from e2e.programs import find_script, run
 from e2e.rounds import check_no_round_lost, get_round
+from e2e.shell import CHANGES, run_block
 from e2e.watching import Watch
 from gossip_price.adapters.keyfiles import SIGNING_KEYSTORE
 from gossip_price_operator.resources.journal import JOURNAL_PATH
-from gossip_price_operator.resources.node import KEYS_PATH
+from support.manual import read_block
 
 pytestmark = pytest.mark.long
 
@@ -37,20 +38,10 @@ def list_pod_names(network: Network) -> set[str]:
     return {pod["metadata"]["name"] for pod in network.list_pods("node")}
 
 
-def make_keys(*options: str) -> dict[str, str]:
-    output = run(find_script("gossip-price"), "keys", "new", "--json", *options)
-    entry: dict[str, str] = json.loads(output)
-    return entry
-
-
-def exec_in(network: Network, number: int) -> tuple[str, ...]:
-    return "exec", f"deploy/{network.name}-node-{number}", "-c", "node", "--"
-
-
 def test_restart_stores_every_round(network: Network) -> None:
     first, before = get_round(), list_pod_names(network)
     with Watch(network.count_ready_nodes, every_s=0.5) as ready:
-        network.patch_spec(nodes={"restartedAt": str(first)})
+        run_block(network, read_block("keys.md", "Restart the nodes"))
         network.wait(deadline_s=600)
     assert list_pod_names(network).isdisjoint(before)
     least = min(count for _, count in ready.samples)
@@ -62,14 +53,14 @@ def test_restart_stores_every_round(network: Network) -> None:
 def test_rotation_to_a_keystore_refuses_a_wrong_key_and_stores_every_round(
     network: Network, tmp_path: Path
 ) -> None:
-    first, password, folder = get_round(), tmp_path / "password", tmp_path / "node-2"
+    first, password = get_round(), tmp_path / "password"
     password.touch(0o600)
     password.write_text("correct horse battery staple\n")
-    address = make_keys("--folder", str(folder), "--password-file", str(password))["address"]
-    files = (f"--from-file={path}" for path in (folder, password))
-    network.kubectl("create", "secret", "generic", "node-2-b", *files)
+    edits = {"--data": "--password-file password --data", "--from": "--from-file=password --from"}
+    output = run_block(network, read_block(CHANGES, "Rotate a key", 0, edits), tmp_path)
+    address = re.findall(r"0x\w{40}", output)[0]
     signer = f"keystore:{SIGNING_KEYSTORE}?password-file=password"
-    entry = {"node": 2, "secretName": "node-2-b", "signer": signer}
+    entry = {"node": 2, "secretName": "eth-usd-node-2-b", "signer": signer}
 
     network.patch_spec(keys={"existing": [{**entry, "address": "0x" + "12" * 20}]})
     refusal = network.wait_condition("Stalled", "True", "SignerRefused")["message"]
@@ -77,10 +68,12 @@ def test_rotation_to_a_keystore_refuses_a_wrong_key_and_stores_every_round(
     assert len(json.loads(network.get_document())["epochs"]) == 1
     measured.report("a wrong key", refusal)
 
-    network.patch_spec(keys={"existing": [{**entry, "address": address}]})
-    network.wait(deadline_s=600)
+    edits = {'"node":2': f'"node":2,"signer":"{signer}","address":"{address}"', "60m": "9m"}
+    run_block(network, read_block(CHANGES, "Rotate a key", 1, edits))
     assert address in json.dumps(json.loads(network.get_document())["epochs"][-1])
-    listed = network.kubectl(*exec_in(network, 2), "ls", JOURNAL_PATH)
+    listed = network.kubectl(
+        "exec", "deploy/eth-usd-node-2", "-c", "node", "--", "ls", JOURNAL_PATH
+    )
     assert {name.partition(".")[0] for name in listed.split()} == {f"journal-{address.lower()}"}
     check_no_round_lost(network, "rounds during a key rotation", first)
 
@@ -91,22 +84,13 @@ def test_keys_are_recovered_from_a_pod_and_the_bootstrap_key_is_rotated(
     first, keys = get_round(), network.read_secret(secret := f"{network.name}-node-1")
     network.kubectl("delete", "secret", secret)
     network.wait_condition("Stalled", "True", "IdentityMissing")
-    (recovered := tmp_path / "recovered").mkdir()
-    for name in network.kubectl(*exec_in(network, 1), "ls", KEYS_PATH).split():
-        text = network.kubectl(*exec_in(network, 1), "cat", f"{KEYS_PATH}/{name}")
-        (recovered / name).write_text(text)
-    network.kubectl("create", "secret", "generic", secret, f"--from-file={recovered}")
+    run_block(network, read_block("keys.md", "Recover keys", 0, {"node-2": "node-1"}), tmp_path)
     assert network.read_secret(secret) == keys
     network.wait()
 
-    bootstrap, folder = f"{network.name}-bootstrap-0", tmp_path / "bootstrap"
-    peer_id = make_keys("--folder", str(folder), "--identity-only")["peerId"]
-    network.kubectl("delete", "secret", bootstrap)
-    network.kubectl("create", "secret", "generic", bootstrap, f"--from-file={folder}")
-    annotation = r"jsonpath={.metadata.annotations.gossip-price\.io/peer-id}"
-    network.kubectl("wait", f"secret/{bootstrap}", f"--for={annotation}", "--timeout=2m")
-    network.kubectl("delete", "pod", bootstrap)
-    network.patch_spec(nodes={"restartedAt": str(first)})
+    output = run_block(network, read_block("keys.md", "Rotate a bootstrap key"), tmp_path)
+    bootstrap, peer_id = f"{network.name}-bootstrap-0", re.findall(r"16Uiu2\w+", output)[0]
+    run_block(network, read_block("keys.md", "Restart the nodes"))
     network.wait(deadline_s=600)
     assert peer_id in network.get_document()
     assert network.fetch_status(bootstrap)["peerId"] == peer_id

@@ -1,4 +1,4 @@
-"""A network with two pairs and two price sources."""
+"""Several pairs and sources, and the changes of pairs in docs/guides/changes.md."""
 
 from __future__ import annotations
 
@@ -8,15 +8,22 @@ import pytest
 
 from e2e.network import Network
 from e2e.rounds import get_round
+from e2e.shell import CHANGES, run_block
 from e2e.waiting import eventually
-
-pytestmark = pytest.mark.long
+from support.manual import read_block
 
 PAIRS = {"ETH-USD", "BTC-USD"}
 SOURCES = {"feed", "second-feed"}
 QUORUM = 3
 
 
+def test_guide_checks_a_pair_in_the_sources_and_the_database(main_network: Network) -> None:
+    assert "BTC-USD" in run_block(main_network, read_block(CHANGES, "Add a pair"))
+    query = read_block(CHANGES, "Add a pair", 2)
+    eventually("the query lists the pair", lambda: "ETH-USD" in run_block(main_network, query))
+
+
+@pytest.mark.long
 def test_two_pairs_from_two_sources_are_stored_every_round(two_pairs: Network) -> None:
     first = get_round()
 
@@ -38,3 +45,20 @@ def test_two_pairs_from_two_sources_are_stored_every_round(two_pairs: Network) -
         name = pod["metadata"]["name"]
         results = two_pairs.read_metric(name, "gossip_price_source_answers_total")
         assert {labels["source"] for labels, _ in results if labels["outcome"] == "ok"} == SOURCES
+
+
+@pytest.mark.long
+def test_pair_is_retired_and_added_again(two_pairs: Network) -> None:
+    def wait_for_pairs() -> set[str]:
+        """Return the pairs that are stored from the current round on."""
+        first = get_round()
+        return eventually(
+            "a new round is stored",
+            lambda: {price.pair for price in two_pairs.database.read() if price.round >= first},
+        )
+
+    run_block(two_pairs, read_block(CHANGES, "Retire a pair"))
+    run_block(two_pairs, read_block(CHANGES, "Retire a pair", 2, {"30m": "5m"}))
+    assert wait_for_pairs() == {"ETH-USD"}
+    run_block(two_pairs, read_block(CHANGES, "Add a pair", 1, {"30m": "4m"}))
+    eventually("both pairs are stored", lambda: wait_for_pairs() == PAIRS)

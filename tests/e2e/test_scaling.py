@@ -11,8 +11,10 @@ from e2e.chain import Chain
 from e2e.external_verifier import verify_from_epoch
 from e2e.network import Network
 from e2e.rounds import check_no_round_lost, get_round
+from e2e.shell import CHANGES, run_block
 from e2e.waiting import eventually
 from e2e.watching import Watch
+from support.manual import read_block
 
 pytestmark = pytest.mark.long
 
@@ -28,7 +30,7 @@ def test_kubectl_describes_and_scales_network_without_losing_rounds(
     described = main_network.kubectl("describe", "pn", main_network.name)
     assert "prices are being signed and stored" in described
     assert "EpochInForce" in described
-    assert "distinct members that must sign" in main_network.kubectl("explain", "pn.spec.consensus")
+    assert "minimumSigners" in main_network.kubectl("explain", "pn.spec.consensus")
 
     first, identities = get_round(), main_network.read_identities()
     trusted: str = main_network.get()["status"]["epoch"]["hash"]
@@ -66,8 +68,7 @@ def test_kubectl_describes_and_scales_network_without_losing_rounds(
 
 
 def scale(network: Network, count: int) -> None:
-    network.kubectl("scale", f"pn/{network.name}", f"--replicas={count}")
-    network.wait(deadline_s=420)
+    run_block(network, read_block(CHANGES, "Add a member", 0, {"=5": f"={count}", "30m": "7m"}))
     assert len(network.find_node_pods()) == count
 
 

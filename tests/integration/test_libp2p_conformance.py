@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 import struct
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager
 from dataclasses import replace
+from hashlib import sha256
 from typing import Any
 
 import base58
@@ -36,7 +37,7 @@ from support.p2p.p2p_network import (
     secret,
     until,
 )
-from support.p2p.p2p_peer import Handler, make_host, run_peer
+from support.p2p.p2p_peer import Handler, dial, make_host, make_round_trip, run_peer
 
 DHT = make_dht_protocol_id(NETWORK)
 SYNC = make_sync_protocol_id(NETWORK)
@@ -166,6 +167,21 @@ async def test_node_closes_its_own_requests_without_a_reset() -> None:
         await until(lambda: closed == {SYNC, DHT})
 
 
+async def test_abandoned_streams_are_reset(transport: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    timeouts = {
+        "builtin": ("builtin.dht.IDLE_S", "builtin.yamux.HALF_CLOSE_TIMEOUT_S"),
+        "py-libp2p": ("library.dht.IDLE_S", "library.stream.HALF_CLOSE_TIMEOUT_S"),
+    }
+    for name in timeouts[transport]:
+        monkeypatch.setattr(f"gossip_price.adapters.libp2p.{name}", 0.01)
+    async with run_node(1) as node, run_peer(2, node) as (host, peer):
+        idle, answered = (host.get_session(peer).open() for _ in range(2))
+        idle.write(make_lines("/multistream/1.0.0", DHT))
+        answered.write(make_lines("/multistream/1.0.0", IDENTIFY))
+        await until(lambda: idle.reason is not None and answered.reason is not None)
+        assert not idle.session.is_closed
+
+
 # --- connection upgrade -------------------------------------------------------------------------
 
 
@@ -186,6 +202,27 @@ async def test_data_sent_right_after_the_handshake_is_not_lost() -> None:
             assert channel.reason is None
         finally:
             channel.abort("done")
+
+
+async def test_handshake_with_the_public_key_of_another_peer_fails_without_a_ban() -> None:
+    impostor, host = Identity(secret(3)), make_host(3)
+    impostor.public_key = Identity(secret(2)).public_key
+    host._noise = Noise(impostor)
+    async with run_node(1) as node, aclosing(host):
+        with pytest.raises(ConnectionError):
+            await dial(host, node)
+        assert node.count("bans") == node.count("bugs") == 0
+
+
+async def test_third_connection_of_a_peer_replaces_the_oldest() -> None:
+    async with run_node(1) as node, AsyncExitStack() as stack:
+        sessions = []
+        for _ in range(3):
+            host, peer = await stack.enter_async_context(run_peer(2, node))
+            await make_round_trip(host, peer)
+            sessions.append(host.get_session(peer))
+        await until(lambda: sessions[0].is_closed)
+        assert [each.is_closed for each in sessions] == [True, False, False]
 
 
 # --- identify -----------------------------------------------------------------------------------
@@ -259,6 +296,25 @@ async def test_dht_lists_servers_and_peers_that_name_no_protocols_but_not_client
         for number in (1, 4, 5):  # The node itself, a client and the requester can be looked up.
             first, *others = await find_node(host, peer, encode_id(number))
             assert (first, sorted(others)) == (encode_id(number), sorted(servers))
+
+
+async def test_dht_lists_the_twenty_closest_peers_in_order() -> None:
+    def measure_distance(id_: bytes) -> int:
+        return int.from_bytes(sha256(id_).digest()) ^ int.from_bytes(sha256(key).digest())
+
+    numbers = range(2, 24)
+    known = {peer_id(number): (f"/ip4/127.0.0.1/tcp/{number}",) for number in numbers}
+    async with (
+        run_node(1, tuning=PASSIVE, open_access=True, known_peers=known) as node,
+        AsyncExitStack() as stack,
+    ):
+        for number in numbers:
+            await stack.enter_async_context(run_peer(number, node, {IDENTIFY: identify_as()}))
+        host, peer = await stack.enter_async_context(run_peer(24, node))
+        # The node lists itself only if it is looked up, and then counts towards the twenty.
+        for key, listed in ((encode_id(99), numbers), (encode_id(1), (1, *numbers))):
+            closest = sorted(map(encode_id, listed), key=measure_distance)
+            assert list(await find_node(host, peer, key)) == closest[:20]
 
 
 async def test_dns_name_that_violates_idna_breaks_neither_the_dht_nor_identify() -> None:

@@ -35,6 +35,7 @@ from gossip_price.adapters.libp2p.limits import (
     DHT_RESPONSE_BYTES_MAX,
     DHT_TIMEOUT_S,
     IDLE_S,
+    K_CLOSEST,
     ProtocolError,
     make_dht_protocol_id,
 )
@@ -98,6 +99,7 @@ class Dht:
         if not exchange.response:
             raise ProtocolError(f"DHT request type {request.type} is not supported")
         response = _parse_own(exchange.response)
+        del response.closerPeers[K_CLOSEST:]  # The library adds the key's own peer to a full list.
         if response.key:
             response.key = request.key
         return encode_delimited(response)

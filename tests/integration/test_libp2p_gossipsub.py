@@ -4,35 +4,50 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import json
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
-from gossip_price.adapters.libp2p import mesh
-from gossip_price.adapters.libp2p.announcement import make_message_topic
+from gossip_price.adapters.libp2p import mesh, message_cache
+from gossip_price.adapters.libp2p.announcement import (
+    encode_announcement,
+    make_announce_topic,
+    make_message_topic,
+)
 from gossip_price.adapters.libp2p.builtin.yamux import Stream
 from gossip_price.adapters.libp2p.delimited import encode_delimited
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.libp2p.schemas import PubsubFrame, PubsubMessage
-from support.p2p.p2p_network import NETWORK, QUICK, RunningNode, run_node, secret, until
+from gossip_price.network.multiaddrs import Address
+from support.p2p.p2p_network import NETWORK, QUICK, RunningNode, peer_id, run_node, secret, until
 from support.p2p.p2p_peer import MESHSUB, listen, run_peer
 
 TOPIC = make_message_topic(NETWORK)
+ANNOUNCEMENTS = make_announce_topic(NETWORK)
+UNLISTED = 99
 FIXED = replace(QUICK, connections_wanted=0)
 _SEQUENCE = itertools.count(time.time_ns())
 
 
-def sign(number: int, data: bytes) -> Any:
+def sign(number: int, data: bytes, topic: str = TOPIC) -> Any:
     """Return a message that test node `number` has signed."""
     identity = Identity(secret(number))
     seqno = next(_SEQUENCE).to_bytes(8, "big")
-    message = PubsubMessage(from_id=identity.id, data=data, seqno=seqno, topicIDs=[TOPIC])
+    message = PubsubMessage(from_id=identity.id, data=data, seqno=seqno, topicIDs=[topic])
     message.signature = identity.sign(b"libp2p-pubsub:" + message.SerializeToString())
     return message
+
+
+def announce(number: int, port: int, *hears: int) -> Any:
+    """Return the announcement of test node `number`, with a loopback address."""
+    data = encode_announcement([Address("ip4", "127.0.0.1", port)], map(peer_id, hears))
+    return sign(number, data, ANNOUNCEMENTS)
 
 
 @dataclass
@@ -96,9 +111,9 @@ async def test_complete_response_to_an_iwant_is_delivered_without_a_ban() -> Non
 
 async def test_messages_beyond_the_frame_limit_are_ignored_without_a_ban() -> None:
     async with run_node(1, tuning=FIXED) as node, subscribe(2, node) as peer:
-        peer.send(publish=[sign(2, b"batch")] * 5000)
+        peer.send(publish=[sign(2, b"batch")] * 511 + [sign(2, b"last"), sign(2, b"beyond")])
         await peer.sync()
-        assert b"batch" in node.payloads
+        assert node.payloads & {b"last", b"beyond"} == {b"last"}
         assert node.count("bans") == 0
 
 
@@ -177,3 +192,85 @@ async def test_node_grafts_again_after_the_backoff(monkeypatch: pytest.MonkeyPat
                 await peer.sync()
                 await asyncio.sleep(0.2)
         assert time.monotonic() >= pruned_s + 1
+
+
+async def test_refused_authors_and_content_are_dropped_without_blaming_the_forwarder() -> None:
+    async with (
+        run_node(1, lambda _author, data: data != b"invalid", tuning=FIXED) as node,
+        subscribe(2, node) as forwarder,
+    ):
+        node.transport.penalize(peer_id(3), "a test")
+        for number in (UNLISTED, 3, 4):
+            forwarder.send(publish=[sign(number, b"valid"), announce(number, node.port)])
+        forwarder.send(publish=[sign(5, b"invalid"), sign(5, b"{}", ANNOUNCEMENTS)])
+        await forwarder.sync()
+        assert {author for author, _ in node.received} == {peer_id(2), peer_id(4)}
+        assert (node.count("announcements"), node.count("bans")) == (1, 1)
+
+
+async def test_frame_that_is_not_protobuf_bans_its_sender() -> None:
+    async with run_node(1, tuning=FIXED) as node, subscribe(2, node) as peer:
+        peer.stream.write(b"\x04\xff\xff\xff\xff")
+        await until(lambda: peer.stream.reason is not None)
+        assert node.count("bans") == 1
+
+
+async def test_new_subscriber_gets_the_recent_messages_of_the_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    now_s = time.monotonic()  # The message stays recent however slow the host is.
+    monkeypatch.setattr(message_cache, "time", SimpleNamespace(monotonic=lambda: now_s))
+    async with run_node(1, tuning=FIXED) as node:
+        await node.transport.publish(b"earlier")
+        async with subscribe(2, node) as peer:
+            await until(lambda: b"earlier" in peer.payloads)
+
+
+async def test_announcement_stops_forwarding_only_to_its_author() -> None:
+    async with (
+        run_node(1, tuning=FIXED) as node,
+        subscribe(2, node) as forwarder,
+        subscribe(3, node) as announcer,
+        subscribe(4, node) as other,
+    ):
+        await until(lambda: all(peer.list_control("graft") for peer in (announcer, other)))
+        forwarder.send(publish=[announce(3, node.port, 1, 5), sign(5, b"heard"), sign(6, b"last")])
+        await until(lambda: b"last" in announcer.payloads & other.payloads)
+        assert b"heard" in other.payloads - announcer.payloads
+
+
+def list_announcements(peer: Subscriber) -> list[Any]:
+    messages = {get_id(each): each for frame in peer.frames for each in frame.publish}
+    return [json.loads(each.data) for each in messages.values() if ANNOUNCEMENTS in each.topicIDs]
+
+
+async def test_node_announces_periodically() -> None:
+    tuning = replace(FIXED, announce_interval_s=0.001, announce_soon_s=0.001)
+    async with run_node(1, tuning=tuning) as node, subscribe(2, node) as peer:
+        peer.send(subscriptions=[{"subscribe": True, "topicid": ANNOUNCEMENTS}])
+        await until(lambda: len(list_announcements(peer)) > 20)
+
+
+async def test_node_announces_a_change_of_its_direct_peers_or_addresses() -> None:
+    tuning = replace(FIXED, announce_interval_s=600.0, announce_soon_s=0.001)
+    async with run_node(1, tuning=tuning) as node, subscribe(2, node) as peer:
+        peer.send(subscriptions=[{"subscribe": True, "topicid": ANNOUNCEMENTS}])
+        await peer.sync()
+        async with subscribe(3, node):
+            await until(lambda: any(peer_id(3) in one["hears"] for one in list_announcements(peer)))
+            added = f"/dns4/localhost/tcp/{node.port}"
+            node.transport.announce([f"{added}/p2p/{peer_id(1)}"])
+            await until(lambda: added in list_announcements(peer)[-1]["addresses"])
+
+
+async def test_open_network_dials_a_listener_that_announces(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr("gossip_price.adapters.libp2p.transport.DIAL_DELAY_S", 0)
+    async with (
+        run_node(UNLISTED, tuning=FIXED) as listener,
+        run_node(1, open_access=True) as node,
+        subscribe(2, node) as forwarder,
+    ):
+        forwarder.send(publish=[announce(UNLISTED, listener.port)])
+        await until(lambda: peer_id(UNLISTED) in node.transport.get_peers())

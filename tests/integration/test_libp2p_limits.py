@@ -110,7 +110,7 @@ async def test_invalid_yamux_frame_closes_the_connection(header: bytes) -> None:
     async with run_node(1) as node, connect(node) as peer:
         peer.channel.write(header)
         await until(lambda: peer.channel.reason is not None, seconds=4)  # before a ping timeout
-        assert node.count("bugs") == 0
+        assert node.count("bugs") == node.count("bans") == 0
 
 
 async def test_stream_id_that_is_reused_after_a_reset_causes_no_error() -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from zlib import crc32
+
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -88,3 +90,12 @@ def test_peer_with_unknown_connections_receives_every_message() -> None:
     assert forwarding.plan("author", frozenset({"newcomer", "author"})) == ((), ())
     forwarding.forget("newcomer")
     assert forwarding.plan("author", frozenset({"newcomer", "author"})).forward == ("newcomer",)
+
+
+def test_forwarders_are_the_three_with_the_lowest_checksum() -> None:
+    """Releases that chose differently could each leave the forwarding to the other."""
+    hears, far = frozenset(f"peer{number}" for number in range(20)), frozenset({"far"})
+    forwardings = make_forwardings({"far": hears} | dict.fromkeys(hears, far))
+    ranked = sorted(hears, key=lambda name: crc32(b"author" + b"far" + name.encode()))
+    assert [name for name in ranked if forwardings[name].plan("author", far).forward] == ranked[:3]
+    assert all(forwardings[name].plan("author", far).advertise for name in ranked[3:])

@@ -8,6 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.core.rounds import compute_jitter_ms, is_over, is_too_early
+from gossip_price.crypto import keccak256
 from gossip_price.proofs.leaders import compute_slot_ms, order_leaders, order_writers, rank_members
 from gossip_price.proofs.types import Now
 from support.project.property_settings import examples
@@ -60,7 +61,8 @@ def test_writer_order_is_a_permutation_that_is_stable_when_a_member_joins(
 ) -> None:
     members = [bytes([number]) * 20 for number in sorted(numbers)]
     order = order_writers(store, slot, members)
-    assert sorted(order) == members
+    seed = store + slot.to_bytes(8, "big")
+    assert list(order) == sorted(members, key=lambda address: keccak256(seed + address))
     assert order == order_writers(store, slot, reversed(members))
     joined = order_writers(store, slot, [*members, b"joining" + bytes(13)])
     assert tuple(member for member in joined if member in members) == order

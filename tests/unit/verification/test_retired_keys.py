@@ -7,8 +7,10 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from gossip_price.proofs.epoch_book import EpochBook
 from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.simulator.scheme import REAL
+from gossip_price.verifier import PriceFormatError, UndecidedError
 from support.protocol.networks import make_network
 from support.verification.rotation import (
     CHAIN,
@@ -54,6 +56,8 @@ RIVAL = make_rival(OLD, 3)
 FORKED = EPOCHS + list_link(OLD, RIVAL)
 SKIPPING = make_rival(OLD, 3, epoch=99)
 JUNK = [{"signer": OLD.document.members[0].address, "signature": "0x" + "11" * 65}]
+_SURPLUS = [JUNK[0] | {"signature": f"0x{number:0130x}"} for number in range(1025)]
+PADDED = [make_entry(OLD, handover=_SURPLUS[at : at + 256]) for at in range(0, 1025, 256)]
 
 STRICTER = plan_chain(make_network(7), minimum_signers=7)
 YEAR_LATER = STRICTER[0].round(365 * 86_400 // 15)
@@ -160,6 +164,8 @@ def test_javascript_arguments(tmp_path: Path) -> None:
         (Question(HONEST, "", EPOCHS, NOW), "TypeError"),
         (Question(HONEST, both, EPOCHS, NOW, "90s"), "TypeError"),
         (Question(HONEST, both, FORKED, NOW), OK),
+        (Question(HONEST, both, PADDED), "malformed"),
+        (Question(HONEST | {"document": FORGED["document"]}, both, EPOCHS), "wrong_epoch"),
         # Hiding the later trusted epoch, or the path to it, does not revive the earlier one.
         (Question(FORGED, both, [], NOW), "epoch_untrusted"),
         (Question(FORGED, both, EPOCHS[-1:]), LEFT),
@@ -167,3 +173,16 @@ def test_javascript_arguments(tmp_path: Path) -> None:
     ]
     questions, answers = zip(*expected, strict=True)
     assert ask_javascript(questions, tmp_path) == list(answers)
+
+
+def test_no_price_is_current_while_a_trusted_epoch_is_missing() -> None:
+    book = EpochBook({OLD.document: None}, [OLD.document.hash, NEW.document.hash])
+    assert book.find(OLD.document.hash, NOW) == OLD.document
+    with pytest.raises(UndecidedError, match=hash_of(NEW)):
+        book.find_current(OLD.document.hash, NOW, NOW)
+
+
+def test_handover_signatures_are_limited_across_repeated_entries() -> None:
+    assert ask_python(Question(HONEST, hash_of(NEW), PADDED[:-1])) == OK
+    with pytest.raises(PriceFormatError, match="1024"):
+        ask_python(Question(HONEST, hash_of(NEW), PADDED))

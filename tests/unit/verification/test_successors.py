@@ -12,7 +12,9 @@ from gossip_price.client import ClientError
 from gossip_price.client.chain import TrustedChain
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.formats.price_json import read_epochs
+from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.pusher.lineage import LineageTracker, NodeEpochs
+from support.client.vectors import sign_digest
 from support.protocol.networks import SampleNetwork
 from support.verification.rotation import (
     NEW,
@@ -30,6 +32,7 @@ from support.verification.verifiers import ACCEPTED, Question, ask_javascript, a
 CONFLICT, UNTRUSTED = "epoch_conflict", "epoch_untrusted"
 VALID, RIVAL = make_rival(OLD, 2), make_rival(OLD, 3)
 INVALID = list_invalid_successors(OLD, NEW)
+BY_NON_MEMBERS = sign_digest(compute_handover_digest(OLD.document, VALID.document), NEW)
 
 
 class Case(NamedTuple):
@@ -49,6 +52,9 @@ CASES = {
     "one valid successor": Case(ACCEPTED, list_link(OLD, VALID)),
     "an unsigned rival": Case(ACCEPTED, [*list_link(OLD, VALID), make_entry(INVALID["start"])]),
     "no handover": Case(UNTRUSTED, [make_entry(OLD), make_entry(VALID)]),
+    "signed by non-members": Case(
+        UNTRUSTED, [make_entry(OLD, handover=BY_NON_MEMBERS), make_entry(VALID)]
+    ),
     "two valid successors": Case(CONFLICT, list_link(OLD, VALID) + list_link(OLD, RIVAL)),
     "an invalid rival": Case(CONFLICT, list_link(OLD, VALID) + list_link(OLD, INVALID["start"])),
     **{

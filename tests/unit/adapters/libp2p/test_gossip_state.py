@@ -100,6 +100,16 @@ def test_id_is_requested_from_three_peers_a_second(clock: Any) -> None:
     assert cache.request("d", ihaves, {b"seen"}) == [b"id"]
 
 
+def test_cached_message_is_served_once_to_each_peer_until_it_expires(clock: Any) -> None:
+    cache, iwants = MessageCache(), [SimpleNamespace(messageIDs=[b"0"])]
+    served = []
+    for now_s, peer in ((0, "a"), (1, "a"), (6, "b"), (7, "c")):
+        clock.now_s = now_s
+        cache.add(b"%d" % now_s, "topic", "author", PubsubMessage())
+        served.append(len(list(cache.serve(peer, iwants))))
+    assert served == [1, 0, 1, 0]
+
+
 def list_ihaves(
     clock: Any, authors: list[str], lacking: tuple[str, ...] = (), **options: Any
 ) -> list[tuple[float, set[str]]]:

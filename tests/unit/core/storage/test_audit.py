@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import pairwise
-from unittest.mock import Mock
+from typing import Any
+from unittest.mock import Mock, patch
 
 import pytest
 from msgspec.structs import replace
@@ -109,6 +110,14 @@ async def test_new_database_gets_a_full_scan() -> None:
     await rig.run()
     assert rig.get_results() == [("whole", CLEAN)]
     assert rig.get(DiagnosticKind.AUDITED)[0].count == len(ROWS)
+
+
+async def test_old_row_is_restored_every_day() -> None:
+    rig, table = make_rig(now_s=START + 86_400)
+    for _ in range(2):
+        table.remove(ROWS[0].id)
+        await rig.run(86_400)
+        assert ROWS[0].id in table.rows
 
 
 async def test_findings_trigger_at_most_one_full_scan_per_hour() -> None:
@@ -276,6 +285,24 @@ async def test_page_that_always_fails_does_not_stop_the_scan() -> None:
     assert ROWS[0].id in table.rows
 
 
+async def test_scan_that_skips_rows_is_not_reported_as_completed() -> None:
+    rig, _ = make_rig(ROWS[2:])
+    rig.fails = lambda one: isinstance(one, ev.ReadRows)
+    await rig.run(200)
+    assert len(rig.get(DiagnosticKind.AUDIT_FAILED)) == AUDIT_FAILURES_MAX
+    assert not rig.get_results()
+
+
+async def test_sweep_stops_after_half_of_the_period() -> None:
+    rig, table = make_rig()
+    invent(table, 3 * AUDIT_ROWS_MAX, 2**40)
+    await rig.run(until=rig.get_quarantined)
+    rig.mono_ms += 1_800_000
+    await rig.run(until=lambda: rig.get(DiagnosticKind.AUDIT_FAILED))
+    assert table.false
+    assert not rig.get_results()
+
+
 async def test_scan_is_abandoned_if_every_statement_fails() -> None:
     rig, _ = make_rig()
     rig.fails = lambda one: True
@@ -312,6 +339,13 @@ async def test_reports_that_the_journal_lacks_are_verified_without_reading_rows(
     assert (rig.get_results(), rig.rows_read) == ([("recent", CLEAN)], 0)
 
 
+async def test_report_that_the_journal_lacks_needs_a_quorum() -> None:
+    rows = NETWORK.rows(NETWORK.signed(0, PRICE, (0, 1)))
+    rig, _ = make_rig(rows, records=())
+    await rig.run()
+    assert rig.get_quarantined() == {row.id: "few_signers" for row in rows}
+
+
 async def test_more_missing_reports_than_the_queue_holds_are_restored_by_one_scan() -> None:
     rig, table = make_rig(())
     rig.queue.bytes_max = 4_000
@@ -332,6 +366,21 @@ async def test_rounds_older_than_the_journal_age_are_not_restored() -> None:
     rig.connect(NEW_STORE)
     await rig.run(86_400)
     assert {row.report.round for row in table.rows.values()} == set(map(NETWORK.round, range(4, 8)))
+
+
+async def test_lookup_finds_a_report_that_is_compacted_between_its_two_reads() -> None:
+    rig, table = make_rig()
+    read_rows = rig.store.read_rows
+
+    async def compact_first(*given: Any) -> Any:
+        compact(table, [DOCUMENT])
+        return await read_rows(*given)
+
+    rig.fails = lambda one: isinstance(one, ev.ReadDigests) and not table.packed
+    with patch.object(rig.store, "read_rows", compact_first):
+        await rig.run(300)
+    assert table.packed
+    assert rig.get_results() == [("recent", CLEAN)]
 
 
 async def test_packed_report_is_present_and_an_invalid_one_is_written_again() -> None:

@@ -226,6 +226,16 @@ async def test_new_subscriber_gets_the_recent_messages_of_the_node(
             await until(lambda: b"earlier" in peer.payloads)
 
 
+async def test_message_is_forwarded_to_a_duplicate_instance_of_its_author() -> None:
+    async with (
+        run_node(1, tuning=FIXED) as node,
+        subscribe(2, node) as author,
+        subscribe(2, node) as duplicate,
+    ):
+        author.send(publish=[sign(2, b"same key")])
+        await until(lambda: b"same key" in duplicate.payloads)
+
+
 async def test_announcement_stops_forwarding_only_to_its_author() -> None:
     async with (
         run_node(1, tuning=FIXED) as node,

@@ -63,7 +63,7 @@ def encode_follow(document: Document, following: Document, signatures: Signature
 
 
 def encode_terms(document: Document) -> bytes:
-    """Encode an epoch document as the contract's `Epoch` struct."""
+    """Encode an epoch as the contract's `Epoch` struct."""
     signers = list_words(document.addresses)
     return join(int.from_bytes(document.hash), document.start, document.minimum_signers, signers)
 

@@ -1,6 +1,6 @@
 """Per-pair limits on the prices that a node observes and on its sources' quotes.
 
-They are a node setting (GP_PRICE_BOUNDS) and not part of the epoch document, so changing them needs
+They are a node setting (GP_PRICE_BOUNDS) and not part of the epoch, so changing them needs
 no new epoch.
 """
 

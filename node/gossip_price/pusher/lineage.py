@@ -1,4 +1,4 @@
-"""Derives the chain of epochs around a contract's newest epoch from what untrusted nodes report.
+"""Derives the epochs around a contract's newest epoch from what untrusted nodes report.
 
 The contract identifies its newest epoch by a hash. Earlier epochs are authentic because each
 document contains its predecessor's hash, and later ones because a quorum signed their handover.

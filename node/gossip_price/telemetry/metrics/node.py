@@ -1,6 +1,6 @@
 """Metrics derived from the state machine's diagnostic events.
 
-Label cardinality is bounded: pairs and members come from the epoch document, and reasons are
+Label cardinality is bounded: pairs and members come from the epoch, and reasons are
 constants in the code. Values that a non-member controls, such as peer ids, are never labels.
 """
 

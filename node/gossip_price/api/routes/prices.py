@@ -220,6 +220,9 @@ async def _find_latest(
     if not prices:
         age_s = now_ms / 1000 - max(price.row.report.round for price in search.prices.values())
         fix = "raise maxAge" if is_proven else "raise maxAge, or add state=proven"
+        active = archive.epochs.find_active(now_ms // 1000)
+        if active and active.pair_set.isdisjoint(search.prices):
+            fix = f"the network no longer prices {format_pairs(list(search.prices))}"
         detail = f"the newest price of {format_pairs(pairs)} is {age_s:.1f} s old; {fix}"
         raise ProblemError(404, detail, fields={"missing": missing})
     return prices, missing

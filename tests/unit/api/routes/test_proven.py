@@ -8,6 +8,7 @@ from typing import Any
 
 import httpx
 import pytest
+from msgspec import structs
 
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.network.epochs import EpochChain
@@ -104,6 +105,22 @@ async def test_max_age_lists_older_prices_as_missing(node: ApiNode, state: str) 
     assert response.status_code == 404
     assert "is 2.5 s old" in response.json()["detail"]
     assert [one["reason"] for one in response.json()["missing"]] == ["too_old"] * 2
+
+
+async def test_max_age_does_not_suggest_accepting_a_removed_pair(node: ApiNode) -> None:
+    first = NETWORK.document
+    link = {"epoch": 2, "previous": f"0x{first.hash.hex()}", "start": NETWORK.round(2)}
+    node.chain = EpochChain([first, structs.replace(first, pairs=(ETH,), **link)])
+    node.settle(NETWORK.signed(0))
+    client = connect(node.make_app())
+    for index, pair, advice in (
+        (1, BTC, "raise maxAge"),
+        (2, ETH, "raise maxAge"),
+        (2, BTC, "the network no longer prices BTC-USD"),
+    ):
+        node.wall_ms = NETWORK.round(index) * 1000
+        response = await client.get(LATEST, params={"pair": pair, "maxAge": 1})
+        assert f"s old; {advice}" in response.json()["detail"]
 
 
 async def test_brief_omits_only_the_document_and_unsigned_metadata(node: ApiNode) -> None:

@@ -21,6 +21,8 @@ def test_guide_checks_a_pair_in_the_sources_and_the_database(main_network: Netwo
     assert "BTC-USD" in run_block(main_network, read_block(CHANGES, "Add a pair"))
     query = read_block(CHANGES, "Add a pair", 2)
     eventually("the query lists the pair", lambda: "ETH-USD" in run_block(main_network, query))
+    check = read_block(CHANGES, "Before you start", 1) + read_block(CHANGES, "Check as a consumer")
+    assert "all proven" in run_block(main_network, check)
 
 
 @pytest.mark.long

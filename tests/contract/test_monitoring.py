@@ -147,8 +147,11 @@ def test_generated_dashboard_and_rules_are_up_to_date() -> None:
         assert (deploy / name).read_text() == text, fix
 
 
-def test_alerts_and_runbooks_correspond_one_to_one() -> None:
-    assert {path.stem for path in RUNBOOKS.glob("Gossip*.md")} == {one.name for one in ALERTS}
+def test_runbooks_are_those_of_the_current_and_the_released_alerts() -> None:
+    names = {one.name for one in ALERTS}
+    for surface in Path(__file__).parents[1].glob("compat/releases/*/surface.txt"):
+        names.update(re.findall(r"^alert (\w+)", surface.read_text(), re.MULTILINE))
+    assert {path.stem for path in RUNBOOKS.glob("Gossip*.md")} == names
 
 
 @pytest.mark.parametrize("alert", [alert.name for alert in ALERTS])

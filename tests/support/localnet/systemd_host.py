@@ -59,10 +59,11 @@ class Host(Organisation):
 
     def attempt(self, block: str, timeout_s: float = DEADLINE_S) -> tuple[int, str]:
         output = ""
-        for part in re.split(r"^(systemctl .*)\n", block, flags=re.MULTILINE):
+        for part in re.split(r"(?:^| && )(systemctl .*)\n", block, flags=re.MULTILINE):
             if part.startswith("systemctl "):
                 self._systemctl(shlex.split(Template(part).substitute(self.variables))[1:])
             elif part:
+                assert "systemctl" not in part, "this would reach the real systemd"
                 code, text = super().attempt(self.localise(part), timeout_s)
                 output += text
                 if code:

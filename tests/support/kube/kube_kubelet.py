@@ -128,7 +128,12 @@ class Kubelet:
         while True:
             started = time.monotonic()
             if not self.is_paused:
-                await self.step()
+                # Cancelling a step while it starts or stops a server would leak the socket.
+                step = asyncio.create_task(self.step())
+                try:
+                    await asyncio.shield(step)
+                finally:
+                    await step
             # On a busy host, polling must leave the CPU to the operator.
             await asyncio.sleep(min(1, _STEP_S + 2 * (time.monotonic() - started)))
 

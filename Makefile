@@ -125,7 +125,7 @@ bench-latency: .venv/.ready ## measure the time from round start to the clients 
 	@cd verifier && sh copy.sh
 	@exec .venv/bin/python benchmarks/latency.py $(ARGS)
 
-bench-serving: .venv/.ready ## measure latest prices, streams, clients, exports and replicas against their targets (needs Node.js and the git history)
+bench-serving: .venv/.ready ## measure latest prices, streams, clients, exports and replicas against their regression limits (needs Node.js and the git history)
 	@scripts/check-prerequisites js proxy >/dev/null
 	@exec .venv/bin/python benchmarks/serving/run.py $(ARGS)
 

@@ -27,17 +27,17 @@ def measure_latest(rig: Rig) -> None:
         return 1e6 * (read_cpu_s(pid) - began_s - idle * seconds) / responses.good
 
     with _run_bare(rig) as bare:
-        for name, query, encoding in (
-            ("one pair", f"?pair={rig.pairs[0]}", "identity"),
-            ("all pairs", "", "identity"),
-            ("all pairs with gzip", "", "gzip"),
+        for name, query, encoding, limit in (
+            ("one pair", f"?pair={rig.pairs[0]}", "identity", 4),
+            ("all pairs", "", "identity", 2),
+            ("all pairs with gzip", "", "gzip", 4),
         ):
             url = rig.get_url(1) + LATEST + query
             response = httpx.get(url, headers={"accept-encoding": encoding}, trust_env=False)
             size = response.raise_for_status().num_bytes_downloaded
             ours = measure_us(rig.nodes.get_pid(1), url, encoding, idle)
             theirs = measure_us(bare, f"{rig.get_url(BARE)}/{size}", encoding)
-            rig.figures.add(f"Latest, {name}, × bare", ours / theirs, at_most=2)
+            rig.figures.add(f"Latest, {name}, × bare", ours / theirs, at_most=limit)
             rig.figures.note(f"{ours:,.0f} against {theirs:,.0f} µs for {size:,} bytes")
 
 

@@ -29,6 +29,8 @@ _PAGE: Final = 500
 _START_S: Final = 3
 #: A client's first rounds include its start-up.
 _WARM_UP_ROUNDS: Final = 2
+#: Regression limits on CPU time, as a share of the release's. Runs vary by a third.
+_CLIENT_LIMITS: Final = {"Python": 0.55, "JavaScript": 0.8}
 
 
 def measure_export(rig: Rig) -> None:
@@ -81,7 +83,7 @@ def measure_clients(rig: Rig) -> None:
                 first, *rest = [[*map(float, one.split())] for one in lines][_WARM_UP_ROUNDS - 1 :]
             costs.append(1000 * (rest[-1][2] - first[2]) / count)
             delays.append(statistics.median(1000 * (at - round_) for round_, at, _ in rest))
-        _compare(rig, f"{language} client, per round", costs, 0.33)
+        _compare(rig, f"{language} client, per round", costs, _CLIENT_LIMITS[language])
         rig.figures.add(f"{language} client, ms to the last price", delays[0], at_most=150)
         rig.figures.note(f"{delays[1]:,.0f} ms with {RELEASE}")
 

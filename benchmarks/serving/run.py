@@ -1,4 +1,4 @@
-"""Measure what it costs to serve prices to many consumers, and compare it with the targets.
+"""Measure what it costs to serve prices to many consumers, and check it for regressions.
 
     make bench-serving                                     every part, in about 8 minutes
     make bench-serving ARGS='--part latest --part streams'

@@ -1,12 +1,10 @@
 # Zensical's settings. stage.py adds the navigation, and writes the result to build/site/.
 site_name: gossip-price
 site_dir: html
+extra_css: [assets/site.css]
 theme:
   font: false # the site loads nothing from other hosts
   features: [navigation.tabs, navigation.indexes, navigation.footer, content.code.copy]
-  palette:
-    - {media: "(prefers-color-scheme: light)", scheme: default}
-    - {media: "(prefers-color-scheme: dark)", scheme: slate}
 # Only the syntax that GitHub also renders.
 markdown_extensions:
   - tables

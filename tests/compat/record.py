@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import json
 import os
 import re
 import shlex
@@ -21,6 +22,7 @@ from compat.source_tree import RELEASES, SourceTree, extract_release
 from compat.surface import describe_version
 from faults.privileges import find_libfaketime
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from support.evm.evm_rpc import RpcChain, serve
 
 
 def record_data(
@@ -51,11 +53,16 @@ def record_data(
         for name, path in responses.items():
             response = network.nodes[0].get(f"/api/v1/{path}").raise_for_status()
             (target / name).write_bytes(response.content)
+        asked = {"pair": "ETH-USD", "time": network.get("prices")["prices"][0]["time"]}
+        response = network.nodes[0].get("/evidence/v1/round", params=asked).raise_for_status()
+        (target / "evidence.json").write_bytes(response.content)
 
     (password := directory / "password").write_text("public test data\n")
     password.chmod(0o600)
     release.run("keys", "encrypt", "--folder", directory / "node-1", "--password-file", password)
-    kept = "network.json client-state.json password */*.key node-1/*.json node-1/journal.sqlite"
+    kept = (
+        "network.json client-state.json password */*.key node-1/*.json *-1/*.sqlite *-1/*.evidence"
+    )
     for path in (path for pattern in kept.split() for path in directory.glob(pattern)):
         _copy(path, target / "data" / path.relative_to(directory))
     for name in ("export.csv", "export.jsonl", "export.parquet"):
@@ -66,6 +73,7 @@ def record_data(
         release.run("network", "new", "--folder", directory / path.stem, "--file", path)
         _copy(directory / path.stem / "network.json", target / "manifests" / f"{path.stem}.json")
     _copy(next(release.path.glob("node/**/contracts.json")), target / "contracts.json")
+    record_deployment(release, directory / "pyth", target / "deployment.json")
     (target / "verify.json").write_text(
         release.run("verify", "--json", "--database", database, "--network", network.file)
     )
@@ -89,6 +97,17 @@ def record_backup(release: SourceTree, directory: Path, database: str, target: P
     }
     release.python(*script, "seed", **variables)
     release.run("backup", "eth", "--namespace", "prices", "--output", target, **variables)
+
+
+def record_deployment(release: SourceTree, directory: Path, target: Path) -> None:
+    """Deploy the contracts of the example whose network is in `directory`, on py-evm."""
+    chain, file = RpcChain(), directory / "network.json"
+    payer = json.loads(file.read_bytes())["epochs"][0]["members"][0]["address"]
+    chain.balances[payer.lower()] = 10**20
+    files = "--key", directory / "node-1/signing.key", "--network", file, "--record", target
+    with serve(chain) as url:
+        manifest = release.path / f"examples/{directory.name}.yaml"
+        release.run("deploy", "--chain", url, "--file", manifest, *files)
 
 
 def _set_clock(release: SourceTree, offset: str) -> SourceTree:

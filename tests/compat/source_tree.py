@@ -17,11 +17,13 @@ ROOT: Final = Path(__file__).resolve().parents[2]
 #: One directory of recorded files per release, named after its commit.
 RELEASES: Final = Path(__file__).resolve().parent / "releases"
 #: Releases that use the current protocol and data formats.
-SAME_PROTOCOL: Final = ("a0bdc29", "219786a", "8ddf1a7")
+SAME_PROTOCOL: Final = ("a0bdc29", "219786a", "8ddf1a7", "fb3ef91")
 #: Releases that also have compaction, exports, backups, keystores and clients.
 SINCE_219786A: Final = SAME_PROTOCOL[1:]
 #: Releases that also have bands and `PullFeed`.
 SINCE_8DDF1A7: Final = SAME_PROTOCOL[2:]
+#: Releases that also have the evidence file and deployment records.
+SINCE_FB3EF91: Final = SAME_PROTOCOL[3:]
 _CLI: Final = ("-m", "gossip_price")
 
 

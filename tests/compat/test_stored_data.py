@@ -19,13 +19,15 @@ import pytest
 
 from compat.database import create_database, execute, query
 from compat.processes import Network
-from compat.source_tree import CURRENT, RELEASES, SAME_PROTOCOL, SINCE_219786A
+from compat.source_tree import CURRENT, RELEASES, SAME_PROTOCOL, SINCE_219786A, SINCE_FB3EF91
 from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.cli import run
 from gossip_price.client import Client
 from gossip_price.core.events import VoteRecord
 from gossip_price.evm.calldata import encode_follow, encode_terms, encode_update, join
+from gossip_price.evm.record import describe_creation, read_record
 from gossip_price.formats.price_json import read_epochs, read_price
+from gossip_price.formats.rfc3339 import format_s
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.ports import JournalError
 from gossip_price.recovery.backup_files import read_backup_files
@@ -199,6 +201,12 @@ def test_node_starts_on_the_data_and_serves_the_same_prices(
             packed, _ = load(recorded / "candles.json")["candles"]
             served = network.get("candles?pair=ETH-USD&resolution=1d")["candles"]
             assert packed.items() <= served[0].items()
+        if recorded.name in SINCE_FB3EF91:
+            evidence = without(load(recorded / "evidence.json"), "notice", "summary")
+            asked = {"pair": evidence["pair"], "time": format_s(evidence["round"])}
+            served = network.nodes[0].get("/evidence/v1/round", params=asked).json()
+            assert evidence["steps"], "the recording is incomplete"
+            assert evidence.items() <= served.items()
 
 
 def test_journal_keeps_every_record(recorded: Path) -> None:
@@ -334,3 +342,13 @@ def test_deployed_contracts_accept_current_calldata(recorded: Path) -> None:
 
     assert chain.read_latest(network, price.pair) == (price.price, price.report.round)
     assert chain.call(feed, "latestRoundData()")[1] == price.price // 10**10
+
+
+@pytest.mark.parametrize("recorded", SINCE_FB3EF91, indirect=True)
+def test_deployment_record_opens_and_its_contracts_are_recognised(recorded: Path) -> None:
+    record, compiled = read_record(recorded / "deployment.json"), load(recorded / "contracts.json")
+    assert json.loads(record.encode()) == load(recorded / "deployment.json")
+    assert [one.name for one in record.contracts] == ["PriceNetwork", "PriceFeed", "PullFeed"]
+    for one in record.contracts:
+        data = bytes.fromhex(compiled[one.name]["bytecode"][2:] + one.constructor_arguments[2:])
+        assert describe_creation(data, one.address, bytes.fromhex(one.transaction[2:])) == one

@@ -71,6 +71,7 @@ def _list_fields(
         part = default if isinstance(default, BaseModel) else None
         field_path = f"{path}{field.alias}"
         if inner is not None and get_origin(field.annotation) is None:
+            yield field_path, _format_default(field, None), field.description or ""
             yield from _list_fields(inner, field_path + ".", part)
             continue
         yield field_path, _format_default(field, default), field.description or ""

@@ -3283,7 +3283,7 @@ spec:
                     retiredPairs:
                       type: array
                       description: Pairs that no consumer reads any more. When the network removes a pair,
-                        its feed freezes at the last price, and the pusher reports that as a problem unless
+                        its feed freezes at the last price, and the pusher reports that as a warning unless
                         the pair is listed here.
                       maxItems: 1024
                       items:

@@ -167,7 +167,7 @@ class PusherPart(PodPart):
     retired_pairs: _Pairs | None = Field(
         default=None,
         description="Pairs that no consumer reads any more. When the network removes a pair, its"
-        " feed freezes at the last price, and the pusher reports that as a problem unless the pair"
+        " feed freezes at the last price, and the pusher reports that as a warning unless the pair"
         " is listed here.",
     )
     handovers_only: StrictBool | None = Field(

@@ -78,13 +78,12 @@ def test_configuration_page_lists_every_schema_field() -> None:
     listed = set(re.findall(r"^\| `([^`]+)` \|", single, re.MULTILINE))
     for name, parents in re.findall(r"^\| `(\w+)` \| (.*?) \|", shared, re.MULTILINE):
         listed |= {f"{parent}.{name}" for parent in parents.split("`")[1::2]}
-    leaves = {
+    fields = {
         path.removesuffix("[]")
-        for path, schema in walk(make_spec_schema())
-        if path and "properties" not in schema and "properties" not in schema.get("items", {})
-        if not KUBERNETES_TYPES.search(path)
+        for path, _ in walk(make_spec_schema())
+        if path and not KUBERNETES_TYPES.search(path)
     }
-    assert leaves <= listed
+    assert fields <= listed
 
 
 @pytest.mark.parametrize("file", sorted((ROOT / "examples").glob("*.yaml")), ids=lambda f: f.name)

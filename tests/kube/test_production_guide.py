@@ -40,6 +40,14 @@ def test_chart_accepts_the_values(guide: Guide) -> None:
     assert "own/operator:new" in rendered
 
 
+async def accept_route(api: Api) -> None:
+    """Do the part of a Gateway's controller."""
+    await eventually("the HTTPRoute exists", lambda: api.find("httproutes", "prices-nodes"))
+    (parent,) = (await api.get("httproutes", "prices-nodes"))["spec"]["parentRefs"]
+    accepted = {"parentRef": parent, "conditions": [{"type": "Accepted", "status": "True"}]}
+    await api.change("httproutes", "prices-nodes", {"status": {"parents": [accepted]}})
+
+
 async def assign_address(api: Api) -> None:
     """Do the part of an ingress controller."""
     await eventually("the Ingress exists", lambda: api.find("ingresses", "prices-nodes"))
@@ -72,9 +80,14 @@ async def test_network_is_started_pinned_monitored_and_published(
             await run("Protect the keys")
             append("Turn on alerts")
             await run("Turn on alerts", shows=r"podmonitor\S+/prices-nodes\npro\S+/prices-nodes")
+            unpublished = manifest.read_text()
             append("Publish the API")
-            published = r"prices-nodes +nginx +prices.example.com +203.0.113.7 +80, 443"
-            await asyncio.gather(run("Publish the API", shows=published), assign_address(api))
+            url = r"https://prices.example.com/"
+            await asyncio.gather(run("Publish the API", shows=url), accept_route(api))
+            manifest.write_text(unpublished)
+            append(alternative := "Use an Ingress instead")
+            published = r"prices-nodes +public +prices.example.com +203.0.113.7 +80, 443"
+            await asyncio.gather(run(alternative, shows=published), assign_address(api))
         finally:
             await operator.stop()
 

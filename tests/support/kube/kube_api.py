@@ -19,6 +19,7 @@ PATHS: Final[Mapping[str, str]] = {
     "cronjobs": "apis/batch/v1",
     "networkpolicies": "apis/networking.k8s.io/v1",
     "ingresses": "apis/networking.k8s.io/v1",
+    "httproutes": "apis/gateway.networking.k8s.io/v1",
     "poddisruptionbudgets": "apis/policy/v1",
     "rolebindings": "apis/rbac.authorization.k8s.io/v1",
     "leases": "apis/coordination.k8s.io/v1",

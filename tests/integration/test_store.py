@@ -340,7 +340,7 @@ async def test_store_waits_until_the_schema_is_migrated(empty_url: str, open_sto
     ("revision", "remedy"),
     [
         ("r0000", "run gossip-price migrate"),
-        ("0002", "(format 1, see docs/compatibility.md): run gossip-price migrate"),
+        ("0002", "(format 1, see UPGRADING.md): run gossip-price migrate"),
         ("ae1027a6acf7", "use an empty database"),
     ],
 )

@@ -4108,7 +4108,7 @@ spec:
                   databaseSecretName:
                     type: string
                     description: Secret whose key `reader-url` has a read-only URL of the managed database.
-                      Needed only if the database's own Secret lacks that key (see docs/compatibility.md).
+                      Needed only if the database's own Secret lacks that key (see UPGRADING.md).
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                     minLength: 1
                     maxLength: 63

@@ -1,5 +1,5 @@
 """Support for data in format 1, which has one signed report per pair.
 
 This package reads, verifies and migrates that data. It never signs or gossips format 1 reports.
-docs/compatibility.md describes the upgrade.
+UPGRADING.md describes the upgrade.
 """

@@ -96,7 +96,7 @@ class ReadReplicasPart(SpreadPart):
     database_secret_name: Name | None = Field(
         default=None,
         description="Secret whose key `reader-url` has a read-only URL of the managed database."
-        " Needed only if the database's own Secret lacks that key (see docs/compatibility.md).",
+        " Needed only if the database's own Secret lacks that key (see UPGRADING.md).",
     )
     extra_egress: Annotated[tuple[EgressRule, ...], Listed, Field(max_length=32)] = Field(
         default=(),

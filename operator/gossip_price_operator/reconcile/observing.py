@@ -113,7 +113,7 @@ def find_outdated_image(
     return Blocker(
         "ImageOutdated",
         "the network is left unchanged because it is pinned to the format 1 image"
-        " (see docs/compatibility.md);"
+        " (see UPGRADING.md);"
         f" remedy: remove {' and '.join(outdated)}, or set a current image with a different tag",
     )
 

@@ -39,7 +39,7 @@ async def test_documented_apply_commands_produce_ready_network(
 ) -> None:
     pages = "".join(
         (ROOT / name).read_text()
-        for name in ("README.md", "docs/kubernetes.md", "docs/operator.md")
+        for name in ("README.md", "docs/operations.md", "docs/operator.md")
     )
     commands = set(re.findall(r"kubectl (apply (?:--server-side )?-f [\w/.-]+\.yaml)", pages))
     assert sorted(commands) == [

@@ -1,4 +1,4 @@
-"""A fake of a node's candle and pair routes, for dashboard tests. It follows docs/history.md."""
+"""A fake of a node's candle and pair routes, for dashboard tests. It follows docs/api.md."""
 
 from __future__ import annotations
 

@@ -7,6 +7,8 @@ protocol rule that it enforces is one vote per round.
 Once `write` returns, the records survive a process crash. Votes and proven reports also survive a
 power failure (WAL with synchronous=FULL). A failed write changes nothing. The journal cannot detect
 that its file was replaced by an older copy or that its `-wal` file was deleted.
+
+Votes are checked for damage at start-up, and reports when they are read.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from gossip_price.network.keys import generate_secret
 from support.api.api_node import ApiNode
 from support.evm.deployed import Deployed
 from support.evm.evm_rpc import RpcChain, serve
-from support.localnet.guide import JOINT, read_block
+from support.localnet.guide import read_block
 from support.localnet.live_network import DEADLINE_S, ROOT
 from support.localnet.systemd_host import Host
 from support.protocol.networks import make_network
@@ -67,7 +67,7 @@ async def test_pusher_pays_for_a_price_and_shows_no_secret(tmp_path: Path) -> No
         async with node.serve() as url, asyncio.timeout(DEADLINE_S):
             node.prove(network.signed(0))
             edits = {"8453": "31337", "http://127.0.0.1:8080": url}
-            host.run(read_block(JOINT, "Run a pusher on a host", edits=edits))
+            host.run(read_block("consumers/pusher.md", "Run a pusher on a host", edits=edits))
             while " mined " not in host.read_log(PUSHER):
                 assert host.services[PUSHER].poll() is None, host.read_log(PUSHER)
                 await asyncio.sleep(0.2)

@@ -144,7 +144,7 @@ class _EnoughError(Exception):
 
 
 def run_example(code, js_directory, directory):
-    """Return the first two lines that an example prints. It would run forever."""
+    """Return the first price from each call that an example makes. It would run forever."""
     if js_directory:
         (js_directory / "example.js").write_text(code)
         command = ["node", js_directory / "example.js"]
@@ -158,7 +158,7 @@ def run_example(code, js_directory, directory):
 
     def record(*values, **_):
         lines.append(" ".join(map(str, values)))
-        if len(lines) == 2:
+        if len(lines) == code.count("print(") - code.count("print(error"):
             raise _EnoughError
 
     with pytest.raises(_EnoughError):

@@ -1,4 +1,4 @@
-"""Generate docs/cli.md from the argument parsers: `python scripts/cli_page.py docs/cli.md`."""
+"""Generate docs/reference/cli.md from the argument parsers. `make docs` runs this script."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ _INTRODUCTION: Final = f"""\
 # Command line
 
 This page lists every command of `gossip-price` with its options. `make docs` generates it from the
-commands' `--help`. [Concepts](concepts.md) explains terms such as epoch, member and quorum. If you
-installed with pip, most commands need an [extra](installation.md#with-pip).
+commands' `--help`. [Concepts](../start/concepts.md) explains terms such as epoch, member and
+quorum. If you installed with pip, most commands need an [extra](../start/installation.md#with-pip).
 
 These rules apply to all commands:
 
@@ -28,7 +28,7 @@ These rules apply to all commands:
   exits with 143.
 - A command that reads `GP_DATABASEURL` also accepts `GP_DATABASEURL_FILE`, the path of a file that
   contains the URL.
-- To reach the node at `--url` from a [company network](networking.md#company-networks), set
+- To reach the node at `--url` from a [company network](../networking.md#company-networks), set
   `GP_NODE_PROXY` to your proxy, and `SSL_CERT_FILE` to the certificate of a private CA.
 """
 #: Parts of help texts that the introduction or the command's description already states.

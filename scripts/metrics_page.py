@@ -1,7 +1,7 @@
-"""Generates the tables in docs/metrics.md from the declared metrics and alerts.
+"""Generates the tables in docs/reference/metrics.md from the declared metrics and alerts.
 
-Run `python scripts/metrics_page.py docs/metrics.md` or `make docs`. This is a separate script
-because it needs both the node and the operator package, which must not import each other.
+Run `python scripts/metrics_page.py docs/reference/metrics.md` or `make docs`. This is a separate
+script because it needs both the node and the operator package, which must not import each other.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def format_alerts() -> str:
     """Return a Markdown table of the alerts by severity, each linked to its runbook."""
     links: dict[str, list[str]] = {}
     for alert in ALERTS:
-        link = f"[{alert.name}](runbooks/{alert.name}.md) ({alert.after})"
+        link = f"[{alert.name}](../runbooks/{alert.name}.md) ({alert.after})"
         links.setdefault(alert.severity, []).append(link)
     rows = [(severity, ", ".join(alerts)) for severity, alerts in links.items()]
     return format_table(("Severity", "Alerts"), rows)

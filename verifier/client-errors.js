@@ -1,4 +1,4 @@
-// The errors of the client. docs/clients.md lists their reasons.
+// The errors of the client. docs/consumers/clients.md lists their reasons.
 
 import { Unproven } from "./verify-errors.js";
 

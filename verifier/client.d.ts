@@ -1,4 +1,4 @@
-// Type declarations for client.js. docs/clients.md describes the behaviour and the limits.
+// Type declarations for client.js. docs/consumers/clients.md describes the behaviour and the limits.
 
 import { type Band, Unproven } from "./verify.js";
 

@@ -32,8 +32,8 @@ from support.localnet.live_network import (
 
 #: A name for each code block of a page, in order. The test below uses every one of them.
 BLOCKS = {
-    "docs/clients.md": ["blocking", "asyncio", "install", "node", "cors", "page", "serve"],
-    "docs/verification.md": ["verify-sh", "verify-python", "verify-node"],
+    "clients.md": ["blocking", "asyncio", "install", "node", "cors", "page", "serve"],
+    "verification.md": ["verify-sh", "verify-python", "verify-node"],
 }
 PRICE = r"ETH-USD \d+\.?\d* (\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)"
 #: npm needs no registry, because the package has no dependencies.
@@ -43,13 +43,13 @@ OFFLINE = {"npm_config_offline": "true", "npm_config_update_notifier": "false"}
 def read_examples():
     examples = {}
     for page, names in BLOCKS.items():
-        text = (ROOT / page).read_text()
+        text = (ROOT / "docs/consumers" / page).read_text()
         blocks = re.findall(r"^ *```\w*\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL)
         assert len(blocks) == len(names), f"name each block of {page} in BLOCKS, and run it"
         prose = re.sub(r"```.*?```", "", text, flags=re.DOTALL)
         assert "\n\n    " not in prose, f"{page} has an indented block, which is not run"
         examples |= zip(names, blocks, strict=True)
-    for page in ("README.md", "docs/tour.md"):
+    for page in ("README.md", "docs/start/tour.md"):
         lines = re.findall(r"^ *(curl .*)", (ROOT / page).read_text(), re.MULTILINE)
         examples |= {f"curl-{Path(page).stem}-{number}": one for number, one in enumerate(lines)}
     return examples

@@ -1,4 +1,4 @@
-"""The guarantees of docs/pricing.md, from sources' responses to a member's observation.
+"""The guarantees of docs/reference/pricing.md, from sources' responses to a member's observation.
 
 Each seed draws exchanges, their faults and the node's settings. The expectations are computed from
 what was drawn, without the pricing code. PRICING_SEEDS=N runs more seeds.

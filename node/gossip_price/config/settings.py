@@ -482,7 +482,7 @@ class Settings(SourceSettings):
     pyth_feeds: Annotated[PythFeeds, List] = Field(
         default=(),
         alias="GP_PYTH_FEEDS",
-        description="Feed IDs and decimals for the Pyth-compatible [Hermes routes](api.md#hermes),"
+        description="Feed IDs and decimals for the Pyth-compatible [Hermes routes](pyth.md#hermes),"
         " as comma-separated `PAIR[:DECIMALS][=ID]` entries. They must match your `PullFeed`"
         " contract. By default, a pair has 8 decimals, and its name as its ID.",
     )
@@ -490,7 +490,7 @@ class Settings(SourceSettings):
         default=None,
         alias="GP_PYTH_GRID",
         description="The `--grid` with which your `PullFeed` contract was deployed. The [Hermes"
-        " routes](api.md#hermes) round a requested time up to a multiple of it: with `10s`, a"
+        " routes](pyth.md#hermes) round a requested time up to a multiple of it: with `10s`, a"
         " request for 12:00:03 gets the price of 12:00:10.",
     )
     access: Access = Field(

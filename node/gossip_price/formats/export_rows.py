@@ -1,7 +1,7 @@
 """The rows of an export, which have the same flat columns in CSV, JSON Lines and Parquet.
 
-`docs/export.md` describes the columns. Cells are built only from verified values, and none can
-start with a character that makes a spreadsheet evaluate it.
+`docs/consumers/export.md` describes the columns. Cells are built only from verified values, and
+none can start with a character that makes a spreadsheet evaluate it.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ from typing import Final
 
 log = logging.getLogger(__name__)
 
-#: Reasons why a pair may not be served, each with its log event. docs/pusher.md explains them.
+#: Reasons why a pair may not be served, each with its log event. See docs/consumers/pusher.md.
 PROBLEMS: Final = {
     "starting": "",
     "rpc_unavailable": "no_answer",

@@ -1,7 +1,7 @@
 """Metric declarations: type, name, help text and labels.
 
 Every node metric is declared once as a Family, next to the code that sets it. The registries, the
-tables in docs/metrics.md and the tests of alerts and dashboard queries use these declarations.
+tables in docs/reference/metrics.md and the tests of alerts and dashboard queries use them.
 """
 
 from __future__ import annotations

@@ -58,7 +58,7 @@ SOURCES_PATH: Final = "/etc/gossip-price/sources"
 #: Pod annotation with `nodes.restartedAt`.
 RESTARTED_AT: Final = f"{names.GROUP}/restarted-at"
 _CA_FILE: Final = "ca.crt"
-#: The memory request covers a small network on either transport (see docs/benchmarks.md).
+#: The memory request covers a small network on either transport (see docs/reference/benchmarks.md).
 DEFAULT_RESOURCES: Final = {
     "requests": {"cpu": "100m", "memory": "192Mi"},
     "limits": {"memory": "384Mi"},

@@ -88,7 +88,7 @@ def ask_javascript(questions: Sequence[Question], directory: Path) -> list[str]:
 
 
 def run_javascript(script: str, given: Any, directory: Path) -> Any:
-    """Run a script from JSON to JSON, beside the files that docs/verification.md lists."""
+    """Run a script from JSON to JSON, beside the files in docs/consumers/verification.md."""
     for path in _STATIC.glob("verify*.js"):
         shutil.copy(path, directory)
     for path in _STATIC.glob("vendor/noble-*"):

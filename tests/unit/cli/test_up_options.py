@@ -235,7 +235,7 @@ def test_long_pair_list_is_abbreviated(tmp_path: Path) -> None:
 def test_documented_commands_work_after_a_default_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    texts = [(ROOT / name).read_text() for name in ("docs/tour.md", "examples/network.yaml")]
+    texts = [(ROOT / name).read_text() for name in ("docs/start/tour.md", "examples/network.yaml")]
     lines = [line for text in texts for line in re.findall(r"make run ARGS='([^'…]+)'", text)]
     assert len(lines) >= 4
     (tmp_path / "examples").symlink_to(ROOT / "examples")

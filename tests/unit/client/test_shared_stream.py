@@ -13,7 +13,7 @@ from gossip_price.client import ClientError
 from support.client import scripted_nodes as nodes
 from support.client.scripted_nodes import PAIRS, follow, get_hash, list_epochs, sign_prices
 
-PAGE = Path(__file__).parents[3] / "docs/clients.md"
+PAGE = Path(__file__).parents[3] / "docs/consumers/clients.md"
 
 
 def take(stream, count=1):

@@ -22,7 +22,7 @@ from support.project.property_settings import examples
 from support.protocol.networks import PAIR, SampleNetwork, make_network
 
 ROOT = Path(__file__).resolve().parents[3]
-BENCHMARKS = (ROOT / "docs" / "benchmarks.md").read_text()
+BENCHMARKS = (ROOT / "docs/reference/benchmarks.md").read_text()
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 
 
@@ -70,7 +70,7 @@ def measure_gas(network: SampleNetwork, *, keeps_history: bool = False) -> list[
 
 @pytest.mark.parametrize(("signers", "members", "pairs"), GAS)
 def test_update_gas_matches_documented_cost(signers: int, members: int, pairs: int) -> None:
-    """If the gas changes, update both GAS and docs/benchmarks.md."""
+    """If the gas changes, update both GAS and docs/reference/benchmarks.md."""
     network = make_network(members, pairs=tuple(f"P{number}-USD" for number in range(pairs)))
     assert network.document.minimum_signers == signers
     gas = measure_gas(network)[1]

@@ -1,4 +1,4 @@
-"""docs/audit.md lists the code that each part loads, and its size."""
+"""docs/development/audit.md lists the code that each part loads, and its size."""
 
 import re
 import subprocess
@@ -11,7 +11,8 @@ from support.localnet.live_network import ROOT, make_environment
 from support.manual import DOCS, read_block
 
 PACKAGE = ROOT / "node" / "gossip_price"
-LINES = dict(re.findall(r"^\| \[(.+?)\].* ([\d,]+) \|$", (DOCS / "audit.md").read_text(), re.M))
+PAGE = "development/audit.md"
+LINES = dict(re.findall(r"^\| \[(.+?)\].* ([\d,]+) \|$", (DOCS / PAGE).read_text(), re.M))
 #: Each part's entry points, and the files of other parts that they load.
 IMPORTS = {
     "Verifier": ("verifier client", "markets/price_policy.py evm/calldata.py"),
@@ -26,7 +27,7 @@ IMPORTS = {
 
 def list_files(part):
     files = set()
-    for path in read_block("audit.md", part, language="text").split():
+    for path in read_block(PAGE, part, language="text").split():
         pattern = path.lstrip("/") + ("**/*.py" if path.endswith("/") else "")
         found = set((ROOT if path.startswith("/") else PACKAGE).glob(pattern))
         assert found, f"{path} does not exist"

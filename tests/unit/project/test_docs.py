@@ -10,6 +10,32 @@ from cli_page import render_page
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 PAGES = sorted([*ROOT.glob("*.md"), *DOCS.rglob("*.md"), *ROOT.glob("charts/*/README.md")])
+#: The pages and sections to which released messages, API descriptions, contracts, units and
+#: examples refer. tests/contract/test_monitoring.py covers the runbooks of released alerts.
+RELEASED = {
+    "api": {"caching", "hermes", "limits", "reverse-proxies"},
+    "keys": {"recover-keys", "rotate-a-bootstrap-key"},
+    "networking": {"transports"},
+    "operations": {"rotate-keys"},
+    "operator": {"pushers"},
+    "sources": {"bands", "in-a-crash"},
+    "backup": set(),
+    "compatibility": set(),
+    "configuration": set(),
+    "contracts": set(),
+    "database": set(),
+    "guides/host": set(),
+    "guides/production": set(),
+    "guides/replace-an-oracle": set(),
+    "listeners": set(),
+    "organisations": set(),
+    "peer-protocol": set(),
+    "protocol": set(),
+    "pyth": set(),
+    "signers": set(),
+    "status": set(),
+    "storage": set(),
+}
 
 
 def list_anchors(page: Path) -> set[str]:
@@ -34,14 +60,21 @@ def test_pages_named_in_source_code_exist() -> None:
     assert {name for name in named if not (ROOT / name).is_file()} == set()
 
 
+def test_pages_and_sections_that_releases_refer_to_remain() -> None:
+    for page, anchors in RELEASED.items():
+        assert anchors <= list_anchors(DOCS / f"{page}.md"), page
+
+
 def test_index_lists_every_page() -> None:
     linked = set(re.findall(r"\]\(([^)]+)\)", (DOCS / "README.md").read_text()))
-    pages = [*DOCS.glob("*.md"), *DOCS.glob("guides/*.md"), *DOCS.glob("*/README.md")]
+    folders = (".", "start", "guides", "consumers", "reference")
+    pages = [page for folder in folders for page in (DOCS / folder).glob("*.md")]
+    pages += DOCS.glob("*/README.md")
     assert {str(page.relative_to(DOCS)) for page in pages} - linked == {"README.md"}
 
 
 def test_command_reference_is_current() -> None:
-    assert (DOCS / "cli.md").read_text() == render_page(), "run `make docs`"
+    assert (DOCS / "reference/cli.md").read_text() == render_page(), "run `make docs`"
 
 
 def test_no_command_has_a_secret_in_its_arguments() -> None:

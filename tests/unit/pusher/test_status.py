@@ -199,5 +199,5 @@ async def test_stream_wakes_the_reader_while_another_node_hangs(tmp_path: Path) 
 
 
 def test_manual_explains_every_reason() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "pusher.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/consumers/pusher.md").read_text()
     assert set(re.findall(r"^\| `([a-z_]+)` \|", page, re.MULTILINE)) == {*PROBLEMS, *WARNINGS}

@@ -18,12 +18,14 @@ sys.path[:0] = [str(Path(__file__).parents[1]), str(Path(__file__).parents[2] / 
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
+from gossip_price import __version__
+from gossip_price.network.protocols import advertise_protocol
 from page.chromium import TIMEOUT_MS, launch_chromium, make_clock_script
 from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode
 
-WIDE = {"width": 1200, "height": 1530}
-TALL = WIDE | {"height": 1765}
-NARROW = {"width": 360, "height": 1240}
+WIDE = {"width": 1200, "height": 1582}
+TALL = WIDE | {"height": 1806}
+NARROW = {"width": 360, "height": 1308}
 
 
 async def begin_round(node: FakeNode, page: Page) -> None:
@@ -100,6 +102,8 @@ SCREENSHOTS = (
 async def capture(browser: Browser, shot: Screenshot, directory: Path) -> None:
     """Take one screenshot and save it in `directory`."""
     node = FakeNode(deviations=shot.deviations, pairs=shot.pairs)
+    node.simulated = True
+    node.versions = [advertise_protocol(__version__)] * len(node.versions)
     node.prices[2]["price"] += "1"
     node.add_source_result("coinbase", "2934.31", ratio=0.0, latencyMs=84)
     node.add_source_result("kraken", "2934.6", ratio=0.0001, latencyMs=102)

@@ -29,6 +29,7 @@ from support.localnet.live_network import (
     make_environment,
     run_command,
 )
+from support.manual import read_block
 
 #: A name for each code block of a page, in order. The test below uses every one of them.
 BLOCKS = {
@@ -41,7 +42,7 @@ OFFLINE = {"npm_config_offline": "true", "npm_config_update_notifier": "false"}
 
 
 def read_examples():
-    examples = {}
+    examples = {"readme": read_block(ROOT / "README.md", "Read verified prices", language="python")}
     for page, names in BLOCKS.items():
         text = (ROOT / "docs/consumers" / page).read_text()
         blocks = re.findall(r"^ *```\w*\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL)
@@ -146,10 +147,11 @@ async def test_examples_print_verified_prices_and_survive_outages(start, tmp_pat
         (tmp_path / directory / file).write_text(examples.pop(name))
         return start(name, f"{program} {file}", directory)
 
-    # These start before the first price, so they also have to retry after an error.
+    # These start before the first price, so they also have to wait or retry.
     streams = [
         run("blocking", "python", "blocking.py", "python"),
         run("asyncio", "python", "asynchronous.py", "python"),
+        run("readme", "python", "readme.py", "python"),
         run("node", "node", "prices.mjs", "app"),
         start("banner", client, "elsewhere"),
     ]

@@ -135,9 +135,9 @@ def test_client_trusts_the_active_epoch_and_streams_a_pair_that_is_priced(
         assert max(map(len, code.splitlines())) < 80
 
 
-def test_readme_shows_the_same_query_as_the_banner() -> None:
+def test_tour_shows_the_same_query_as_the_banner() -> None:
     query = QUERY.format(epochs="'0x…'")
-    assert f"{query};" in " ".join((ROOT / "README.md").read_text().split())
+    assert f"{query};" in " ".join((ROOT / "docs/start/tour.md").read_text().split())
 
 
 @pytest.mark.parametrize("directory", ["bin", "a b"])

@@ -6,6 +6,8 @@ import re
 from pathlib import Path
 
 from cli_page import render_page
+from gossip_price.spec.parse import load_yaml, parse_network
+from support.manual import read_block
 
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
@@ -71,6 +73,11 @@ def test_index_lists_every_page() -> None:
     pages = [page for folder in folders for page in (DOCS / folder).glob("*.md")]
     pages += DOCS.glob("*/README.md")
     assert {str(page.relative_to(DOCS)) for page in pages} - linked == {"README.md"}
+
+
+def test_manifest_in_the_readme_is_valid() -> None:
+    manifest = read_block(ROOT / "README.md", "Run on Kubernetes", language="yaml")
+    assert parse_network(load_yaml(manifest)).spec.nodes.count == 4
 
 
 def test_command_reference_is_current() -> None:

@@ -110,6 +110,8 @@ class WatchSession:
                 response = await self._session.get(
                     url, headers={"Accept": _ONE if is_stream else _MANY}
                 )
+                if self._session.closed:  # by a new login, as the response arrived
+                    response.close()
                 if response.status == HTTPStatus.OK and is_stream:
                     self._streams[watch] = response
                     watch.record_open()

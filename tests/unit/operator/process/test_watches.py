@@ -213,3 +213,17 @@ def test_metric_exists_from_startup_and_shows_dead_watches(clock):
     for watch in health.watches.values():
         watch.record_open()
     assert (read(), health.find_problem()) == ({0}, "the API watches stopped: a bug")
+
+
+async def test_stream_that_opens_during_a_new_login_ends_without_an_exception(server, monkeypatch):
+    """An exception would make kopf end every watch."""
+    get = aiohttp.ClientSession.get
+
+    async def get_and_close(*arguments, **options):
+        response = await get(*arguments, **options)
+        await server.session.close()
+        return response
+
+    monkeypatch.setattr(aiohttp.ClientSession, "get", get_and_close)
+    server.hangs = True
+    assert await server.read_stream() in ([], [GONE])

@@ -20,7 +20,7 @@ from support.evm.deployed import Deployed
 from support.evm.evm_rpc import RpcChain, serve
 from support.localnet.guide import read_block
 from support.localnet.live_network import DEADLINE_S, ROOT
-from support.localnet.systemd_host import Host
+from support.localnet.systemd_host import Host, read_directives
 from support.protocol.networks import make_network
 
 PUSHER = "gossip-price-pusher"
@@ -46,6 +46,13 @@ def analyze(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
 def test_systemd_accepts_every_directive(unit: Path) -> None:
     # An unknown directive is only a warning.
     assert unit.name not in analyze("verify", unit).stderr
+
+
+def test_unit_restarts_after_every_exit_code_without_limit(unit: Path) -> None:
+    directives = read_directives(unit.read_text())
+    assert directives["Restart"] == ["always"]
+    assert not [name for name in directives if name.startswith(("RestartPrevent", "StartLimit"))]
+    assert int(*directives["RestartSec"]) > 2, "systemd gives up after five starts in 10 s"
 
 
 def test_exposure_is_at_most_1_6_of_10(unit: Path) -> None:

@@ -60,6 +60,8 @@ class Web3Signer(CheckedSigner):
             listed = msgspec.json.decode(await self._request("publicKeys"), type=list[str])
         except (msgspec.MsgspecError, ValueError):
             raise SignerSetupError("the response is not a list of keys; check the URL") from None
+        if not listed:
+            raise SignerError("it has no keys yet; check that it can reach its key storage")
         wanted = self._uri.address
         for found in filter(None, map(_IDENTIFIER.fullmatch, listed)):
             address = compute_address(b"\x04" + bytes.fromhex(found[1].zfill(130))[1:])

@@ -82,6 +82,15 @@ async def test_each_failure_is_one_attempt_and_names_its_cause(service, connect,
         await signer.sign_message(b"data")
 
 
+async def test_signer_without_keys_is_a_passing_fault(service, connect):
+    uri = service.add_key(SECRET)
+    service.scripted = [Response("[]") for _ in range(3)]
+    with pytest.raises(SignerError, match="no keys yet") as raised:
+        await connect(uri)
+    assert not isinstance(raised.value, SignerSetupError), "units of 0.3.0 would not restart"
+    assert (await connect(uri)).address == crypto.get_address(SECRET)
+
+
 async def test_wrong_key_is_refused_at_startup(service, connect):
     uri = service.add_key(SECRET)
     with pytest.raises(SignerSetupError, match="is expected"):

@@ -2,30 +2,31 @@
 
 from __future__ import annotations
 
-import fcntl
+import ctypes
 import os
+import re
 import select
+import socket
 import stat
 import sys
-import termios
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from gossip_price.cli.verify.result import UncheckableError
+from gossip_price.formats.csv_rows import HEADER_CHARS_MAX, find_header
 
-#: How long a pipe may be silent before the wait is explained, and before it is given up.
-NOTICE_S: Final = 1
-WAIT_S: Final = 30
-
-_FIX: Final = (
-    "pass - to verify standard input, or add </dev/null or --database URL to verify the database"
+#: How long to wait for a producer before taking a silent stream for an inherited one.
+WAIT_S: Final = 5
+_PARQUET_OR_JSON: Final = re.compile(
+    r'PAR1|[\s\[]*\{\s*(?=").*?"(?i:pair|prices?|report|epochs)"\s*:', re.DOTALL
 )
+_FIX: Final = "pass - to verify standard input, or add </dev/null to verify only the database"
 
 
 def refuse_piped_input(files: Iterable[str | None]) -> None:
-    """Raise UncheckableError unless standard input is empty, a terminal or one of `files`.
+    """Raise UncheckableError if standard input begins like prices and is not one of `files`.
 
     Nothing is consumed, because the data may be the rest of the caller's script.
     """
@@ -38,20 +39,35 @@ def refuse_piped_input(files: Iterable[str | None]) -> None:
         with suppress(OSError):
             if os.path.samestat(status, Path(name).stat()):
                 return
-    if stat.S_ISREG(status.st_mode):
-        has_data = status.st_size > os.lseek(descriptor, 0, os.SEEK_CUR)
-    else:
-        is_stream = stat.S_ISFIFO(status.st_mode) or stat.S_ISSOCK(status.st_mode)
-        has_data = is_stream and _wait_for_data(descriptor)
-    if has_data:
-        raise UncheckableError(f"standard input has data that would not be checked; {_FIX}")
+    start = _peek(descriptor, status.st_mode)
+    if start and _begins_like_prices(start):
+        raise UncheckableError(f"standard input has prices that would not be checked; {_FIX}")
+    if start != b"":
+        notice = f"checking the database and ignoring standard input; {_FIX}"
+        print(f"gossip-price verify: {notice}", file=sys.stderr)
 
 
-def _wait_for_data(descriptor: int) -> bool:
-    """Return whether a stream has data before its end. Silence may be a slow producer."""
-    if not select.select([descriptor], [], [], NOTICE_S)[0]:
-        print(f"gossip-price verify: waiting for standard input to end; {_FIX}", file=sys.stderr)
-        if not select.select([descriptor], [], [], WAIT_S - NOTICE_S)[0]:
-            raise UncheckableError(f"standard input is still open after {WAIT_S} s; {_FIX}")
-    unread_count = fcntl.ioctl(descriptor, termios.FIONREAD, bytes(4))
-    return any(unread_count)
+def _begins_like_prices(start: bytes) -> bool:
+    text = start.decode("ascii", "ignore").replace("\0", "")  # also reads UTF-16 and skips a BOM
+    # Unlike a CSV header, a command that names the columns has several words in one cell.
+    lines = (line for line in text.splitlines()[:3] if not re.search("[a-zA-Z] +[-a-zA-Z]", line))
+    return bool(_PARQUET_OR_JSON.match(text) or find_header("\n".join(lines)))
+
+
+def _peek(descriptor: int, mode: int) -> bytes | None:
+    """Return the first unread bytes, or None if the stream is silent or cannot be inspected."""
+    with suppress(OSError, AttributeError):  # only Linux has tee(2), which copies from a pipe
+        if stat.S_ISREG(mode):
+            return os.pread(descriptor, HEADER_CHARS_MAX, os.lseek(descriptor, 0, os.SEEK_CUR))
+        if not (stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode)):
+            return b""
+        if not select.select([descriptor], [], [], WAIT_S)[0]:
+            return None
+        if stat.S_ISSOCK(mode):
+            with socket.socket(fileno=os.dup(descriptor)) as stream:
+                return stream.recv(HEADER_CHARS_MAX, socket.MSG_PEEK)
+        reader, writer = os.pipe()
+        with os.fdopen(reader, "rb") as copy, os.fdopen(writer, "wb"):
+            size = ctypes.CDLL(None).tee(descriptor, writer, ctypes.c_size_t(HEADER_CHARS_MAX), 0)
+            return copy.read(size) if size >= 0 else None
+    return None

@@ -3,23 +3,26 @@
 from __future__ import annotations
 
 import os
+import select
 import socket
 from unittest.mock import Mock
 
 import pytest
 
+from compat.source_tree import RELEASES
 from gossip_price.cli import run
 from gossip_price.cli.verify import database, piped_input
 from support.protocol.networks import make_network
 
 URL = "postgresql://unused.invalid/prices"
+PRICE = b'{"pair": "ETH-USD", "price": "1"}'
 
 
 @pytest.fixture
 def verify(monkeypatch, capsys):
     """Return a function that gives the command's error, or None if it checked the database."""
     monkeypatch.setenv("GP_DATABASEURL", URL)
-    monkeypatch.setattr(piped_input, "NOTICE_S", 0)
+    monkeypatch.setattr(piped_input, "WAIT_S", 60)
 
     def call(stdin, *options):
         monkeypatch.setattr("sys.stdin", stdin)
@@ -37,36 +40,72 @@ def stream(request):
         yield reader, writer
 
 
-def test_data_is_refused_and_left_unread(verify, stream):
+def test_price_is_refused_and_left_unread(verify, stream):
     reader, writer = stream
-    writer.write(b"{}")
+    writer.write(PRICE)
     for options in ([], ["--json"], ["--max-age", "9s"]):
         assert "would not be checked; pass - " in verify(reader, *options)
     assert verify(reader, "--database", URL) is None
-    assert reader.read(9) == b"{}"
+    assert reader.read(99) == PRICE
 
 
-@pytest.mark.parametrize("data", [b"", b"{}"])
-def test_slow_producer_is_awaited(verify, stream, monkeypatch, data):
+@pytest.mark.parametrize(
+    "name", ["price.json", "prices.json", "export.csv", "export.jsonl", "export.parquet"]
+)
+def test_every_format_is_refused(verify, stream, name):
     reader, writer = stream
+    forms = [(RELEASES / "fb3ef91" / name).read_bytes()[:1_000]]
+    if "parquet" not in name:
+        text = forms[0].decode()
+        saved = "sep=;\r\n" + text.replace(",", ";") if "csv" in name else f"[\n  {text}"
+        forms += [text.encode("utf-16"), text.encode("utf-8-sig"), saved.encode()]
+    for data in forms:
+        writer.write(data)
+        assert "would not be checked" in verify(reader)
+        assert reader.read(9_999) == data
 
-    def produce(*_, **__):
+
+@pytest.mark.parametrize(
+    "data",
+    [
+        b"echo done\n",
+        b'[ "$?" = 0 ] || exit\n',
+        b'{ "$command"; } >log\n',
+        b"psql -c 'SELECT time, pair, price, round FROM prices'\n",
+        b"echo '%b' | gossip-price verify -\n" % PRICE,
+        b'{"network": "staging"}\n',
+    ],
+)
+def test_rest_of_a_script_or_loop_is_ignored_and_left_unread(verify, stream, capsys, data):
+    reader, writer = stream
+    writer.write(data)
+    assert verify(reader) is None
+    assert "checking the database and ignoring standard input" in capsys.readouterr().err
+    assert reader.read(999) == data
+
+
+@pytest.mark.parametrize("data", [b"", PRICE])
+def test_slow_producer_is_awaited(verify, stream, monkeypatch, capsys, data):
+    (reader, writer), wait = stream, select.select
+
+    def produce(*arguments):
         with writer:
             writer.write(data)
+        return wait(*arguments)
 
-    monkeypatch.setattr(piped_input, "print", produce, raising=False)  # only after the notice
+    monkeypatch.setattr(select, "select", produce)
     assert (verify(reader) is None) == (not data)
+    assert not capsys.readouterr().err
 
 
-def test_silent_stream_is_explained_and_never_a_success(verify, stream, monkeypatch):
+def test_database_is_checked_after_a_silence_with_a_notice(verify, stream, monkeypatch, capsys):
     monkeypatch.setattr(piped_input, "WAIT_S", 0.01)
-    notice, error = verify(stream[0]).splitlines()
-    assert "</dev/null" in notice
-    assert "still open" in error
+    assert verify(stream[0]) is None
+    assert "checking the database" in capsys.readouterr().err
 
 
 def test_redirected_file_is_refused_unless_an_option_reads_it(verify, tmp_path):
-    (tmp_path / "file").write_bytes(make_network(4).document.canonical)
+    (tmp_path / "file").write_bytes(b'{"epochs": [%b]}' % make_network(4).document.canonical)
     with (tmp_path / "file").open() as file:
         assert "pass - " in verify(file)
         assert verify(file, "--network", f"/dev/fd/{file.fileno()}") is None

@@ -26,14 +26,20 @@ x-node: &node
   restart: unless-stopped
   healthcheck:
     # Passes once the node is running, is connected to peers and knows its epoch.
+    # A plain socket costs a fraction of the CPU time that importing urllib would.
     test:
       - CMD
       - /opt/gossip-price/bin/python
-      - -c
-      - import urllib.request as request; request.urlopen("http://127.0.0.1:8080/readyz", timeout=3)
-    interval: 5s
+      - -ISc
+      - |
+        import socket, sys
+        node = socket.create_connection((b"127.0.0.1", 8080), timeout=3)
+        node.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
+        response = node.makefile().read()
+        sys.exit(None if response[9:12] == "200" else response)
+    interval: 10s
     timeout: 5s
-    retries: 6
+    retries: 3
     start_period: 60s
   depends_on:
     network: {condition: service_completed_successfully}
@@ -79,9 +85,9 @@ services:
       # Probe over TCP, because the temporary server that initializes the database listens only on
       # its Unix socket.
       test: [CMD, pg_isready, -h, 127.0.0.1, -U, prices_reader, -d, prices]
-      interval: 2s
+      interval: 5s
       timeout: 5s
-      retries: 30
+      retries: 12
 
   migrate:
     <<: *program

@@ -88,6 +88,15 @@ def test_containers_run_unprivileged_with_read_only_root(network: ComposeProject
         assert config["HostConfig"]["CapDrop"] == ["ALL"]
 
 
+@pytest.mark.parametrize("name", ["node", "operator"])
+def test_image_has_its_own_bytecode_for_the_standard_library(network, name: str) -> None:
+    # The flag 1 marks hash-based bytecode, which no base image has.
+    script = "import argparse; print(open(argparse.__spec__.cached, 'rb').read()[4])"
+    image = f"{images.REPOSITORY}/{name}:compose"
+    options = "--rm", "--network=none", "--entrypoint=python"
+    assert run("docker", "run", *options, image, "-c", script).strip() == "1"
+
+
 def test_setup_services_are_idempotent(network: ComposeProject) -> None:
     first = run("docker", "logs", network.get_container("network"))
     code, output = network.run_once("network")

@@ -8,6 +8,7 @@ import re
 import sys
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Final, NoReturn
 
@@ -32,8 +33,10 @@ _PREFERRED: Final = {
     "sources": ("--config",),
     "verify": ("--json",),
 }
-#: The help of an option that `parse_first_round` reads.
-TIME_HELP: Final = "an ISO 8601 date or time, in UTC unless it has an offset, or an age such as 1h"
+#: The help of an option that `parse_time` reads.
+TIME_HELP: Final = (
+    "an ISO 8601 date or time (in UTC unless it has an offset), Unix seconds, or an age such as 1h"
+)
 
 
 class Parser(argparse.ArgumentParser):
@@ -100,36 +103,41 @@ class Parser(argparse.ArgumentParser):
 
 
 def parse_duration_option(text: str) -> int:
-    """Parse a duration, which may start with days, to seconds. Raises ArgumentTypeError."""
+    """Parse a duration to seconds. Raises ArgumentTypeError."""
     try:
-        if days := re.fullmatch(r"([0-9]{1,5})d(.*[hms])?", text.strip()):
-            return int(days[1]) * 86_400 + parse_duration(days[2] or 0)
         return parse_duration(text)
     except ValueError as error:
         raise argparse.ArgumentTypeError(f"got {text!r}, expected {error}") from None
 
 
 def parse_first_round(text: str) -> int:
-    """Return the first Unix second at or after an ISO 8601 time, or a time such as `1h` ago.
-
-    Raises ArgumentTypeError.
-    """
+    """Return the first Unix second at or after a time. Raises ArgumentTypeError."""
     return math.ceil(parse_time(text))
 
 
 def parse_time(text: str) -> float:
-    """Like `parse_first_round`, but keep the fraction of a second."""
-    try:
-        # An age needs a unit, because a number could also be a date or a Unix time.
-        if text.endswith(("d", "h", "m", "s")):
-            return max(0, time.time() - parse_duration_option(text))
-        moment = datetime.fromisoformat(text)
-    except (ValueError, argparse.ArgumentTypeError):
-        raise argparse.ArgumentTypeError(
-            f"got {text!r}, expected an ISO 8601 time such as 2026-11-23 or 2026-11-23T09:00:00Z,"
-            " or an age such as 1h or 7d"
-        ) from None
-    return max(0, (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp())
+    """Convert a time, as commands, logs or the dashboard print it, to Unix seconds.
+
+    A time of day is its latest occurrence. Raises ArgumentTypeError.
+    """
+    now_s, plain = time.time(), re.sub(r"\s*UTC$", "Z", text.strip())
+    with suppress(ValueError, OverflowError):
+        if re.fullmatch("[0-9]{10}([0-9]{3})?", plain):  # seconds or milliseconds
+            return float(f"{plain[:10]}.{plain[10:]}")
+        if plain[-1:].islower():
+            return max(0, now_s - parse_duration(plain.removesuffix("ago")))
+        is_clock = plain[2:3] == ":"
+        moment = datetime.fromisoformat(f"2000-01-01T{plain}" if is_clock else plain)
+        # The dashboard prints a time of day in UTC, but `up` prints it in the local zone.
+        if is_clock and not moment.tzinfo and (zone := time.strftime("%z")) != "+0000":
+            fix = f"write {plain}Z for UTC or {plain}{zone} for local time"
+            raise argparse.ArgumentTypeError(f"{text!r} is ambiguous: {fix}")
+        unix_s = moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC).timestamp()
+        return unix_s + (now_s - unix_s) // 86_400 * 86_400 if is_clock else max(0, unix_s)
+    raise argparse.ArgumentTypeError(
+        f"got {text!r}, expected an ISO 8601 time such as 2026-11-23 or 2026-11-23T09:00:00Z,"
+        " Unix seconds, or an age such as 1h or 7d"
+    )
 
 
 def walk_parsers(parser: Parser) -> Iterator[Parser]:

@@ -185,9 +185,9 @@ class Overrides:
         """Collect the overrides from the options added by `add_override_options`."""
         values = {
             "spec.nodes.count": _read_number(options.nodes),
-            "spec.price.interval": _expand_days(options.interval),
+            "spec.price.interval": options.interval,
             "spec.price.maxDeviation": options.max_deviation,
-            "spec.consensus.settle": _expand_days(options.settle),
+            "spec.consensus.settle": options.settle,
             "spec.consensus.minimumSigners": _read_number(options.minimum_signers),
             "spec.consensus.mode": options.mode,
             "spec.pairs": _read_pairs(options.pairs),
@@ -338,12 +338,6 @@ def _keep_bounds(names: Sequence[str], resource: Mapping[str, Any]) -> list[obje
 def _read_number(text: str | None) -> int | str | None:
     """Convert digits to an int. Other text is returned unchanged for validation to reject."""
     return int(text) if text is not None and text.isdecimal() and len(text) < 10 else text
-
-
-def _expand_days(text: str | None) -> str | None:
-    """Convert whole days to hours, the largest unit of a PriceNetwork's durations."""
-    days = re.fullmatch(r"([0-9]{1,4})d", text or "")
-    return f"{24 * int(days[1])}h" if days else text
 
 
 def _read_pairs(given: Sequence[str] | None) -> Sequence[str] | None:

@@ -1,12 +1,18 @@
-"""Parse and format durations such as `10m`, `30s`, `1h30m` or a number of seconds."""
+"""Parse and format durations such as `30s`, `1h30m`, `7d` or a number of seconds."""
 
 from __future__ import annotations
 
 import re
 from typing import Final
 
+from gossip_price.network.document import DAY_S
+
 ALLOWED: Final = "a duration such as 30s, 10m or 1h30m, or a whole number of seconds"
-_PATTERN = re.compile(r"(?:(\d{1,6})h)?(?:(\d{1,6})m)?(?:(\d{1,6})s)?", re.ASCII)
+#: The compact spelling with units, which the CRD requires.
+COMPACT_PATTERN: Final = "([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?"
+#: Messages and the dashboard also print `7 days` and `1 h 30 min`.
+_UNITS_S: Final = {"d|days?": DAY_S, "h|hours?": 3_600, "m|min|minutes?": 60, "s|seconds?": 1}
+_PATTERN = re.compile("".join(rf"(?:([0-9]{{1,9}})\s?(?:{unit})\s?)?" for unit in _UNITS_S))
 _SECONDS = re.compile(r"\d{1,9}", re.ASCII)
 _CLOCK = re.compile(r"(\d{1,6}):(\d{1,2})(?::(\d{1,2}))?", re.ASCII)
 
@@ -24,8 +30,8 @@ def parse_duration(value: object) -> int:
             return int(text)
         match = _PATTERN.fullmatch(text)
         if match and text:
-            hours, minutes, seconds = (int(part or 0) for part in match.groups())
-            return hours * 3600 + minutes * 60 + seconds
+            parts = zip(match.groups(0), _UNITS_S.values(), strict=True)
+            return sum(int(count) * unit_s for count, unit_s in parts)
         if clock := _CLOCK.fullmatch(text):
             raise ValueError(f"{ALLOWED}; {_explain_clock(clock)}")
     raise ValueError(ALLOWED)

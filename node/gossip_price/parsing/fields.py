@@ -34,7 +34,7 @@ from gossip_price.network.keys import (
     KeyFormatError,
     parse_peer_id,
 )
-from gossip_price.parsing.durations import parse_duration
+from gossip_price.parsing.durations import COMPACT_PATTERN, parse_duration
 from gossip_price.parsing.empty_sections import omit_empty_sections
 from gossip_price.parsing.problems import make_hidden_error
 
@@ -44,7 +44,6 @@ SOURCE_AGE_MAX_S: Final = 45 * DAY_S
 
 _NUMBER_LENGTH_MAX: Final = 40
 _EXPONENT_MAX: Final = 20
-_DAYS: Final = re.compile(r"([0-9]{1,3})d")
 _PERCENT: Final = re.compile(r"\+?([0-9]{0,3})(?:\.([0-9]{0,2})0*)? *%")
 _BARE_NUMBER: Final = re.compile(r"[0-9]{1,5}(\.[0-9]{1,5})?")
 _HOST_PORT: Final = r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}/?"
@@ -79,9 +78,7 @@ def _parse_number(value: object) -> Decimal:
 
 def _parse_source_age(value: object) -> int:
     with suppress(ValueError):
-        days = _DAYS.fullmatch(value) if isinstance(value, str) else None
-        seconds = int(days[1]) * DAY_S if days else parse_duration(value)
-        if 1 <= seconds <= SOURCE_AGE_MAX_S:
+        if 1 <= (seconds := parse_duration(value)) <= SOURCE_AGE_MAX_S:
             return seconds
     raise ValueError(f"a duration from 1s to {SOURCE_AGE_MAX_S // DAY_S}d, such as 90s, 2h or 4d")
 
@@ -124,35 +121,24 @@ def as_tuple(value: object) -> object:
 
 #: JSON schema for values that may be an integer or a string, which pydantic cannot infer here.
 _INT_OR_TEXT: Final = {"anyOf": [{"type": "integer"}, {"type": "string"}]}
+_DURATION: Final = {
+    **_INT_OR_TEXT,
+    "minimum": 1,
+    "minLength": 1,
+    "maxLength": 21,
+    "pattern": f"^([0-9]{{1,9}}|{COMPACT_PATTERN})$",
+}
 
 Interval = Annotated[
     int,
     BeforeValidator(parse_duration),
     Field(ge=1, le=DAY_S),
-    WithJsonSchema(
-        {
-            **_INT_OR_TEXT,
-            "minimum": 1,
-            "maximum": DAY_S,
-            "minLength": 1,
-            "maxLength": 21,
-            "pattern": r"^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$",
-        }
-    ),
+    WithJsonSchema({**_DURATION, "maximum": DAY_S}),
 ]
 SourceAge = Annotated[
     int,
     BeforeValidator(_parse_source_age),
-    WithJsonSchema(
-        {
-            **_INT_OR_TEXT,
-            "minimum": 1,
-            "maximum": SOURCE_AGE_MAX_S,
-            "minLength": 1,
-            "maxLength": 21,
-            "pattern": r"^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$",
-        }
-    ),
+    WithJsonSchema({**_DURATION, "maximum": SOURCE_AGE_MAX_S}),
 ]
 Number = Annotated[
     Decimal,

@@ -6,19 +6,16 @@ durations, an age needs a unit: `365` read as seconds would delete almost everyt
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from gossip_price.network.document import DAY_S
-from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.durations import format_duration, parse_duration
 from gossip_price.parsing.quantities import QUANTITY_PATTERN, parse_quantity
 
 COMPACT_AFTER_MIN_S: Final = 3_600
 #: Members restore any missing report of the last seven days from their journals.
 RETENTION_MIN_S: Final = 8 * DAY_S
 AGE_MAX_S: Final = 36_500 * DAY_S
-AGE_PATTERN: Final = r"^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?$"
-_UNITS_S: Final = {"d": DAY_S, "h": 3_600, "m": 60, "s": 1}
 EVIDENCE_MIN_BYTES: Final = 64 * 1024
 EVIDENCE_SIZE_ALLOWED: Final = "a size of at least 64Ki, such as 64Mi, or 0 to keep no evidence"
 
@@ -36,13 +33,13 @@ def parse_retention(value: object) -> int:
 
 def _parse_age(value: object, minimum_s: int, examples: str, reason: str) -> int:
     text = value.strip() if isinstance(value, str) else ""
-    match = re.fullmatch(AGE_PATTERN, text)
-    if not text or match is None:
+    try:
+        seconds = parse_duration("" if text.isdecimal() else text)
+    except ValueError:
         raise ValueError(
             f"a duration with a unit (d, h, m or s), such as {examples}, up to"
             f" {format_age(AGE_MAX_S)}; omit the setting to turn it off"
-        )
-    seconds = sum(int(part[:-1]) * _UNITS_S[part[-1]] for part in match.groups() if part)
+        ) from None
     if seconds < minimum_s:
         hint = "; m means minutes" if text.endswith("m") else ""
         raise ValueError(f"at least {format_age(minimum_s)}{reason}{hint}")

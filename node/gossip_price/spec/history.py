@@ -6,9 +6,9 @@ from typing import Annotated, Final
 
 from pydantic import BeforeValidator, Field, ValidationInfo, WithJsonSchema, field_validator
 
+from gossip_price.parsing.durations import COMPACT_PATTERN
 from gossip_price.parsing.fields import Part
 from gossip_price.parsing.history_limits import (
-    AGE_PATTERN,
     check_order,
     format_age,
     parse_compact_after,
@@ -18,7 +18,7 @@ from gossip_price.parsing.history_limits import (
 from gossip_price.parsing.quantities import QUANTITY_PATTERN
 
 _AGE: Final = WithJsonSchema(
-    {"type": "string", "minLength": 2, "maxLength": 32, "pattern": AGE_PATTERN}
+    {"type": "string", "minLength": 2, "maxLength": 32, "pattern": f"^{COMPACT_PATTERN}$"}
 )
 _SIZE: Final = WithJsonSchema(
     {

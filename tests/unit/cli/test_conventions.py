@@ -175,13 +175,39 @@ def test_time_is_a_date_or_an_age(text, seconds, monkeypatch):
     assert parse_first_round(text) == seconds
 
 
-@pytest.mark.parametrize("text", ["", "3600", "d", "-1h", "1w", "1.5h", "1d5", "2 days"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        *("2026-01-05 12:00:00 UTC", "2026-01-05 12:00 UTC", " 2026-01-05 12:00:00\n"),
+        *("2026-01-05T12:00:00.000Z", "2026-01-05 13:00:00+01", "20260105T120000Z"),
+        *("1767614400", "1767614400000", "12:00:00 UTC", "07:00:00-0500", "13 h 5 min ago"),
+    ],
+)
+def test_printed_time_is_accepted_by_every_command(parsers, text, monkeypatch):
+    monkeypatch.setattr("time.time", lambda: 1_767_614_400 + 13 * 3_600 + 300)  # the next day
+    parse = parsers[""].parse_args
+    assert parse(["explain", "ETH-USD", text]).time == 1_767_614_400
+    assert parse(["export", "-", "--since", text]).since == 1_767_614_400
+
+
+def test_time_of_day_needs_a_zone_unless_the_host_uses_utc(monkeypatch):
+    monkeypatch.setattr("time.time", lambda: 90_000)
+    monkeypatch.setattr("time.strftime", lambda _format: "+0000")
+    assert parse_first_round("00:30:00") == 88_200
+    monkeypatch.setattr("time.strftime", lambda _format: "-0500")
+    with pytest.raises(argparse.ArgumentTypeError, match="00:30:00Z for UTC or 00:30:00-0500"):
+        parse_first_round("00:30:00")
+
+
+@pytest.mark.parametrize(
+    "text", ["", "3600", "d", "-1h", "1w", "1.5h", "1d5", "25:00", "9999-12-31T23:00-05:00"]
+)
 def test_other_time_is_refused(text):
     with pytest.raises(argparse.ArgumentTypeError, match="or an age such as 1h"):
         parse_first_round(text)
 
 
-@pytest.mark.parametrize("text", ["1d5", "1d1d", "1h1d", "100000d"])
+@pytest.mark.parametrize("text", ["1d5", "1d1d", "1h1d", "1000000000d"])
 def test_malformed_days_are_refused(text):
     with pytest.raises(argparse.ArgumentTypeError):
         parse_duration_option(text)

@@ -177,7 +177,7 @@ CASES: list[tuple[Environ, str]] = [
     ({"GP_BOOTSTRAPADDR": "/ip4/1.2.3.4/tcp/1/p2p/Qm"}, "peer ID must be that of a secp256k1 key"),
     ({"GP_MINIMUMSIGNERCOUNT": "three"}, "GP_MINIMUMSIGNERCOUNT: got 'three', .*whole number"),
     ({"GP_MINIMUMSIGNERCOUNT": "0"}, "GP_MINIMUMSIGNERCOUNT: got '0', .*or equal to 1"),
-    ({"GP_FETCHPRICEINTERVAL": "10 min"}, "GP_FETCHPRICEINTERVAL: got '10 min', .*30s, 10m"),
+    ({"GP_FETCHPRICEINTERVAL": "10 ms"}, "GP_FETCHPRICEINTERVAL: got '10 ms', .*30s, 10m"),
     ({"GP_FETCHPRICEINTERVAL": "1:30"}, "GP_FETCHPRICEINTERVAL: .*ambiguous: write 1m30s or 1h30m"),
     ({"GP_NETWORK_FILE": ""}, "GP_NETWORK_FILE: required but not set"),
     ({"GP_IDENTITYKEY_FILE": ""}, "GP_IDENTITYKEY_FILE: required but not set"),

@@ -35,7 +35,7 @@ def test_ages_round_trip(text: str, seconds: int) -> None:
         "off",
         "1y",
         "12M",
-        "30 d",
+        "3 months",
         "1.5d",
         "-30d",
         "3O0d",

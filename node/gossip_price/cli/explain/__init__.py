@@ -40,9 +40,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "time",
         metavar="TIME",
         nargs="?",
-        type=_parse_time,
-        help=f"any time in the round, as Unix seconds or as {TIME_HELP} (default: the latest"
-        " round)",
+        type=lambda text: int(parse_time(text)),
+        help=f"any time in the round: {TIME_HELP} (default: the latest round)",
     )
     parser.add_argument(
         "--url",
@@ -76,14 +75,6 @@ def run(options: argparse.Namespace) -> int:
     else:
         print(*(f"gossip-price explain: {one}" for one in origins), sep="\n", file=sys.stderr)
     return 2 if not views else 1 if len(views) < len(answers) else 0
-
-
-def _parse_time(text: str) -> int:
-    # Logs and reports name a round in Unix seconds. No ISO 8601 date has ten digits.
-    unix_s = int(text) if text.isdecimal() and len(text) == 10 else int(parse_time(text))
-    if format_s(unix_s) is None:
-        raise argparse.ArgumentTypeError(f"got {text!r}, expected a time before the year 10000")
-    return unix_s
 
 
 async def _ask_all(urls: Sequence[str], pair: str, unix_s: int | None) -> list[Answer]:

@@ -329,14 +329,15 @@ spec:
                     - type: string
                     description: 'Length of a round, from 1s to 24h: a duration such as `30s` or `10m`,
                       or a number of seconds. Default: 10m.'
-                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                     minimum: 1
                     maximum: 86400
                     minLength: 1
                     maxLength: 21
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                    - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                        || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                        && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                       message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                         whole seconds
                   sources:
@@ -473,7 +474,7 @@ spec:
                               - type: string
                               description: Maximum age of the latest block. Beyond it, the endpoint or
                                 the chain has stalled and the source gives no prices.
-                              pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                              pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                               minimum: 1
                               maximum: 86400
                               minLength: 1
@@ -519,7 +520,7 @@ spec:
                                         - type: integer
                                         - type: string
                                         description: Averaging period. A shorter one is cheaper to manipulate.
-                                        pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                                        pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                                         minimum: 1
                                         maximum: 86400
                                         minLength: 1
@@ -734,7 +735,7 @@ spec:
                           description: Maximum age of this source's prices, such as `2h` or `4d`. More
                             than `5m` is allowed only if the source dates its prices, as with `timePath`.
                             Defaults to `GP_SOURCE_MAXAGE`, which is 60s.
-                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                           minimum: 1
                           maximum: 3888000
                           minLength: 1
@@ -746,7 +747,7 @@ spec:
                           - type: string
                           description: How often to query the source, at most `maxAge`. Its prices are
                             reused in between. By default, it is queried in every round.
-                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                           minimum: 1
                           maximum: 3888000
                           minLength: 1
@@ -759,7 +760,7 @@ spec:
                           description: Rejects a response in which no market's price has changed for this
                             long. Defaults to `15m` for `coinbase` and `gemini`, which list many markets
                             in one response, and is otherwise off.
-                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                           minimum: 1
                           maximum: 3888000
                           minLength: 1
@@ -1041,7 +1042,7 @@ spec:
                     maximum: 10000
                     maxLength: 8
                     x-kubernetes-validations:
-                    - rule: type(self) == int || (double(self.replace('%', '')) > 0.0 && double(self.replace('%',
+                    - rule: type(self) in [int] || (double(self.replace('%', '')) > 0.0 && double(self.replace('%',
                         '')) <= 100.0)
                       message: must be a percentage from 0.01% to 100%, or basis points from 1 to 10000
                 default:
@@ -1082,14 +1083,15 @@ spec:
                     - type: string
                     description: 'How long to keep collecting signatures once a quorum has signed. The
                       price is stored when no new one has arrived for this long. Default: 30s.'
-                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                     minimum: 1
                     maximum: 86400
                     minLength: 1
                     maxLength: 21
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                    - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                        || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                        && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                       message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                         whole seconds
                   mode:
@@ -1122,15 +1124,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1138,12 +1138,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -1160,15 +1158,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1176,12 +1172,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -1433,10 +1427,9 @@ spec:
                         maxLength: 32
                         default: 1Gi
                         x-kubernetes-validations:
-                        - rule: '!isQuantity(self) || !quantity(self).isGreaterThan(quantity(''0'')) ||
-                            !quantity(self).isLessThan(quantity(''1M''))'
-                          message: is less than a megabyte, because a number without a unit means bytes;
-                            add a unit, as in 512Mi or 10Gi
+                        - rule: '!isQuantity(self) || !quantity(self).isLessThan(quantity(''1000000''))'
+                          message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                            means bytes)
                       storageClassName:
                         type: string
                         description: StorageClass of the volume. Defaults to the cluster's default StorageClass.
@@ -1458,7 +1451,7 @@ spec:
                     pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
                     maxLength: 32
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int ? self == 0 || self >= 65536 : isQuantity(self) && (quantity(self).compareTo(quantity(''0''))
+                    - rule: 'type(self) in [int] ? self == 0 || self >= 65536 : isQuantity(self) && (quantity(self).compareTo(quantity(''0''))
                         == 0 || !quantity(self).isLessThan(quantity(''65536'')))'
                       message: must be a size of at least 64Ki, such as 64Mi, or 0 to keep no evidence
                   expose:
@@ -1523,15 +1516,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1539,12 +1530,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -1561,15 +1550,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1577,12 +1564,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -1854,16 +1839,13 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: type(self) == int || !self.endsWith('m')
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
+                                - rule: type(self) in [int] || !self.endsWith('m')
                                   message: the suffix m means thousandths of a byte; use a memory quantity
                                     such as 384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
                               ephemeral-storage:
                                 x-kubernetes-int-or-string: true
                                 anyOf:
@@ -1871,13 +1853,10 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
                             x-kubernetes-preserve-unknown-fields: true
                           limits:
                             type: object
@@ -1894,16 +1873,13 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: type(self) == int || !self.endsWith('m')
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
+                                - rule: type(self) in [int] || !self.endsWith('m')
                                   message: the suffix m means thousandths of a byte; use a memory quantity
                                     such as 384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
                               ephemeral-storage:
                                 x-kubernetes-int-or-string: true
                                 anyOf:
@@ -1911,13 +1887,10 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
                             x-kubernetes-preserve-unknown-fields: true
                           claims:
                             type: array
@@ -2120,10 +2093,9 @@ spec:
                             maxLength: 32
                             default: 1Gi
                             x-kubernetes-validations:
-                            - rule: '!isQuantity(self) || !quantity(self).isGreaterThan(quantity(''0''))
-                                || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '!isQuantity(self) || !quantity(self).isLessThan(quantity(''1000000''))'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                           storageClassName:
                             type: string
                             description: StorageClass of the volume. Defaults to the cluster's default
@@ -2339,15 +2311,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2355,12 +2325,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -2377,15 +2345,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2393,12 +2359,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -2623,10 +2587,9 @@ spec:
                         maxLength: 32
                         default: 1Gi
                         x-kubernetes-validations:
-                        - rule: '!isQuantity(self) || !quantity(self).isGreaterThan(quantity(''0'')) ||
-                            !quantity(self).isLessThan(quantity(''1M''))'
-                          message: is less than a megabyte, because a number without a unit means bytes;
-                            add a unit, as in 512Mi or 10Gi
+                        - rule: '!isQuantity(self) || !quantity(self).isLessThan(quantity(''1000000''))'
+                          message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                            means bytes)
                       storageClassName:
                         type: string
                         description: StorageClass of the volume. Defaults to the cluster's default StorageClass.
@@ -2670,15 +2633,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2686,12 +2647,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -2708,15 +2667,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2724,12 +2681,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -2945,15 +2900,13 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: type(self) == int || !self.endsWith('m')
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
+                              - rule: type(self) in [int] || !self.endsWith('m')
                                 message: the suffix m means thousandths of a byte; use a memory quantity
                                   such as 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
                             ephemeral-storage:
                               x-kubernetes-int-or-string: true
                               anyOf:
@@ -2961,12 +2914,10 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
                           x-kubernetes-preserve-unknown-fields: true
                         limits:
                           type: object
@@ -2983,15 +2934,13 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: type(self) == int || !self.endsWith('m')
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
+                              - rule: type(self) in [int] || !self.endsWith('m')
                                 message: the suffix m means thousandths of a byte; use a memory quantity
                                   such as 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
                             ephemeral-storage:
                               x-kubernetes-int-or-string: true
                               anyOf:
@@ -2999,12 +2948,10 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
                           x-kubernetes-preserve-unknown-fields: true
                         claims:
                           type: array
@@ -3337,16 +3284,16 @@ spec:
                       - type: string
                       description: A price is updated, even if it has not moved, once the network's is
                         this much newer than the contract's. From 1s to 24h.
-                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                       minimum: 1
                       maximum: 86400
                       minLength: 1
                       maxLength: 21
                       default: 1h
                       x-kubernetes-validations:
-                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
-                          duration(''24h''))'
+                      - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                          || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                          && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
                     standby:
@@ -3356,15 +3303,15 @@ spec:
                       - type: string
                       description: Delay of each due price update, so that a backup pusher pays only when
                         the primary fails. By default, there is no delay.
-                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                       minimum: 1
                       maximum: 86400
                       minLength: 1
                       maxLength: 21
                       x-kubernetes-validations:
-                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
-                          duration(''24h''))'
+                      - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                          || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                          && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
                     pollInterval:
@@ -3373,16 +3320,16 @@ spec:
                       - type: integer
                       - type: string
                       description: How often the pusher checks whether an update is due, from 1s to 24h.
-                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                       minimum: 1
                       maximum: 86400
                       minLength: 1
                       maxLength: 21
                       default: 5s
                       x-kubernetes-validations:
-                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
-                          duration(''24h''))'
+                      - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                          || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                          && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
                     maxFee:
@@ -3795,14 +3742,15 @@ spec:
                       1s to 24h. The API under `/hermes` rounds a requested time up to a multiple of it:
                       with `10s`, a request for 12:00:03 gets the price of 12:00:10. By default, it does
                       not round.'
-                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                     minimum: 1
                     maximum: 86400
                     minLength: 1
                     maxLength: 21
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                    - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                        || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                        && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                       message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                         whole seconds
               readReplicas:
@@ -3830,15 +3778,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -3846,12 +3792,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -3868,15 +3812,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -3884,12 +3826,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array

@@ -89,7 +89,10 @@ async def test_examples_are_accepted_and_read_back_unchanged(api: Api, name: str
         ({"price": {"sources": ["kraken", "kraken"]}}, "Duplicate value"),
         ({"pairs": []}, "spec.pairs"),
         ({"price": {"interval": "10x"}}, "spec.price.interval"),
-        ({"price": {"interval": "25h"}}, "from 1s to 24h"),
+        *(
+            ({"price": {"interval": interval}}, "from 1s to 24h")
+            for interval in ("25h", "2d", "0d", "1d1s", "0", "86401")
+        ),
         ({"price": {"interval": 0}}, "spec.price.interval"),
         ({"price": {"maxDeviation": "much"}}, "spec.price.maxDeviation"),
         ({"price": {"maxDeviation": "0%"}}, "from 0.01% to 100%"),
@@ -100,17 +103,20 @@ async def test_examples_are_accepted_and_read_back_unchanged(api: Api, name: str
         ({"nodes": {"resources": {"limits": {"cpu": "half"}}}}, "resources.limits.cpu"),
         ({"nodes": {"resources": {"limits": {"memory": "384m"}}}}, "thousandths of a byte"),
         *(
-            ({part: {"resources": {given: {name: value}}}}, "is less than a megabyte")
+            ({part: {"resources": {given: {name: value}}}}, "at least a megabyte")
             for part, given, name, value in (
                 ("nodes", "limits", "memory", 512),
                 ("bootstrap", "requests", "memory", "512"),
                 ("migration", "limits", "memory", "0.5"),
                 ("nodes", "requests", "memory", "512Ki"),
                 ("nodes", "limits", "ephemeral-storage", 10),
+                ("nodes", "limits", "memory", "-1Gi"),
+                ("nodes", "limits", "memory", -1),
+                ("migration", "limits", "memory", "384MB"),
             )
         ),
         *(
-            (spec, "add a unit, as in 512Mi or 10Gi")
+            (spec, "such as 512Mi or 10Gi")
             for size in ("10", "10m", "1e3")
             for spec in (
                 {"nodes": {"storage": {"size": size}}},
@@ -159,10 +165,6 @@ async def test_examples_are_accepted_and_read_back_unchanged(api: Api, name: str
         ),
         ({"postgres": {"managed": {"storage": {"size": "much"}}}}, "Kubernetes quantity"),
         ({"nodes": {"storage": {"size": "0"}}}, "a positive Kubernetes quantity"),
-        (
-            {"migration": {"resources": {"limits": {"memory": "384MB"}}}},
-            "spec.migration.resources.limits.memory: Invalid value: \"\": must be a non-negative",
-        ),
         ({"nodes": {"podTemplate": {"spec": {"containers": {}}}}}, "containers in body must be"),
         ({"bootstrap": {"tolerations": [{"operator": "Exist"}]}}, '"Exists", "Equal"'),
         (
@@ -219,6 +221,7 @@ async def test_invalid_spec_is_rejected_with_field_and_reason(
         {"pairs": make_sample_pairs(12_500)},
         {"documentRef": {"name": "shared"}},
         {"price": {"interval": 15, "maxDeviation": 50}},
+        {"price": {"interval": "1d"}, "consensus": {"settle": "30"}},
         {"postgres": {"external": {"secretName": "s"}}},
         {"postgres": {"external": {"secretName": "s"}}, "history": {"retention": "7d24h"}},
         *({"nodes": {"evidenceSize": size}, "ingress": EVIDENCE} for size in (0, "0", "64Ki")),

@@ -305,14 +305,15 @@ spec:
                     - type: string
                     description: 'Length of a round, from 1s to 24h: a duration such as `30s` or `10m`,
                       or a number of seconds. Default: 10m.'
-                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                     minimum: 1
                     maximum: 86400
                     minLength: 1
                     maxLength: 21
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                    - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                        || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                        && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                       message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                         whole seconds
                   sources:
@@ -449,7 +450,7 @@ spec:
                               - type: string
                               description: Maximum age of the latest block. Beyond it, the endpoint or
                                 the chain has stalled and the source gives no prices.
-                              pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                              pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                               minimum: 1
                               maximum: 86400
                               minLength: 1
@@ -495,7 +496,7 @@ spec:
                                         - type: integer
                                         - type: string
                                         description: Averaging period. A shorter one is cheaper to manipulate.
-                                        pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                                        pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                                         minimum: 1
                                         maximum: 86400
                                         minLength: 1
@@ -710,7 +711,7 @@ spec:
                           description: Maximum age of this source's prices, such as `2h` or `4d`. More
                             than `5m` is allowed only if the source dates its prices, as with `timePath`.
                             Defaults to `GP_SOURCE_MAXAGE`, which is 60s.
-                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                           minimum: 1
                           maximum: 3888000
                           minLength: 1
@@ -722,7 +723,7 @@ spec:
                           - type: string
                           description: How often to query the source, at most `maxAge`. Its prices are
                             reused in between. By default, it is queried in every round.
-                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                           minimum: 1
                           maximum: 3888000
                           minLength: 1
@@ -735,7 +736,7 @@ spec:
                           description: Rejects a response in which no market's price has changed for this
                             long. Defaults to `15m` for `coinbase` and `gemini`, which list many markets
                             in one response, and is otherwise off.
-                          pattern: ^([0-9]{1,9}|[0-9]{1,3}d|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                           minimum: 1
                           maximum: 3888000
                           minLength: 1
@@ -1017,7 +1018,7 @@ spec:
                     maximum: 10000
                     maxLength: 8
                     x-kubernetes-validations:
-                    - rule: type(self) == int || (double(self.replace('%', '')) > 0.0 && double(self.replace('%',
+                    - rule: type(self) in [int] || (double(self.replace('%', '')) > 0.0 && double(self.replace('%',
                         '')) <= 100.0)
                       message: must be a percentage from 0.01% to 100%, or basis points from 1 to 10000
                 default:
@@ -1058,14 +1059,15 @@ spec:
                     - type: string
                     description: 'How long to keep collecting signatures once a quorum has signed. The
                       price is stored when no new one has arrived for this long. Default: 30s.'
-                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                     minimum: 1
                     maximum: 86400
                     minLength: 1
                     maxLength: 21
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                    - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                        || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                        && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                       message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                         whole seconds
                   mode:
@@ -1098,15 +1100,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1114,12 +1114,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -1136,15 +1134,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1152,12 +1148,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -1409,10 +1403,9 @@ spec:
                         maxLength: 32
                         default: 1Gi
                         x-kubernetes-validations:
-                        - rule: '!isQuantity(self) || !quantity(self).isGreaterThan(quantity(''0'')) ||
-                            !quantity(self).isLessThan(quantity(''1M''))'
-                          message: is less than a megabyte, because a number without a unit means bytes;
-                            add a unit, as in 512Mi or 10Gi
+                        - rule: '!isQuantity(self) || !quantity(self).isLessThan(quantity(''1000000''))'
+                          message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                            means bytes)
                       storageClassName:
                         type: string
                         description: StorageClass of the volume. Defaults to the cluster's default StorageClass.
@@ -1434,7 +1427,7 @@ spec:
                     pattern: ^\+?([0-9]+(?:\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]{1,2})?$
                     maxLength: 32
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int ? self == 0 || self >= 65536 : isQuantity(self) && (quantity(self).compareTo(quantity(''0''))
+                    - rule: 'type(self) in [int] ? self == 0 || self >= 65536 : isQuantity(self) && (quantity(self).compareTo(quantity(''0''))
                         == 0 || !quantity(self).isLessThan(quantity(''65536'')))'
                       message: must be a size of at least 64Ki, such as 64Mi, or 0 to keep no evidence
                   expose:
@@ -1499,15 +1492,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1515,12 +1506,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -1537,15 +1526,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -1553,12 +1540,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -1830,16 +1815,13 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: type(self) == int || !self.endsWith('m')
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
+                                - rule: type(self) in [int] || !self.endsWith('m')
                                   message: the suffix m means thousandths of a byte; use a memory quantity
                                     such as 384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
                               ephemeral-storage:
                                 x-kubernetes-int-or-string: true
                                 anyOf:
@@ -1847,13 +1829,10 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
                             x-kubernetes-preserve-unknown-fields: true
                           limits:
                             type: object
@@ -1870,16 +1849,13 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: type(self) == int || !self.endsWith('m')
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
+                                - rule: type(self) in [int] || !self.endsWith('m')
                                   message: the suffix m means thousandths of a byte; use a memory quantity
                                     such as 384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
                               ephemeral-storage:
                                 x-kubernetes-int-or-string: true
                                 anyOf:
@@ -1887,13 +1863,10 @@ spec:
                                 - type: string
                                 maxLength: 32
                                 x-kubernetes-validations:
-                                - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                  message: must be a non-negative Kubernetes quantity, such as 500m or
-                                    384Mi
-                                - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                    || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                  message: is less than a megabyte, because a number without a unit means
-                                    bytes; add a unit, as in 512Mi or 10Gi
+                                - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                    n == 0.0 || n >= 1000000.0)'
+                                  message: must be at least a megabyte, such as 512Mi or 10Gi (a plain
+                                    number means bytes)
                             x-kubernetes-preserve-unknown-fields: true
                           claims:
                             type: array
@@ -2096,10 +2069,9 @@ spec:
                             maxLength: 32
                             default: 1Gi
                             x-kubernetes-validations:
-                            - rule: '!isQuantity(self) || !quantity(self).isGreaterThan(quantity(''0''))
-                                || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '!isQuantity(self) || !quantity(self).isLessThan(quantity(''1000000''))'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                           storageClassName:
                             type: string
                             description: StorageClass of the volume. Defaults to the cluster's default
@@ -2315,15 +2287,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2331,12 +2301,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -2353,15 +2321,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2369,12 +2335,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -2599,10 +2563,9 @@ spec:
                         maxLength: 32
                         default: 1Gi
                         x-kubernetes-validations:
-                        - rule: '!isQuantity(self) || !quantity(self).isGreaterThan(quantity(''0'')) ||
-                            !quantity(self).isLessThan(quantity(''1M''))'
-                          message: is less than a megabyte, because a number without a unit means bytes;
-                            add a unit, as in 512Mi or 10Gi
+                        - rule: '!isQuantity(self) || !quantity(self).isLessThan(quantity(''1000000''))'
+                          message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                            means bytes)
                       storageClassName:
                         type: string
                         description: StorageClass of the volume. Defaults to the cluster's default StorageClass.
@@ -2646,15 +2609,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2662,12 +2623,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -2684,15 +2643,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -2700,12 +2657,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array
@@ -2921,15 +2876,13 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: type(self) == int || !self.endsWith('m')
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
+                              - rule: type(self) in [int] || !self.endsWith('m')
                                 message: the suffix m means thousandths of a byte; use a memory quantity
                                   such as 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
                             ephemeral-storage:
                               x-kubernetes-int-or-string: true
                               anyOf:
@@ -2937,12 +2890,10 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
                           x-kubernetes-preserve-unknown-fields: true
                         limits:
                           type: object
@@ -2959,15 +2910,13 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: type(self) == int || !self.endsWith('m')
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
+                              - rule: type(self) in [int] || !self.endsWith('m')
                                 message: the suffix m means thousandths of a byte; use a memory quantity
                                   such as 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
                             ephemeral-storage:
                               x-kubernetes-int-or-string: true
                               anyOf:
@@ -2975,12 +2924,10 @@ spec:
                               - type: string
                               maxLength: 32
                               x-kubernetes-validations:
-                              - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                                message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                              - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                  || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                                message: is less than a megabyte, because a number without a unit means
-                                  bytes; add a unit, as in 512Mi or 10Gi
+                              - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                  n == 0.0 || n >= 1000000.0)'
+                                message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                  means bytes)
                           x-kubernetes-preserve-unknown-fields: true
                         claims:
                           type: array
@@ -3313,16 +3260,16 @@ spec:
                       - type: string
                       description: A price is updated, even if it has not moved, once the network's is
                         this much newer than the contract's. From 1s to 24h.
-                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                       minimum: 1
                       maximum: 86400
                       minLength: 1
                       maxLength: 21
                       default: 1h
                       x-kubernetes-validations:
-                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
-                          duration(''24h''))'
+                      - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                          || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                          && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
                     standby:
@@ -3332,15 +3279,15 @@ spec:
                       - type: string
                       description: Delay of each due price update, so that a backup pusher pays only when
                         the primary fails. By default, there is no delay.
-                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                       minimum: 1
                       maximum: 86400
                       minLength: 1
                       maxLength: 21
                       x-kubernetes-validations:
-                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
-                          duration(''24h''))'
+                      - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                          || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                          && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
                     pollInterval:
@@ -3349,16 +3296,16 @@ spec:
                       - type: integer
                       - type: string
                       description: How often the pusher checks whether an update is due, from 1s to 24h.
-                      pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                       minimum: 1
                       maximum: 86400
                       minLength: 1
                       maxLength: 21
                       default: 5s
                       x-kubernetes-validations:
-                      - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                          int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <=
-                          duration(''24h''))'
+                      - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                          || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                          && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
                     maxFee:
@@ -3771,14 +3718,15 @@ spec:
                       1s to 24h. The API under `/hermes` rounds a requested time up to a multiple of it:
                       with `10s`, a request for 12:00:03 gets the price of 12:00:10. By default, it does
                       not round.'
-                    pattern: ^([0-9]{1,9}|([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,6}s)?)$
+                    pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
                     minimum: 1
                     maximum: 86400
                     minLength: 1
                     maxLength: 21
                     x-kubernetes-validations:
-                    - rule: 'type(self) == int || (self.matches(''^[0-9]{1,9}$'') ? int(self) >= 1 &&
-                        int(self) <= 86400 : duration(self) >= duration(''1s'') && duration(self) <= duration(''24h''))'
+                    - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                        || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                        && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                       message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                         whole seconds
               readReplicas:
@@ -3806,15 +3754,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -3822,12 +3768,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       limits:
                         type: object
@@ -3844,15 +3788,13 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: type(self) == int || !self.endsWith('m')
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
+                            - rule: type(self) in [int] || !self.endsWith('m')
                               message: the suffix m means thousandths of a byte; use a memory quantity
                                 such as 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
                           ephemeral-storage:
                             x-kubernetes-int-or-string: true
                             anyOf:
@@ -3860,12 +3802,10 @@ spec:
                             - type: string
                             maxLength: 32
                             x-kubernetes-validations:
-                            - rule: 'type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith(''-'')'
-                              message: must be a non-negative Kubernetes quantity, such as 500m or 384Mi
-                            - rule: 'type(self) == int ? self <= 0 || self >= 1000000 : !isQuantity(self)
-                                || !quantity(self).isGreaterThan(quantity(''0'')) || !quantity(self).isLessThan(quantity(''1M''))'
-                              message: is less than a megabyte, because a number without a unit means
-                                bytes; add a unit, as in 512Mi or 10Gi
+                            - rule: '[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()].all(n,
+                                n == 0.0 || n >= 1000000.0)'
+                              message: must be at least a megabyte, such as 512Mi or 10Gi (a plain number
+                                means bytes)
                         x-kubernetes-preserve-unknown-fields: true
                       claims:
                         type: array

@@ -17,12 +17,15 @@ from pydantic import (
     StrictBool,
     StrictInt,
     StrictStr,
+    ValidationInfo,
     WithJsonSchema,
 )
 from typing_extensions import TypedDict  # pydantic accepts typing.TypedDict only from Python 3.12
 
-from gossip_price.parsing.quantities import QUANTITY_PATTERN
+from gossip_price.parsing.quantities import QUANTITY_PATTERN, parse_quantity
 
+BYTES_MIN: Final = 1_000_000
+BYTES_ALLOWED: Final = "at least a megabyte, such as 512Mi or 10Gi (a plain number means bytes)"
 #: Built-in resource names. Any other name needs a domain prefix or must be a huge page size.
 _BUILT_IN_RESOURCES: Final = ("cpu", "memory", "ephemeral-storage")
 _RANGE: Final = re.compile(r"[0-9a-fA-F:.]+/[0-9]{1,3}")
@@ -44,7 +47,7 @@ def _check_volume_size(value: object) -> object:
     return value
 
 
-def _check_resources(quantities: dict[str, int | str]) -> dict[str, int | str]:
+def _check_resources(quantities: dict[str, Any], info: ValidationInfo) -> dict[str, Any]:
     for name in quantities:
         if (
             name not in _BUILT_IN_RESOURCES
@@ -59,6 +62,10 @@ def _check_resources(quantities: dict[str, int | str]) -> dict[str, int | str]:
         raise ValueError(
             "a memory quantity such as 384Mi; the suffix m means thousandths of a byte"
         )
+    # A network that an earlier CRD admitted with such a request runs, and must stay valid.
+    for name in ("memory", "ephemeral-storage") if (info.context or {}).get("is_new") else ():
+        if 0 < parse_quantity(str(quantities.get(name, 0))) < BYTES_MIN:
+            raise ValueError(f"{name} of {BYTES_ALLOWED}")
     return quantities
 
 

@@ -1,4 +1,9 @@
-"""The CRD's CEL rules, for constraints that a schema cannot express."""
+"""The CRD's CEL rules, for constraints that a schema cannot express.
+
+Before Kubernetes 1.34, the cost estimate takes an integer-or-string field to be 3 MB long, whatever
+its `maxLength`. Rules on such fields therefore avoid `matches` and `type(self) ==`, and those under
+`pushers[]` scan the value at most once.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +21,7 @@ from gossip_price.parsing.history_limits import (
 )
 from gossip_price.spec.ingress import EVIDENCE_NEEDS_MEMBERS
 from gossip_price.spec.metadata import KEY_PATTERN, RESERVED_PATTERN
+from gossip_price.spec.pod_values import BYTES_ALLOWED, BYTES_MIN
 from gossip_price.spec.postgres_parameters import FIXED
 from gossip_price_operator.manifests.crd_access import ACCESS_RULES, READER_SECRET_RULE
 from gossip_price_operator.manifests.crd_backup import BACKUP_RULES, MANAGED_RULE
@@ -43,35 +49,31 @@ _STORAGE_RULES: Final = [
         "size must be a positive Kubernetes quantity, such as 1Gi",
     ),
 ]
-_QUANTITY_RULE: Final = _rule(
-    "type(self) == int ? self >= 0 : isQuantity(self) && !self.startsWith('-')",
-    "must be a non-negative Kubernetes quantity, such as 500m or 384Mi",
-)
-_HAS_UNIT: Final = (
-    "!isQuantity(self) || !quantity(self).isGreaterThan(quantity('0')) ||"
-    " !quantity(self).isLessThan(quantity('1M'))"
-)
-#: The API server does not apply a rule on a single field while its value is unchanged, so a network
-#: that was admitted with such a value can still be edited.
-_UNIT_RULE: Final = _rule(
-    f"type(self) == int ? self <= 0 || self >= 1000000 : {_HAS_UNIT}",
-    "is less than a megabyte, because a number without a unit means bytes; add a unit, as in 512Mi"
-    " or 10Gi",
+#: Since Kubernetes 1.30, a rule on a single field is skipped while its value is unchanged, so a
+#: network that was admitted with such a value can still be edited.
+_BYTES_RULE: Final = _rule(
+    "[type(self) in [int] ? double(self) : quantity(self).asApproximateFloat()]"
+    f".all(n, n == 0.0 || n >= {BYTES_MIN}.0)",
+    f"must be {BYTES_ALLOWED}",
 )
 _MEMORY_RULE: Final = _rule(
-    "type(self) == int || !self.endsWith('m')",
+    "type(self) in [int] || !self.endsWith('m')",
     "the suffix m means thousandths of a byte; use a memory quantity such as 384Mi",
 )
-_SIZE_RULE: Final = _rule(_HAS_UNIT, _UNIT_RULE["message"])
+_SIZE_RULE: Final = _rule(
+    f"!isQuantity(self) || !quantity(self).isLessThan(quantity('{BYTES_MIN}'))",
+    _BYTES_RULE["message"],
+)
 _VOLUMES: Final = ("nodes.storage", "postgres.managed.storage", "backup.storage")
 #: Spec sections that share the same pod fields.
 POD_PARTS: Final = (
     "nodes", "bootstrap", "postgres.managed", "migration", "backup", "pushers[]", "readReplicas",
 )  # fmt: skip
 _DURATION_RULE: Final = _rule(
-    "type(self) == int || (self.matches('^[0-9]{1,9}$') ?"
-    " int(self) >= 1 && int(self) <= 86400 :"
-    " duration(self) >= duration('1s') && duration(self) <= duration('24h'))",
+    "type(self) in [int] || (self.endsWith('d') ? self == '1d' :"
+    " self.endsWith('h') || self.endsWith('m') || self.endsWith('s') ?"
+    " duration(self) >= duration('1s') && duration(self) <= duration('24h') :"
+    " int(self) >= 1 && int(self) <= 86400)",
     "must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in whole seconds",
 )
 #: CEL: a derived pair is the inverse of its single part, or the cross rate of its two parts.
@@ -205,12 +207,12 @@ RULES: Final[Mapping[str, list[Schema]]] = {
         )
     ],
     **{
-        f"{part}.resources.{given}.ephemeral-storage": [_QUANTITY_RULE, _UNIT_RULE]
+        f"{part}.resources.{given}.ephemeral-storage": [_BYTES_RULE]
         for part in POD_PARTS
         for given in ("requests", "limits")
     },
     **{
-        f"{part}.resources.{given}.memory": [_QUANTITY_RULE, _MEMORY_RULE, _UNIT_RULE]
+        f"{part}.resources.{given}.memory": [_BYTES_RULE, _MEMORY_RULE]
         for part in POD_PARTS
         for given in ("requests", "limits")
     },
@@ -218,7 +220,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
     **{f"{volume}.size": [_SIZE_RULE] for volume in _VOLUMES},
     "nodes.evidenceSize": [
         _rule(
-            f"type(self) == int ? self == 0 || self >= {EVIDENCE_MIN_BYTES} : isQuantity(self) &&"
+            f"type(self) in [int] ? self == 0 || self >= {EVIDENCE_MIN_BYTES} : isQuantity(self) &&"
             " (quantity(self).compareTo(quantity('0')) == 0 ||"
             f" !quantity(self).isLessThan(quantity('{EVIDENCE_MIN_BYTES}')))",
             f"must be {EVIDENCE_SIZE_ALLOWED}",
@@ -233,7 +235,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
     "price.interval": [_DURATION_RULE],
     "price.maxDeviation": [
         _rule(
-            "type(self) == int || (double(self.replace('%', '')) > 0.0 &&"
+            "type(self) in [int] || (double(self.replace('%', '')) > 0.0 &&"
             " double(self.replace('%', '')) <= 100.0)",
             "must be a percentage from 0.01% to 100%, or basis points from 1 to 10000",
         )

@@ -133,7 +133,8 @@ def format_write(entry: Mapping[str, Any]) -> str:
 
 
 @contextmanager
-def run_cluster(directory: Path) -> Iterator[Cluster]:
+def run_cluster(directory: Path, *, bare_server: Path | None = None) -> Iterator[Cluster]:
+    """Run a cluster with the CRD, or only another kube-apiserver with nothing installed."""
     assets = find_assets()
     _write_keys(directory)
     etcd_port, peer_port, api_port, manager_port = (allocate_port() for _ in range(4))
@@ -152,7 +153,7 @@ def run_cluster(directory: Path) -> Iterator[Cluster]:
         stack.enter_context(
             _run(
                 directory / "apiserver.log",
-                str(assets / "kube-apiserver"),
+                str(bare_server or assets / "kube-apiserver"),
                 f"--etcd-servers=http://127.0.0.1:{etcd_port}",
                 f"--cert-dir={directory / 'certs'}",
                 f"--secure-port={api_port}",
@@ -173,6 +174,10 @@ def run_cluster(directory: Path) -> Iterator[Cluster]:
         )
         cluster = Cluster(f"https://127.0.0.1:{api_port}", directory, assets)
         asyncio.run(_prepare(cluster))
+        if bare_server:
+            yield cluster
+            return
+        asyncio.run(_install_crd(cluster))
         stack.enter_context(
             _run(
                 directory / "manager.log",
@@ -204,12 +209,9 @@ def _run(log: Path, *command: str) -> Iterator[None]:
     try:
         yield
     finally:
-        process.terminate()
-        try:
-            process.wait(timeout=10)
-        except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
+        # The data is disposable, and an API server takes seconds to drain.
+        process.kill()
+        process.wait()
 
 
 async def _prepare(cluster: Cluster) -> None:
@@ -217,6 +219,11 @@ async def _prepare(cluster: Cluster) -> None:
         async with asyncio.timeout(60):
             while not await _is_ready(client):  # noqa: ASYNC110 - another process
                 await asyncio.sleep(0.1)
+        await make_roles(client)
+
+
+async def _install_crd(cluster: Cluster) -> None:
+    async with cluster.make_client("admin") as client:
         crd = yaml.safe_load(find_crd().read_text())
         response = await client.post(
             "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", json=crd
@@ -228,7 +235,6 @@ async def _prepare(cluster: Cluster) -> None:
                 if response.status_code == 200:
                     break
                 await asyncio.sleep(0.1)
-        await make_roles(client)
 
 
 def find_crd() -> Path:

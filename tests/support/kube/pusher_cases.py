@@ -58,6 +58,9 @@ REJECTED: Final = [
     _with("chainId", chainId=0),
     _with("pairs[0]", pairs=["--dry-run"]),
     _with("heartbeat", heartbeat="25h"),
+    _with("heartbeat", heartbeat="2d"),
+    _with("at least a megabyte", resources={"limits": {"memory": 512}}),
+    _with("at least a megabyte", resources={"requests": {"ephemeral-storage": "10"}}),
     _with("standby", standby="0s"),
     _with("pollInterval", pollInterval="fast"),
     _with("walletSecret", walletSecret={"name": "base"}),
@@ -71,6 +74,7 @@ REJECTED: Final = [
 #: Valid values at the limits.
 ACCEPTED: Final = [
     [],
+    [make_pusher(heartbeat="1d", resources={"limits": {"memory": "1M"}})],
     [make_pusher(chainId=1), make_pusher("b", "base", chainId=2**53 - 1)],
     [make_pusher("nodes-" + "a" * 24, deviation="0%", maxFee="0.000000001gwei", standby=86_400)],
     [make_pusher(deviation="100%", maxFee="20 gwei", heartbeat="24h", pairs=["A1-B1", "A1-B1"])],

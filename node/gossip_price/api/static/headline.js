@@ -126,7 +126,7 @@ export function drawNetworkInfo({ connection, network, clock }) {
   const count = network.members.length;
   setText(
     find("tagline"),
-    `Market prices, observed and signed by ${count} independent members. Each price requires ${network.quorum.needed} signatures.`,
+    `Prices observed and signed by ${count} independent members. Each price requires ${network.quorum.needed} signatures.`,
   );
   drawIfChanged(find("document"), network.epoch, () => [
     `epoch ${network.epoch.number}, `,

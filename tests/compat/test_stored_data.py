@@ -175,6 +175,7 @@ def test_grants_made_by_hand_extend_to_the_new_tables(restored: str) -> None:
     execute(restored, "DROP OWNED BY analyst, limited; DROP ROLE analyst, limited")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_compacted", [False, True])
 def test_node_starts_on_the_data_and_serves_the_same_prices(
     recorded: Path, restored: str, is_compacted: bool
@@ -251,6 +252,7 @@ def test_keys_identify_the_same_members(recorded: Path, capsys: Capture) -> None
         assert member.items() <= run_json(capsys, "keys", "show", "--folder", directory).items()
 
 
+@pytest.mark.slow
 @since_219786a
 def test_keystore_identifies_the_same_member(recorded: Path, capsys: Capture) -> None:
     data = recorded / "data"

@@ -30,6 +30,7 @@ def test_packages_have_the_version_that_the_program_prints() -> None:
     assert python["version"] == npm["version"] == __version__
 
 
+@pytest.mark.slow
 def test_released_surface_is_intact(tmp_path: Path, empty_url: str) -> None:
     # Not parametrized: each xdist worker would repeat the extraction.
     current = describe_version(CURRENT, tmp_path / "data", empty_url)

@@ -17,6 +17,7 @@ from support.kube.rendered import CASES, format_manifests, render_all
 DIRECTORY = Path(__file__).parent / "operator"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_rendered_manifests_match_golden_files(name: str) -> None:
     golden = list(yaml.safe_load_all((DIRECTORY / f"{name}.yaml").read_text()))

@@ -15,6 +15,8 @@ from support.kube.operator_cases import make_inputs
 from support.kube.pusher_cases import make_pusher
 from support.monitoring.absence_cases import DAY, DOWN, GONE, UP, Series, Target, check_alerts
 
+pytestmark = pytest.mark.slow
+
 FILES = render_alerts(ALERTS, PLAIN)
 NODE_FILES = [rule for rule in FILES if "Node" in rule["alert"]]
 ALWAYS = {0: UP}

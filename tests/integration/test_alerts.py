@@ -25,6 +25,8 @@ from support.kube.operator_cases import make_inputs
 from support.monitoring.alert_cases import CAPACITY, CASES, NODES, TERMS, Case
 from support.monitoring.real_prometheus import run_promtool
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 #: The absence alerts differ by scope, and are tested in test_absence_alerts.py.
 ALERTS = {alert.name: alert for alert in rule_files.ALERTS if not alert.name.endswith("Absent")}

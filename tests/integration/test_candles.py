@@ -141,6 +141,7 @@ async def test_stored_candles_omit_rounds_that_are_ahead(
     await history.check()
 
 
+@pytest.mark.slow
 async def test_candles_equal_a_plain_computation_in_every_state(
     history: History, sql: asyncpg.Connection, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -142,6 +142,7 @@ async def test_id_index_appends_to_open_rows_and_ignores_misaligned_matches(sql)
         assert await packed_ids.find_windows(sql, ids[number]) == [START + 2 * number]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -319,6 +320,7 @@ async def test_deletion_waits_while_an_older_release_is_connected(url, sql, monk
     assert (job.status.blocked, await count(sql, "price_history")) == ("", 0)
 
 
+@pytest.mark.slow
 async def test_concurrent_jobs_move_each_price_once(url, sql, monkeypatch):
     monkeypatch.setattr(compaction, "BATCH_ROUNDS", 2)
     jobs = [Maintenance(lambda: url, Policy(HOUR_S), rest=0) for _ in range(3)]

@@ -9,6 +9,7 @@ from pathlib import Path
 from subprocess import PIPE
 
 import httpx
+import pytest
 
 from gossip_price.crypto import get_address, keccak256
 from support.evm.evm_rpc import RpcChain, serve
@@ -19,6 +20,8 @@ from support.localnet.live_network import (
     run_command,
 )
 from support.manual import read_block
+
+pytestmark = pytest.mark.slow
 
 KEY = (7).to_bytes(32)
 

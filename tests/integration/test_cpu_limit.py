@@ -18,6 +18,7 @@ from support.p2p.p2p_plugin import BOTH
 TESTS = Path(__file__).parents[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stack", BOTH)
 async def test_peer_is_charged_for_computation_but_not_for_time_spent_stopped(stack: str) -> None:
     async with run_node(1) as sender, asyncio.timeout(60):

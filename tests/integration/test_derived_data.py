@@ -106,6 +106,7 @@ async def verify(url, capsys, *options):
     return code, json.loads(out)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("table", DAMAGE)
 async def test_damage_is_reported_and_repaired(url, sql, capsys, caplog, table):
     state = await read_state(sql)

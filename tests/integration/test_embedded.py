@@ -19,6 +19,8 @@ from gossip_price.localnet import postgres as embedded
 from gossip_price.localnet import postgres_programs, postgres_user
 from gossip_price.localnet.postgres import EmbeddedPostgres, EmbeddedPostgresError
 
+pytestmark = pytest.mark.slow
+
 Make = Callable[[Path], EmbeddedPostgres]
 
 

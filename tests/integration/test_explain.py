@@ -11,12 +11,16 @@ import time
 from contextlib import closing
 from pathlib import Path
 
+import pytest
+
 from gossip_price.crypto import get_address
 from gossip_price.formats.rfc3339 import format_s
 from support.evm.evm_rpc import RpcChain, serve
 from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment, run_command
 from support.localnet.members import Members
 from support.manual import read_block
+
+pytestmark = pytest.mark.slow
 
 GUIDE = "guides/investigate.md"
 PRICES = {"BTC": 60_000, "ETH": 3_000, "SOL": 150, "XRP": 2, "USDT": 1}

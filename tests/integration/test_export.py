@@ -236,6 +236,7 @@ async def test_rows_that_the_node_omits_or_cannot_read_fail_the_export(
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 async def test_example_prints_candles_and_draws_a_plot(node, tmp_path):
     image = tmp_path / "prices.png"
     example = await asyncio.create_subprocess_exec(

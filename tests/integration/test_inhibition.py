@@ -22,6 +22,8 @@ from support.monitoring.outage_cases import END, NODES, OUTAGES, PUSHER
 from support.monitoring.real_alertmanager import find_uninhibited
 from support.monitoring.real_prometheus import run_promtool
 
+pytestmark = pytest.mark.slow
+
 SEVERITY = {alert.name: alert.severity for alert in ALERTS}
 MINUTES = range(END + 1)
 SCHEMES = ("plain", "operator")

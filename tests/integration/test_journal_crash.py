@@ -41,6 +41,7 @@ def run_until_killed(path: Path, first: int, lines: int) -> list[int]:
     return acknowledged
 
 
+@pytest.mark.slow
 def test_acknowledged_writes_survive_sigkill(tmp_path: Path) -> None:
     path = tmp_path / "journal.db"
     rng = random.Random(20240501)  # noqa: S311 - a seed, not a secret

@@ -223,6 +223,7 @@ async def drip(stream: Any) -> None:
             await trio.sleep(0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("behave", "reason"),
     [
@@ -276,6 +277,7 @@ async def test_open_network_refuses_requests_from_non_members() -> None:
         assert got == ["ended", "answered"]
 
 
+@pytest.mark.slow
 async def test_serves_one_request_per_peer_at_a_time() -> None:
     served: list[int] = []
     waiting = 0
@@ -300,6 +302,7 @@ async def test_serves_one_request_per_peer_at_a_time() -> None:
         assert got == ["answered"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("data", [b"", b"\0", b"\0\0\0\x09half", b"\0\0\0\x01?and more"])
 async def test_malformed_request_releases_its_slot(data: bytes) -> None:
     got: list[str] = []

@@ -26,6 +26,7 @@ def is_connected(node: RunningNode, *numbers: int) -> bool:
     return node.transport.get_peers() == {peer_id(number) for number in numbers}
 
 
+@pytest.mark.slow
 async def test_no_message_is_lost_when_a_link_dies_silently() -> None:
     async with (
         run_node(1, tuning=FIXED) as author,
@@ -73,6 +74,7 @@ async def test_message_reaches_peer_that_its_author_skips() -> None:
         await until(partial(_has, ignored, b"not for everybody"))
 
 
+@pytest.mark.slow
 async def test_gossip_resumes_after_partition_heals() -> None:
     async with AsyncExitStack() as stack:
         quick = replace(QUICK, ping_interval_s=0.2)

@@ -70,6 +70,7 @@ async def test_admit_disconnects_removed_peers_and_accepts_added_ones() -> None:
         await publish_until_received(leaver, [hub], b"back")
 
 
+@pytest.mark.slow
 async def test_open_network_admits_non_members_and_reserves_room_for_members() -> None:
     crowded = replace(QUICK, non_members_max=0)
     async with run_node(1, open_access=True) as node:
@@ -101,6 +102,7 @@ def _message(author: bytes, key: bytes) -> bytes:
     return bytes(rpc_pb2.RPC(publish=[message]).SerializeToString())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "frame",
     [
@@ -124,6 +126,7 @@ async def test_node_survives_invalid_yamux_frames() -> None:
         await publish_until_received(honest, [hub], b"alive")
 
 
+@pytest.mark.slow
 async def test_closed_connections_release_their_slots() -> None:
     # If slots leaked, only the first 8 of the 12 peers could connect.
     tuning = replace(QUICK, connections_max=8)

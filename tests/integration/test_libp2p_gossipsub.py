@@ -180,6 +180,7 @@ async def test_peer_that_pruned_gets_only_own_messages_and_ids_even_after_reconn
             await until(lambda: [each.backoff for each in peer.list_control("prune")] == [60])
 
 
+@pytest.mark.slow
 async def test_node_grafts_again_after_the_backoff(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(mesh, "BACKOFF_SLACK_S", 0)
     async with run_node(1, tuning=FIXED) as node, subscribe(2, node) as peer:

@@ -9,6 +9,8 @@ import asyncio
 import os
 from typing import NamedTuple
 
+import pytest
+
 from hostile.attack_process import Attack, AttackProcess, Order
 from hostile.memory import PeakMemory
 from support.p2p.p2p_network import (
@@ -19,6 +21,8 @@ from support.p2p.p2p_network import (
     run_star,
     secret,
 )
+
+pytestmark = pytest.mark.slow
 
 #: Allowed memory growth of this process, which runs both the hub and the honest peer.
 GROWTH_MB_MAX = 48

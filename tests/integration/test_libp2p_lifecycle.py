@@ -108,6 +108,7 @@ async def test_killed_peer_is_removed_and_can_reconnect() -> None:
                 await until(lambda: peer_id(2) not in hub.transport.get_peers())
 
 
+@pytest.mark.slow
 @pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_duplicate_instances_receive_all_messages_and_find_each_other() -> None:
     async with run_star(2) as (hub, first), run_node(2, bootstrap=(hub.address,)) as duplicate:
@@ -155,6 +156,7 @@ async def test_reconnects_after_bootstrap_node_restarts() -> None:
         assert leaf.count("redials") >= 1
 
 
+@pytest.mark.slow
 @pytest.mark.transports("builtin", "py-libp2p", "mixed")
 async def test_new_node_discovers_all_peers_through_bootstrap_node() -> None:
     async with AsyncExitStack() as stack:
@@ -199,6 +201,7 @@ async def test_persisted_peer_store_is_enough_to_reconnect_without_bootstrap() -
         await until(lambda: peer_id(1) in returned.transport.get_peers())
 
 
+@pytest.mark.slow
 async def test_node_behind_load_balancer_is_found_after_address_change() -> None:
     passive = replace(QUICK, connections_wanted=0)  # Node 2 must be dialed and never dials node 3.
     pod = ("/ip4/127.0.0.1/tcp/1",)  # unreachable, like a pod IP in another cluster
@@ -299,6 +302,7 @@ async def test_close_flushes_messages_disconnects_and_ends_wait_failed() -> None
             await leaver.transport.publish(b"too late")
 
 
+@pytest.mark.slow
 async def test_last_messages_of_a_peer_are_delivered_even_if_the_node_stalls() -> None:
     def admit(_author: str, data: bytes) -> bool:
         if data == b"last 100":

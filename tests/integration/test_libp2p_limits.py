@@ -224,6 +224,7 @@ async def assert_no_growth(node: RunningNode, before: Counter[str], rounds: int)
     pytest.fail(f"after {rounds} rounds the transport holds more of these: {grown}")
 
 
+@pytest.mark.slow
 async def test_nothing_is_kept_of_peers_that_have_left() -> None:
     async with run_node(1, open_access=True, tuning=QUIET) as node:
         await use_every_protocol(node, 100)
@@ -234,6 +235,7 @@ async def test_nothing_is_kept_of_peers_that_have_left() -> None:
         await assert_no_growth(node, before, 20)
 
 
+@pytest.mark.slow
 async def test_nothing_is_kept_of_the_streams_of_a_lasting_connection() -> None:
     async def echo(_peer: str, data: bytes) -> bytes:
         return data

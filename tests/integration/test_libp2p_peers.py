@@ -129,6 +129,7 @@ async def test_does_not_request_oversized_message_ids() -> None:
         assert list(requested.messageIDs) == [honest]
 
 
+@pytest.mark.slow
 async def test_rejected_message_is_not_advertised_in_ihave() -> None:
     def admit(_author: str, data: bytes) -> bool:
         return data != b"bad"

@@ -9,9 +9,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 TESTS = Path(__file__).parents[1]
 
 
+@pytest.mark.slow
 def test_transport_has_no_side_effects(transport: str, tmp_path: Path) -> None:
     environment = {
         **os.environ,

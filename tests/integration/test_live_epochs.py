@@ -30,6 +30,8 @@ from support.localnet.live_network import (
     run_command,
 )
 
+pytestmark = pytest.mark.slow
+
 ROUND_S = 5
 NODES = ("node-1", "node-2", "node-3", "node-4")
 

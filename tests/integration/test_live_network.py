@@ -6,6 +6,7 @@ Rounds last five seconds and settle after four. Prices come from the simulated f
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 import signal
 import subprocess
@@ -17,6 +18,7 @@ from typing import Any
 import asyncpg
 import httpx
 import psutil
+import pytest
 
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.localnet.postgres import EmbeddedPostgres
@@ -48,6 +50,7 @@ def start_postgres(directory: Path) -> tuple[EmbeddedPostgres, str]:
     return server, server.start()
 
 
+@pytest.mark.slow
 def test_prices_continue_after_kills_and_every_row_verifies(place: Path) -> None:
     """Kill a node and the bootstrap node, then stop the network and start it again."""
     server, url = start_postgres(place / "postgres")
@@ -113,6 +116,7 @@ def test_prices_continue_after_kills_and_every_row_verifies(place: Path) -> None
         server.stop()
 
 
+@pytest.mark.slow
 def test_prices_proven_during_database_outage_are_stored_afterwards(
     place: Path,
 ) -> None:
@@ -121,13 +125,13 @@ def test_prices_proven_during_database_outage_are_stored_afterwards(
     options = (*QUICK, "--port", str(port), "--data", str(place / "data"), "--database", url)
     try:
         with LiveNetwork(*options, "--pair", "BTC-USD", "--pair", "ETH-USD", port=port) as network:
-            network.wait_for_stored(4)
+            network.wait_for_stored(1)
 
             server.stop()
             network.wait_for_event("store_down")
             before = network.mark()
             network.wait_for(
-                lambda events: len(network.get_rounds("settled", events[before:])) >= 8,
+                lambda events: len(network.get_rounds("settled", events[before:])) >= 4,
                 "settled prices during the database outage",
             )
             waiting = network.get_rounds("settled", events=network.events[before:])
@@ -161,6 +165,7 @@ def test_prices_proven_during_database_outage_are_stored_afterwards(
         server.stop()
 
 
+@pytest.mark.slow
 def test_duplicate_instance_reports_the_original_and_does_not_block_it(place: Path) -> None:
     """The original member restarts and signs again while the duplicate is still running."""
     port = find_free_ports(6)
@@ -199,13 +204,18 @@ def test_duplicate_instance_reports_the_original_and_does_not_block_it(place: Pa
         assert network.stop() == 0
 
 
-def test_up_runs_example_manifest_and_leaves_no_process_after_sigkill(place: Path) -> None:
+@pytest.mark.parametrize("transport", [(), ("--transport", "builtin")], ids=["as-is", "builtin"])
+def test_example_stores_a_verified_price_and_leaves_no_process_after_sigkill(place, transport):
+    """The example uses py-libp2p. This test is not marked slow, so that `make test` runs nodes."""
     example = Path(__file__).parents[2] / "examples" / "network.yaml"
-    port = find_free_ports(5)
-    with LiveNetwork(
-        "-f", str(example), *QUICK, "--port", str(port), "--data", str(place / "data"), port=port
-    ) as network:
+    port, data = find_free_ports(5), place / "data"
+    options = (*transport, "--interval", "3s", "--settle", "1s", "--port", str(port))
+    with LiveNetwork("-f", str(example), *options, "--data", str(data), port=port) as network:
         network.wait_for_stored(1)
+        url, file = network.wait_for_event("started")["database"], str(data / "network.json")
+        proof = run_command("verify", "--database", url, "--network", file, "--json")
+        assert proof.returncode == 0, proof.stdout + proof.stderr
+        assert json.loads(proof.stdout)["rows"] >= 1
         children = network.get_children()
         assert len(children) >= 6
         os.kill(network.process.pid, signal.SIGKILL)

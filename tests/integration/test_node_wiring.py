@@ -18,6 +18,8 @@ from support.localnet.replica import Replica
 from support.postgres.stored_history import store_rows
 from support.protocol.networks import make_network
 
+pytestmark = pytest.mark.slow
+
 START = (int(time.time()) // DAY_S - 40) * DAY_S
 NETWORK = make_network(1, interval=1, settle=1, skew=1, start=START)
 #: The real command, except that maintenance does not wait for minutes.

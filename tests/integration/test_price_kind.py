@@ -64,6 +64,7 @@ async def test_journals_are_evidence_if_the_database_is_new(network, empty_url, 
     assert await infer_kind(network, empty_url) == kind
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "pairs",
     [

@@ -79,6 +79,7 @@ async def test_owner_migrates_writer_inserts_and_reader_verifies(
     assert "all proven" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("role", "statement"),
     [

@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import httpx
+import pytest
 
 from gossip_price.cli.network import make_network
 from gossip_price.spec.parse import make_resource, parse_network
@@ -18,6 +19,7 @@ MARK = "hunter2"
 PAGES = ("/metrics", "/api/v1/status", "/api/v1/network", "/api/v1/rounds", "/api/v1/prices")
 
 
+@pytest.mark.slow
 async def test_keys_and_proxy_password_appear_in_no_log_response_or_metric(tmp_path: Path) -> None:
     network = make_network(tmp_path, parse_network(make_resource({"price": {"interval": 2}})).spec)
     node, port = network.nodes[0], find_free_ports(2)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import httpx
 import promql_parser
+import pytest
 from prometheus_client.parser import text_string_to_metric_families
 from prometheus_client.samples import Sample
 
@@ -78,6 +79,7 @@ def selects(selector: promql_parser.VectorSelector, sample: Sample) -> bool:
     return sample.name == selector.name
 
 
+@pytest.mark.slow
 def test_first_scrape_has_every_selected_series(tmp_path: Path) -> None:
     network = make_network(tmp_path, parse_network(make_resource({})).spec)
     node, port = network.nodes[0], find_free_ports(3)

@@ -481,6 +481,7 @@ async def test_unresponsive_host_fails_over_to_the_next_host(
     assert (await events.next())[0] == "up"
 
 
+@pytest.mark.slow
 async def test_promoted_standby_is_found_through_the_same_url(
     place: Path, open_store: Open
 ) -> None:

@@ -23,6 +23,8 @@ from gossip_price.spec.parse import make_resource
 from support.localnet.live_network import find_free_ports, make_environment
 from support.localnet.process_state import is_gone
 
+pytestmark = pytest.mark.slow
+
 TESTS = Path(__file__).parents[1]
 DEADLINE_S = 40.0
 

@@ -15,7 +15,7 @@ from support.api.fake_history import make_problem
 from support.api.fake_node import INTERVAL_S, FakeNode, Json
 from support.protocol.networks import SampleNetwork
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
 VERDICT = "#newest-verdict"
 ROW_PRICE = "[data-pair='ETH-USD'] td >> nth=0"

@@ -14,7 +14,7 @@ from page.chromium import OpenPage
 from support.api.fake_history import DAY_S, STEPS_S, make_problem
 from support.api.fake_node import FakeNode
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
 #: Returns whether the price line crosses the plot at each of the given fractions of its width.
 HAS_LINE = """(fractions) => {

@@ -19,7 +19,7 @@ from support.api.disagreement import DISAGREEMENT
 from support.api.fake_bootstrap import FakeBootstrap
 from support.api.fake_node import FakeNode
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
 AXE = Path(__file__).parent / "vendor" / "axe-core" / "axe.min.js"
 GOLDEN = Path(__file__).parents[1] / "golden" / "rounds.json"

@@ -15,7 +15,7 @@ from page.chromium import OpenPage
 from support.api.fake_history import make_problem
 from support.api.fake_node import FakeNode
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
 NAMES = "#pairs tbody th"
 SELECTED = "#pairs [aria-current=true]"

@@ -12,7 +12,7 @@ from page.checks import MARKUP, expect_no_overflow, expect_text
 from page.chromium import OpenPage
 from support.api.fake_node import FakeNode
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
 
 @pytest.mark.parametrize("node", [{"band": True, "pairs": 2}], indirect=True)

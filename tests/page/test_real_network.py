@@ -19,7 +19,7 @@ from playwright.async_api import Page, expect
 from page.chromium import OpenPage
 from support.localnet.live_network import DEADLINE_S, LiveNetwork, find_free_ports
 
-pytestmark = pytest.mark.asyncio(loop_scope="session")
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 TIMEOUT_MS = 1000 * DEADLINE_S
 MANIFEST = """
 apiVersion: gossip-price.io/v1alpha1

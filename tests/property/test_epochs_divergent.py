@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import product
 from typing import Final
 
+import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
 
@@ -24,6 +25,7 @@ def draw_quorum(draw: st.DrawFn, faulty: int) -> Quorum:
     return Quorum(frozenset(members), signers, faulty)
 
 
+@pytest.mark.slow
 @examples(400)
 @given(faulty=st.integers(0, 2), data=st.data())
 def test_round_is_proven_in_at_most_one_epoch_however_members_lag(

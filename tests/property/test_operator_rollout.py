@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -72,6 +73,7 @@ class Cluster:
         return make_health(self.now, INTERVAL)
 
 
+@pytest.mark.slow
 @examples(60)
 @given(
     count=st.integers(3, 7),
@@ -116,6 +118,7 @@ def test_rollout_preserves_the_quorum_under_any_failure_order(
     assert hashes == cluster.desired.templates
 
 
+@pytest.mark.slow
 @examples(40)
 @given(sizes=st.lists(st.integers(3, 9), min_size=1, max_size=4), ready_late=st.booleans())
 def test_scaling_converges_and_never_loses_the_quorum(sizes: list[int], ready_late: bool) -> None:

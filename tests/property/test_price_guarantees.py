@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from unittest.mock import patch
 
 import httpx
+import pytest
 
 from gossip_price.adapters.sources import observer
 from gossip_price.markets.price_bounds import parse_bounds
@@ -251,6 +252,7 @@ def check(world, pair):
     yield "band" if default_bp == 5 else "band that has lost sources"
 
 
+@pytest.mark.slow
 def test_safety_availability_and_band():
     applied = Counter()
     for seed in range(SEEDS):

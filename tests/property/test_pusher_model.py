@@ -280,6 +280,7 @@ MUTANTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutate", MUTANTS)
 def test_model_finds_mutant(mutate: Callable, monkeypatch: pytest.MonkeyPatch) -> None:
     mutate(monkeypatch)

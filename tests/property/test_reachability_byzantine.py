@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -24,6 +25,7 @@ TEMPLATES = {
 BEATS = 12
 
 
+@pytest.mark.slow
 @EXAMPLES
 @given(st.data())
 def test_one_byzantine_member_cannot_change_the_isolated_set(data: st.DataObject) -> None:

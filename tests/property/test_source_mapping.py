@@ -94,6 +94,7 @@ def test_source_round_trips(source: Source) -> None:
     assert parse_source(format_source(source)) == source
 
 
+@pytest.mark.slow
 @given(st.lists(SOURCES, min_size=1, max_size=4, unique_by=lambda source: source.name))
 def test_source_list_round_trips_through_text(sources: list[Source]) -> None:
     assert parse_sources(format_sources(sources)) == tuple(sources)

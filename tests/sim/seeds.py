@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-#: A fixed sample of scenarios that `make test` always runs.
+#: A fixed sample of scenarios that `make test-sim` always runs.
 ALWAYS: Final = range(20)
 
 #: Regression seeds: the `gossip-price simulate` flags, and the behaviour that each one checks.

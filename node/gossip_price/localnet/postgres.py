@@ -176,7 +176,6 @@ class EmbeddedPostgres:
                 [
                     programs.directory / "initdb",
                     *("-D", data, "-U", ROLE, "--auth=trust", "--encoding=UTF8", "--locale=C"),
-                    "--no-instructions",
                 ],
                 cwd="/",
                 **options,

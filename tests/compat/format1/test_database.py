@@ -22,6 +22,7 @@ async def read_tables(database, *tables):
     return [list(map(dict, await database.fetch(query))) for query in queries]
 
 
+@pytest.mark.slow
 async def test_every_row_is_kept_unchanged(database, empty_url):
     await database.execute(MOVE_SIGNATURE)
     await database.execute("INSERT INTO quarantine VALUES (DEFAULT, 'id', '{}', 'why', 'who')")
@@ -51,6 +52,7 @@ async def test_rows_verify_before_and_after_the_migration(database, empty_url, c
     assert await verify(capsys, "--database", empty_url, "--since", newest) == (0, 2, set())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "reason"),
     [

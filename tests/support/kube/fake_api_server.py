@@ -9,8 +9,9 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable, Mapping
 from contextlib import asynccontextmanager
-from copy import deepcopy
 from typing import Any, cast
+
+import msgspec
 
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Memory
@@ -39,7 +40,7 @@ class FakeApiServer:
         return False
 
     async def get(self, kind: Kind, _namespace: str, name: str) -> Manifest | None:
-        return deepcopy(self.objects.get((kind, name)))
+        return _copy(self.objects.get((kind, name)))
 
     async def list(
         self, kind: Kind, _namespace: str, labels: str = "", fields: str = ""
@@ -47,7 +48,7 @@ class FakeApiServer:
         wanted = dict(part.split("=") for part in labels.split(",") if part)
         uid = fields.partition("involvedObject.uid=")[2].partition(",")[0]
         return [
-            deepcopy(live)
+            _copy(live)
             for (of, _), live in self.objects.items()
             if of == kind
             and wanted.items() <= get_labels(live).items()
@@ -73,7 +74,7 @@ class FakeApiServer:
             merged = metadata.get(part, {}) | changes["metadata"][part]
             metadata[part] = {key: value for key, value in merged.items() if value is not None}
         self.touch(self.objects[kind, name])
-        return deepcopy(self.objects[kind, name])
+        return _copy(self.objects[kind, name])
 
     async def delete(
         self, kind: Kind, _namespace: str, name: str, uid: str, version: str | None = None
@@ -88,15 +89,15 @@ class FakeApiServer:
         """Merge a manifest into the stored object as the given field manager."""
         key = get_kind(manifest), manifest["metadata"]["name"]
         live = self.objects.setdefault(key, {"metadata": {"creationTimestamp": CREATED_AT}})
-        before = deepcopy(live.get("spec"))
-        _merge(live, deepcopy(manifest))
+        before = _copy(live.get("spec"))
+        _merge(live, _copy(manifest))
         metadata, number = live["metadata"], self.touch(live)
         metadata.setdefault("uid", f"uid-{number}")
         metadata["generation"] = metadata.get("generation", 0) + (before != live.get("spec"))
         wrote = {"manager": manager, "time": f"{number:09}"}
         others = [one for one in metadata.get("managedFields", ()) if one["manager"] != manager]
         metadata["managedFields"] = [*others, wrote]
-        return deepcopy(live)
+        return _copy(live)
 
     def touch(self, live: Manifest) -> int:
         """Assign and return the object's next resourceVersion."""
@@ -229,3 +230,8 @@ class FakeCluster:
         """The network's status conditions, by type."""
         status = self.server.objects[k.NETWORK, "eth"].get("status") or {}
         return {item["type"]: item for item in status.get("conditions") or ()}
+
+
+def _copy(value: Any) -> Any:
+    """Copy through JSON, as a request does. `deepcopy` would take half of a test's time."""
+    return msgspec.json.decode(msgspec.json.encode(value))

@@ -284,6 +284,7 @@ for line in sys.argv[2:]:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("extras", [(), ("client",)])
 def test_commands_that_query_a_node_need_only_the_client_extra(extras, tmp_path, closed_url):
     hidden = list_hidden(extras)

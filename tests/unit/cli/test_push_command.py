@@ -201,6 +201,7 @@ sys.exit("the pusher stopped without the deadline")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["leave_lock_held", "discard_interrupt", "miss_signal"])
 def test_signal_stops_the_pusher_wherever_it_arrives(tmp_path: Path, endpoint, fault) -> None:
     (tmp_path / "key").write_text("01" * 32)

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from support.client import vectors
 from support.client.run_vectors import run_in_javascript, run_in_python
 
@@ -12,6 +14,7 @@ def test_file_is_up_to_date():
     assert vectors.make_file() == FILE
 
 
+@pytest.mark.slow
 async def test_clients_agree_with_the_vectors_and_each_other(tmp_path):
     runs = [*await run_in_python(FILE), *run_in_javascript(FILE, tmp_path)]
     names = ("new Python", "used Python", "new JavaScript", "used JavaScript")

@@ -26,6 +26,7 @@ def find_imports(directory):
                 yield node.module.partition(".")[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("directory", "extras"),
     [

@@ -386,6 +386,7 @@ def test_text_id_is_a_prefix_of_the_json_id(stream: io.StringIO) -> None:
 _EVENT = re.compile(r"[a-z]+[a-z0-9]*(_[a-z0-9]+)*")
 
 
+@pytest.mark.slow
 def test_log_events_are_snake_case_without_format_arguments() -> None:
     # Debug messages are exempt because they are only for developers.
     calls = []

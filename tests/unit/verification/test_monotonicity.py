@@ -69,6 +69,7 @@ def draw_pairs(seed: int) -> Iterator[tuple[list[Question], list[Question]]]:
         )
 
 
+@pytest.mark.slow
 def test_more_input_overturns_no_refusal() -> None:
     seen = set()
     for _, (fewer, more) in zip(range(80), draw_pairs(1), strict=False):

@@ -150,6 +150,7 @@ def test_command(name: str, tmp_path: Path) -> None:
     assert [ask_command(one, tmp_path) for one in CASES[name].list_questions()] == EXPECTED[name]
 
 
+@pytest.mark.slow
 def test_javascript(tmp_path: Path) -> None:
     questions = [one for case in CASES.values() for one in case.list_questions()]
     answers = iter(ask_javascript(questions, tmp_path))

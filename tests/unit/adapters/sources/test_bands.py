@@ -233,6 +233,7 @@ async def test_converted_band_equals_that_of_a_derived_pair(server, is_weighted)
     assert await observe_band(*dollars, *plain, derived=derived, **options) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("deviation_bp", "floor_bp"), [(4, 5), (20, 10), (100, 50), (500, 100)])
 @pytest.mark.parametrize("lost", ["ETH-USDT", "USDT-USD", "ETH-USDT USDT-USD"])
 @pytest.mark.parametrize("is_derived", [False, True])

@@ -55,6 +55,7 @@ async def test_nodes_behind_one_address_share_the_limit(
     assert max(ages) <= age_s
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PRESETS)
 async def test_retries_stay_within_a_quarter_of_the_limit(exchanges: Exchanges, name: str) -> None:
     limit, sent_ms = PRESETS[name].limit, []
@@ -150,6 +151,7 @@ async def test_aggregator_is_never_queried_without_ids(exchanges: Exchanges) -> 
     assert [url.params["id"] for url in exchanges.urls] == ["1027"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pairs", "round_s", "throttled_s", "missed_s"),
     [(["ETH-USD"], 5, 20, 30), (["ETH-USD"], 15, 120, 180), (["ETH-USD", "BTC-EUR"], 2, 0, 0)],

@@ -408,6 +408,7 @@ async def test_deadline_between_attempts_reports_the_last_failure(
     assert price.reason == "http_5xx"
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=200) | st.text(max_size=200).map(str.encode))
 def test_arbitrary_bytes_give_a_price_or_a_source_error(body: bytes) -> None:
     try:

@@ -64,6 +64,7 @@ def test_rows_without_their_epochs_need_the_original_export(exported, capsys, tm
     assert verify(capsys, exported, *TRUST, "--epochs", original) == (0, 4, set())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changes", "reason"),
     [

@@ -76,6 +76,7 @@ def list_changes(rng, cell, others):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("column", COLUMNS)
 @pytest.mark.parametrize("suffix", ["csv", "jsonl"])
 def test_changed_cell_has_the_same_result_as_alone(suffix, column, table, compare, tmp_path):

@@ -82,6 +82,7 @@ def test_only_one_member_rewrites_missing_rows() -> None:
     assert world.table.statements - statements <= 4
 
 
+@pytest.mark.slow
 def test_tampered_row_is_corrected_and_reported_within_an_hour() -> None:
     world = run_network()
     id_, row = next(iter(world.table.rows.items()))
@@ -142,6 +143,7 @@ def test_valid_row_of_an_unknown_report_is_not_quarantined() -> None:
     assert not world.table.quarantine
 
 
+@pytest.mark.slow
 def test_unreadable_journal_fails_the_audit(monkeypatch: pytest.MonkeyPatch) -> None:
     world = run_network()
 
@@ -160,6 +162,7 @@ def test_unreadable_journal_fails_the_audit(monkeypatch: pytest.MonkeyPatch) -> 
 # --- scheduling ---------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_members_audit_hourly_at_staggered_times() -> None:
     world = run_network(seconds=HOUR_S + 60)
     hour = range((START + 60) * 1000, (START + 60 + HOUR_S) * 1000)
@@ -226,6 +229,7 @@ def test_row_with_an_unknown_protocol_is_always_left_alone() -> None:
     assert classify(row, chain, price="1") == (RowStatus.LEFT_ALONE, "unknown_protocol")
 
 
+@pytest.mark.slow
 def test_report_in_the_write_queue_is_not_counted_as_missing() -> None:
     world = World(make_network(4))
     world.run_until(START + 20)

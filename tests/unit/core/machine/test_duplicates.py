@@ -42,6 +42,7 @@ def count_signers(world: World) -> list[int]:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("interval", [5, 600])
 @pytest.mark.parametrize("journal_age_s", [0, 86_400], ids=["new journal", "old journal"])
 @pytest.mark.parametrize("before_ms", [4_900, 2_500, 1_500, 500, 10])

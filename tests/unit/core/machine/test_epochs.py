@@ -181,6 +181,7 @@ def test_fetch_for_the_old_epochs_pairs_is_not_used_in_the_new_epoch() -> None:
     assert (before.epoch, before.round) == (FOUR.hash, START + 45)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("before_s", "after_s"), [(15, 600), (600, 15)])
 def test_every_round_is_stored_across_an_interval_change(before_s: int, after_s: int) -> None:
     first = make_epoch(range(4), interval=before_s)

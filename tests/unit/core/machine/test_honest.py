@@ -48,6 +48,7 @@ def test_no_penalty_with_delays_reordering_and_clock_skew(
         assert not node.get_diagnostics(DiagnosticKind.REJECTED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 3, 4, 5])
 def test_no_penalty_with_restarts_message_loss_and_database_outages(seed: int) -> None:
     rng = Rng(100 + seed)

@@ -65,6 +65,7 @@ NETWORK = make_network(4)
 PROPOSER, COSIGNER = get_leaders(NETWORK, 0)[0], get_leaders(NETWORK, 0)[2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", [PROPOSER, COSIGNER])
 def test_crash_after_any_iteration_causes_no_equivocation_or_loss(index: int) -> None:
     iterations, _ = count_iterations(NETWORK, index)

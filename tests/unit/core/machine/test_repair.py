@@ -504,6 +504,7 @@ def make_ids(number: int) -> list[bytes]:
     return [crypto.keccak256(f"{number} {place}".encode()) for place in range(OPEN_IDS_MAX)]
 
 
+@pytest.mark.slow
 def test_backs_off_from_a_peer_that_advertises_nonexistent_reports() -> None:
     network = make_network(4, interval=600)
     byzantine = get_leaders(network, 0)[3]

@@ -29,7 +29,7 @@ jobs:
     env:
       TAG: build-${{ matrix.arch }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Check that the tag matches the project version
         if: github.ref_type == 'tag'
         run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^version = "\(.*\)"/\1/p' pyproject.toml)"
@@ -48,7 +48,7 @@ jobs:
       - if: github.ref_type == 'tag'
         run: docker save --output "$RUNNER_TEMP/$TAG.tar" "$IMAGES/node:$TAG" "$IMAGES/operator:$TAG"
       - if: github.ref_type == 'tag'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ env.TAG }}
           path: ${{ runner.temp }}/${{ env.TAG }}.tar
@@ -67,14 +67,14 @@ jobs:
       contents: write
       packages: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
         with: { python-version: "3.13" }
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with: { node-version: 20 }
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         with: { version: v3.19.0 }
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: build-*
           merge-multiple: true
@@ -90,7 +90,7 @@ jobs:
           --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           --prebuilt build-amd64 --prebuilt build-arm64
       # If the next step fails, the release can be created by hand from these files.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: assets
           path: ${{ runner.temp }}/assets

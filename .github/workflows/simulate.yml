@@ -20,9 +20,9 @@ jobs:
       matrix:
         part: [0, 1, 2, 3]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
       # The first seed is derived from the run number, so each night tests new seeds.
       - run: make sim SEEDS=$((${SEEDS:-100000} / 4)) FIRST=$(((RUN * 4 + PART) * 25000))
         env:
@@ -35,9 +35,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
       - run: make .venv/.ready
       - run: .venv/bin/gossip-price simulate --seed "$RUN" --for 30d --interval 10m --members 4 --cheap
         env:
@@ -47,7 +47,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
       - run: make mutants

@@ -18,9 +18,9 @@ jobs:
       # aggregators' keyless limits are shared with other users of the runner's address.
       GP_SOURCES: coinbase,coinbase-exchange,kraken,binance,bitstamp,okx,bitget,gate,mexc,htx,kucoin,cryptocom,bitfinex,gemini
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
       - run: make .venv/.ready
       - name: Endpoints for one market
         run: .venv/bin/gossip-price sources --cross-check --pairs ETH-USD
@@ -38,7 +38,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
       - run: make check-symbols

@@ -7,6 +7,10 @@ on:
         description: pytest marker expression that selects the tests
         type: string
         required: true
+      helm:
+        description: Helm version
+        type: string
+        default: v3.19.0
 
 permissions:
   contents: read
@@ -19,10 +23,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.11" }
       # The short tests run nightly too: a new release of a dependency can break them.
       - run: make test-install MARKERS="$MARKERS or not long"
 
@@ -31,14 +35,14 @@ jobs:
     timeout-minutes: 60
     steps:
       # Earlier releases are checked out from the history.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.11" }
+      - uses: actions/setup-node@v7
         with: { node-version: 20 }
-      - uses: azure/setup-helm@v4
-        with: { version: v3.19.0 }
+      - uses: azure/setup-helm@v5
+        with: { version: "${{ inputs.helm }}" }
       - uses: helm/kind-action@v1
         with: { version: v0.30.0, install_only: true }
       - run: make test-compat
@@ -48,9 +52,9 @@ jobs:
     # The long run repeats every test on each transport.
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.11" }
       - run: make .venv/.ready
       # Needs root to create network namespaces, mount a small disk, and install nftables,
       # iproute2 and faketime.
@@ -60,38 +64,42 @@ jobs:
 
   operator:
     runs-on: ubuntu-24.04
-    timeout-minutes: 25
+    timeout-minutes: 40
     env:
       KUBERNETES: 1.34.1
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.11", cache: pip, cache-dependency-path: constraints.txt }
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v7
+        with: { fetch-depth: 0 }
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.11" }
+      - uses: actions/setup-go@v7
         with: { go-version: stable, cache: false }
-      - uses: azure/setup-helm@v4
-        with: { version: v3.19.0 }
+      - uses: azure/setup-helm@v5
+        with: { version: "${{ inputs.helm }}" }
       # envtest provides an API server without a cluster. It lacks kube-controller-manager, which
       # runs the garbage collector.
       - name: API server
         run: |
-          assets=$(go run sigs.k8s.io/controller-runtime/tools/setup-envtest@release-0.22 use -p path "$KUBERNETES")
+          envtest() { go run sigs.k8s.io/controller-runtime/tools/setup-envtest@release-0.22 use -p path "$1"; }
+          echo "OLDER_APISERVERS=$(envtest 1.29)/kube-apiserver:$(envtest 1.33)/kube-apiserver" >>"$GITHUB_ENV"
+          assets=$(envtest "$KUBERNETES")
           chmod -R u+w "$assets"
           curl -fsSLo "$assets/kube-controller-manager" \
             "https://dl.k8s.io/v$KUBERNETES/bin/linux/amd64/kube-controller-manager"
           chmod +x "$assets/kube-controller-manager"
           echo "KUBEBUILDER_ASSETS=$assets" >>"$GITHUB_ENV"
-      - run: make test-kube
+      # The short tests run nightly too, with the oldest supported Helm.
+      - run: make test-kube MARKERS="$MARKERS or not long"
 
   kind:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: { python-version: "3.13", cache: pip, cache-dependency-path: constraints.txt }
-      - uses: azure/setup-helm@v4
-        with: { version: v3.19.0 }
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
+      - uses: azure/setup-helm@v5
+        with: { version: "${{ inputs.helm }}" }
       # Install kind only: the suite creates its own cluster.
       - uses: helm/kind-action@v1
         with: { version: v0.30.0, install_only: true }
@@ -99,6 +107,6 @@ jobs:
       - name: make e2e
         run: make e2e
         timeout-minutes: 50
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with: { name: e2e, path: build/e2e, if-no-files-found: ignore }

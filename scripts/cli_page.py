@@ -22,8 +22,10 @@ These rules apply to all commands:
 
 - An option without a stated default is unset. If an option has two long names, prefer the first.
 - You can abbreviate an option, unless it can discard data or skip a check, like `--force`.
-- A DURATION is written as `30s`, `10m` or `1h30m`.
+- A DURATION is written as `30s`, `1h30m` or `7d`, or as messages print it, such as `'5 min'`.
 - A TIME is {TIME_HELP}.
+  You can paste a printed time, such as `'2026-01-05 12:00:00 UTC'`. A time of day, such as
+  `12:00:00Z`, means its latest occurrence.
 - Invalid arguments give exit code 2. A command that receives SIGTERM while it is still starting
   exits with 143.
 - A command that reads `GP_DATABASEURL` also accepts `GP_DATABASEURL_FILE`, the path of a file that

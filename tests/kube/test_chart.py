@@ -96,19 +96,19 @@ def test_rbac_rules_are_bound_in_watched_namespaces() -> None:
     ("given", "output"),
     [
         ("replica=2", "replica"),
-        ("replicas=two", "/replicas"),
-        ("image.digest=abc", "/image/digest"),
-        ("watchNamespaces={Prices}", "/watchNamespaces/0"),
-        ("monitoring.rules=yes", "/monitoring/rules"),
-        ("operator.resync=5x", "/operator/resync"),
+        ("replicas=two", "replicas"),
+        ("image.digest=abc", "image.digest"),
+        ("watchNamespaces={Prices}", "watchNamespaces.0"),
+        ("monitoring.rules=yes", "monitoring.rules"),
+        ("operator.resync=5x", "operator.resync"),
         ("operator.loglevel=info", "loglevel"),
-        ("nodeImage.pullPolicy=Sometimes", "/nodeImage/pullPolicy"),
+        ("nodeImage.pullPolicy=Sometimes", "nodeImage.pullPolicy"),
     ],
 )
 def test_invalid_value_is_rejected_by_name(given: str, output: str) -> None:
     done = run_helm("template", "x", str(CHART), "--kube-version", "1.34.0", "--set", given)
     assert done.returncode != 0
-    assert output in done.stderr
+    assert output in done.stderr.replace("/", ".")  # newer versions of Helm print /image/digest
 
 
 def test_network_is_rendered_without_a_cluster() -> None:

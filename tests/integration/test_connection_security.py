@@ -197,15 +197,20 @@ async def test_revoked_certificate_is_refused(server, tmp_path, monkeypatch, nam
     assert "certificate revoked" in await server.connect(f"sslrootcert={server.ca}")
 
 
-async def test_system_trust_store_keeps_the_other_options(server, trust_publicly, tmp_path):
+async def test_system_trust_store_keeps_the_other_options(
+    server, trust_publicly, tmp_path, monkeypatch
+):
     trust_publicly()
     server.context.maximum_version = ssl.TLSVersion.TLSv1_2
     options = "sslrootcert=system&ssl_min_protocol_version"
     assert await server.connect(f"{options}=TLSv1.2") == "sent"
     assert await server.connect(f"{options}=TLSv1.3") != "sent"
     assert "is not a TLS version" in await server.connect(f"{options}=1.3")
-    unrelated = server.write_revocations(tmp_path / "revoked", is_revoked=False)
-    assert "certificate CRL" in await server.connect(f"sslrootcert=system&sslcrl={unrelated}")
+    # OpenSSL 3.6 does not check whether a self-signed certificate is revoked.
+    server.context.load_cert_chain(server.certificate)
+    monkeypatch.setenv("SSL_CERT_FILE", str(server.ca))
+    revoked = server.write_revocations(tmp_path / "revoked", is_revoked=True)
+    assert "certificate revoked" in await server.connect(f"sslrootcert=system&sslcrl={revoked}")
 
 
 async def test_sslcertmode_withholds_the_client_certificate_or_is_refused(server):

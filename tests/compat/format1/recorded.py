@@ -35,7 +35,10 @@ def unpack_data(directory):
 async def restore_database(url):
     connection = await asyncpg.connect(url)
     try:
-        await connection.execute((RECORDED / "database.sql").read_text())
+        dump = (RECORDED / "database.sql").read_text()
+        if connection.get_server_version().major < 14:  # it has no numeric infinity
+            dump = dump.replace("< 'Infinity'", "< 'NaN'")
+        await connection.execute(dump)
     finally:
         await connection.close()
 

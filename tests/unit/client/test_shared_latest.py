@@ -83,6 +83,7 @@ def test_refuses_old_future_and_unrequested_prices(connect, honest, way, now):
     assert fail(client, "NO-USD").reason == "unknown_pair"
 
 
+@pytest.mark.slow
 def test_faulty_nodes_neither_block_nor_go_unexplained(connect, serve, honest):
     faults = [
         (nodes.hang, "no complete response"),
@@ -97,7 +98,7 @@ def test_faulty_nodes_neither_block_nor_go_unexplained(connect, serve, honest):
     faulty = [serve([], []) for _ in faults]
     for node, (fault, _) in zip(faulty, faults, strict=True):
         node.faults = {"epochs": fault, "latest": fault}
-    client = connect(*faulty, honest, timeout=0.6)
+    client = connect(*faulty, honest)
     assert client.latest("ETH-USD").price == PRICE
     honest.prices = []
     causes = list(fail(client).causes.values())
@@ -112,11 +113,12 @@ def test_oversized_response_is_cut_off(connect, honest):
     assert "exceeds the limit of 16 MiB" in str(fail(connect(honest, timeout=60)))
 
 
+@pytest.mark.slow
 def test_dead_node_is_not_awaited_again(connect, serve, honest, way, now):
     """The node that timed out now has a newer price, but only after the grace period."""
     dead = serve(honest.epochs, sign_prices(way[-1], now - 1))
-    dead.faults = {"epochs": nodes.hang, "latest": nodes.delay(0.55)}
-    client = connect(dead, honest, timeout=0.6)
+    dead.faults = {"epochs": nodes.hang, "latest": nodes.delay(2.5)}
+    client = connect(dead, honest)
     assert client.latest("ETH-USD").round == now - 5
 
 

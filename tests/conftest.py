@@ -1,12 +1,10 @@
-"""Random seeds, the recursion limit, garbage collection, CAs, Postgres and test order."""
+"""Random seeds, the recursion limit, garbage collection, CAs and test order for every suite."""
 
 from __future__ import annotations
 
 import gc
-import os
 import random
 import sys
-from pathlib import Path
 from typing import Final
 
 import certifi
@@ -43,17 +41,6 @@ def _shorten_public_authorities(tmp_path_factory):
     path.write_text(first + end)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(certifi, "where", lambda: str(path))
-        yield
-
-
-@pytest.fixture(autouse=True, scope="session")
-def _select_postgres():
-    """Start the tests' own servers from the directory TEST_POSTGRES, even if `up` would not."""
-    with pytest.MonkeyPatch.context() as patch:
-        if directory := os.environ.get("TEST_POSTGRES"):
-            module = "gossip_price.localnet.postgres_programs"
-            patch.setattr(f"{module}._list_system_directories", lambda: iter([Path(directory)]))
-            patch.setattr(f"{module}._OLDEST", 13)
         yield
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import itertools
+import os
 import tempfile
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -17,7 +18,9 @@ import asyncpg
 import pytest
 
 from gossip_price.adapters.postgres.migrate import migrate
+from gossip_price.localnet import postgres
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.localnet.postgres_programs import Programs, _read_version
 from support.p2p.p2p_plugin import pytest_configure, pytest_generate_tests, transport  # noqa: F401
 
 _numbers = itertools.count(1)
@@ -46,7 +49,14 @@ def place() -> Iterator[Path]:
 @pytest.fixture(scope="session")
 def postgres_server() -> Iterator[EmbeddedPostgres]:
     """The session's Postgres server. Tests fail instead of skipping if it cannot start."""
-    with _make_directory() as directory:
+    with _make_directory() as directory, pytest.MonkeyPatch.context() as patch:
+        # Nodes support versions that `up` would not choose.
+        if given := os.environ.get("TEST_POSTGRES"):
+            programs = Programs(_read_version(Path(given, "postgres")), Path(given))
+            usual, own = postgres.choose_programs, directory.resolve()
+            patch.setattr(
+                postgres, "choose_programs", lambda at: programs if at.parent == own else usual(at)
+            )
         yield from _run_server(directory)
 
 

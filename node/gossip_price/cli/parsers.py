@@ -33,6 +33,7 @@ _PREFERRED: Final = {
     "sources": ("--config",),
     "verify": ("--json",),
 }
+_LATEST_S: Final = datetime(9999, 12, 31, 23, 59, 59, tzinfo=UTC).timestamp()
 #: The help of an option that `parse_time` reads.
 TIME_HELP: Final = (
     "an ISO 8601 date or time (in UTC unless it has an offset), Unix seconds, or an age such as 1h"
@@ -121,7 +122,7 @@ def parse_time(text: str) -> float:
     A time of day is its latest occurrence. Raises ArgumentTypeError.
     """
     now_s, plain = time.time(), re.sub(r"\s*UTC$", "Z", text.strip())
-    with suppress(ValueError, OverflowError):
+    with suppress(ValueError):
         if re.fullmatch("[0-9]{10}([0-9]{3})?", plain):  # seconds or milliseconds
             return float(f"{plain[:10]}.{plain[10:]}")
         if plain[-1:].islower():
@@ -132,7 +133,7 @@ def parse_time(text: str) -> float:
         if is_clock and not moment.tzinfo and (zone := time.strftime("%z")) != "+0000":
             fix = f"write {plain}Z for UTC or {plain}{zone} for local time"
             raise argparse.ArgumentTypeError(f"{text!r} is ambiguous: {fix}")
-        unix_s = moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC).timestamp()
+        unix_s = min(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp(), _LATEST_S)
         return unix_s + (now_s - unix_s) // 86_400 * 86_400 if is_clock else max(0, unix_s)
     raise argparse.ArgumentTypeError(
         f"got {text!r}, expected an ISO 8601 time such as 2026-11-23 or 2026-11-23T09:00:00Z,"

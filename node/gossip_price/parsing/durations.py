@@ -11,8 +11,10 @@ ALLOWED: Final = "a duration such as 30s, 10m or 1h30m, or a whole number of sec
 #: The compact spelling with units, which the CRD requires.
 COMPACT_PATTERN: Final = "([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?"
 #: Messages and the dashboard also print `7 days` and `1 h 30 min`.
-_UNITS_S: Final = {"d|days?": DAY_S, "h|hours?": 3_600, "m|min|minutes?": 60, "s|seconds?": 1}
-_PATTERN = re.compile("".join(rf"(?:([0-9]{{1,9}})\s?(?:{unit})\s?)?" for unit in _UNITS_S))
+_PATTERN = re.compile(
+    r"(?:([0-9]{1,5})\s?(?:d|days?)\s?)?(?:([0-9]{1,6})\s?(?:h|hours?)\s?)?"
+    r"(?:([0-9]{1,8})\s?(?:m|min|minutes?)\s?)?(?:([0-9]{1,9})\s?(?:s|seconds?))?"
+)
 _SECONDS = re.compile(r"\d{1,9}", re.ASCII)
 _CLOCK = re.compile(r"(\d{1,6}):(\d{1,2})(?::(\d{1,2}))?", re.ASCII)
 
@@ -30,8 +32,8 @@ def parse_duration(value: object) -> int:
             return int(text)
         match = _PATTERN.fullmatch(text)
         if match and text:
-            parts = zip(match.groups(0), _UNITS_S.values(), strict=True)
-            return sum(int(count) * unit_s for count, unit_s in parts)
+            days, hours, minutes, seconds = map(int, match.groups(0))
+            return days * DAY_S + hours * 3600 + minutes * 60 + seconds
         if clock := _CLOCK.fullmatch(text):
             raise ValueError(f"{ALLOWED}; {_explain_clock(clock)}")
     raise ValueError(ALLOWED)

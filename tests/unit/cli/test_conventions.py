@@ -190,6 +190,11 @@ def test_printed_time_is_accepted_by_every_command(parsers, text, monkeypatch):
     assert parse(["export", "-", "--since", text]).since == 1_767_614_400
 
 
+def test_extreme_times_mean_no_limit():
+    assert parse_first_round("0001-01-01T00:00+01:00") == 0
+    assert parse_first_round("9999-12-31T23:00-05:00") == parse_first_round("9999-12-31T23:59:59")
+
+
 def test_time_of_day_needs_a_zone_unless_the_host_uses_utc(monkeypatch):
     monkeypatch.setattr("time.time", lambda: 90_000)
     monkeypatch.setattr("time.strftime", lambda _format: "+0000")
@@ -199,15 +204,13 @@ def test_time_of_day_needs_a_zone_unless_the_host_uses_utc(monkeypatch):
         parse_first_round("00:30:00")
 
 
-@pytest.mark.parametrize(
-    "text", ["", "3600", "d", "-1h", "1w", "1.5h", "1d5", "25:00", "9999-12-31T23:00-05:00"]
-)
+@pytest.mark.parametrize("text", ["", "3600", "d", "-1h", "1w", "1.5h", "1d5", "25:00"])
 def test_other_time_is_refused(text):
     with pytest.raises(argparse.ArgumentTypeError, match="or an age such as 1h"):
         parse_first_round(text)
 
 
-@pytest.mark.parametrize("text", ["1d5", "1d1d", "1h1d", "1000000000d"])
+@pytest.mark.parametrize("text", ["1d5", "1d1d", "1h1d", "100000d"])
 def test_malformed_days_are_refused(text):
     with pytest.raises(argparse.ArgumentTypeError):
         parse_duration_option(text)

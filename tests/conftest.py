@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import os
 import random
 import sys
 from typing import Final
@@ -16,6 +17,7 @@ load_profile()
 # With thousands of tests and modules in memory, the default threshold costs a seventh of the CPU.
 gc.set_threshold(50_000)
 
+_WORKER: Final = os.environ.get("PYTEST_XDIST_WORKER")
 _WAITING: Final = frozenset(
     {"test_live_network", "test_live_epochs", "test_real_network", "test_contract_walk"}
 )
@@ -55,7 +57,19 @@ def pytest_collection():
         gc.enable()
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector):
+    """Let each worker import in another order, so that a fresh clone compiles most files once."""
+    report = yield
+    if _WORKER and isinstance(collector, pytest.Dir):
+        random.Random(_WORKER).shuffle(report.result)  # noqa: S311 - not a secret
+    return report
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]):
     """Start the tests that wait for whole networks first, so that the others overlap them."""
+    if _WORKER:
+        items.sort(key=lambda item: item.path)  # all workers must list the same order
+    yield
     items.sort(key=lambda item: item.path.stem not in _WAITING)

@@ -96,12 +96,14 @@ def check_migration(recorded: Path, url: str, capsys: Capture) -> None:
     assert without(load(recorded / "verify.json"), "seconds").items() <= result.items()
 
 
+@pytest.mark.slow
 def test_migrated_database_keeps_every_value_and_verifies(
     recorded: Path, restored: str, capsys: Capture
 ) -> None:
     check_migration(recorded, restored, capsys)
 
 
+@pytest.mark.slow
 @since_219786a
 def test_backup_has_the_whole_database(
     recorded: Path, empty_url: str, postgres_server: EmbeddedPostgres, capsys: Capture

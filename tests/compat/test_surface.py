@@ -48,6 +48,7 @@ def test_released_surface_is_intact(tmp_path: Path, empty_url: str) -> None:
     assert not problems, "\n".join(["see tests/compat/README.md", *problems])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", SAME_PROTOCOL)
 def test_released_alembic_revisions_are_unchanged(commit: str) -> None:
     revisions = {fact for fact in read_snapshot(commit) if fact.startswith("revision ")}

@@ -207,6 +207,7 @@ def test_runbook_has_standard_sections_and_uses_exported_metrics(
     assert named <= known, f"not exported: {named - known}"
 
 
+@pytest.mark.slow
 def test_metrics_page_is_up_to_date(tmp_path: Path) -> None:
     page, made = ROOT / "docs/reference/metrics.md", tmp_path / "metrics.md"
     made.write_text(page.read_text())

@@ -24,6 +24,7 @@ def test_rendered_manifests_match_golden_files(name: str) -> None:
     assert list(yaml.safe_load_all(format_manifests(render_all(CASES[name])))) == golden
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_template_hash_annotations_match_templates(name: str) -> None:
     hashed = 0

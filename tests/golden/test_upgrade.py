@@ -58,6 +58,7 @@ def upgraded(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, Any]:
     return workloads
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "case"), list_snapshots())
 def test_upgrade_restarts_no_pod_with_unchanged_spec(
     upgraded: Mapping[str, Any], version: str, case: str

@@ -105,6 +105,7 @@ async def test_without_settings_only_candles_are_written(url, sql):
     assert status.database_bytes > status.table_bytes["prices"] > 0
 
 
+@pytest.mark.slow
 async def test_compacted_prices_read_as_before_except_for_observations(
     url, sql, reader, monkeypatch
 ):
@@ -256,6 +257,7 @@ async def test_packed_report_is_not_inserted_again(url, sql):
     assert await read_prices(sql) == ALL_PRICES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change", ["", "packed_reports SET signatures = ''", "prices SET price = price + 1"]
 )

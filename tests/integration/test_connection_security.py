@@ -112,6 +112,7 @@ def trust_publicly(server: Server):
     return trust
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", IDENTITY_OPTIONS)
 async def test_identity_option_is_enforced_as_verify_full(server, trust_publicly, option):
     advice = f"({option} in the database URL is enforced as sslmode=verify-full)"

@@ -127,6 +127,7 @@ async def test_damage_is_reported_and_repaired(url, sql, capsys, caplog, table):
     assert close == ("1" if table == "candles" else None)
 
 
+@pytest.mark.slow
 async def test_verify_names_the_command_that_repairs(url, sql, capsys):
     await sql.execute("DELETE FROM packed_ids")
     code, out = await call(capsys, "verify", "--database", url, "--jobs=1")
@@ -160,6 +161,7 @@ async def test_small_steps_find_the_same_faults(url, sql, monkeypatch):
     assert repairs["candles"] > 2
 
 
+@pytest.mark.slow
 async def test_node_continues_its_check_in_the_next_pass(url, sql, monkeypatch):
     state = await read_state(sql)
     await sql.execute(f"UPDATE candles SET low = 0 WHERE start >= {PACKED}")
@@ -202,6 +204,7 @@ async def test_invalid_report_and_missing_document_keep_their_derived_rows(url, 
         assert (await read_state(sql))[1:3] == [pairs, entries]
 
 
+@pytest.mark.slow
 async def test_partly_expired_day_keeps_its_candle_when_the_marker_is_lost(url, sql, monkeypatch):
     daily = f"SELECT * FROM candles WHERE {DAILY} ORDER BY start, pair"
     candles = await sql.fetch(daily)
@@ -236,6 +239,7 @@ async def expire_all(sql, marker):
     return await sql.fetch("SELECT * FROM candles ORDER BY start, pair")
 
 
+@pytest.mark.slow
 async def test_recent_days_that_a_wrong_clock_expired_keep_their_candles(url, sql):
     candles = await expire_all(sql, START)
     job = Maintenance(lambda: url, Policy(), rest=0, check_s=math.inf, wall_s=lambda: EMPTY + 9)
@@ -243,6 +247,7 @@ async def test_recent_days_that_a_wrong_clock_expired_keep_their_candles(url, sq
     assert await sql.fetch("SELECT * FROM candles ORDER BY start, pair") == candles
 
 
+@pytest.mark.slow
 async def test_late_write_does_not_expose_later_expired_days(url, sql):
     candles = await expire_all(sql, 0)
     await store_rows(url, [NETWORK.document], ROWS[2:4])

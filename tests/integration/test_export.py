@@ -66,6 +66,7 @@ def read_csv(text):
     return list(csv.DictReader(text.splitlines()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("suffix", ["csv", "jsonl", "parquet"])
 async def test_export_is_provable_and_unchanged_by_compaction(
     suffix, source, sql, tmp_path, capsys

@@ -5,8 +5,10 @@ import subprocess
 import sys
 
 import httpx
+import pytest
 
 
+@pytest.mark.slow
 def test_feed_prints_url_first_and_exits_0_on_sigterm() -> None:
     process = subprocess.Popen(
         [sys.executable, "-m", "gossip_price", "feed", "--seed", "1", "--start", "ETH-USD=2000",

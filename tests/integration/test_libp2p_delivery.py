@@ -41,6 +41,7 @@ async def test_forwarded_message_is_attributed_to_its_author() -> None:
         assert {author for author, _ in right.received} == {peer_id(2)}
 
 
+@pytest.mark.slow
 async def test_delivers_maximum_size_messages_and_refuses_larger_ones() -> None:
     async with run_star(2) as (sender, receiver):
         await publish_until_received(sender, [receiver], b"path")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import msgspec
+import pytest
 
 from gossip_price.adapters.network_file import NetworkWatch, write_network
 from gossip_price.network.document import Document, Member, NetworkFile
@@ -31,6 +32,7 @@ def make_document(numbers: range) -> Document:
     return msgspec.structs.replace(network.document, members=named)
 
 
+@pytest.mark.slow
 async def test_removed_member_is_disconnected_after_its_last_round_settles(tmp_path: Path) -> None:
     five = make_document(range(1, 6))
     start = five.start

@@ -84,6 +84,7 @@ async def test_bans_peer_that_sends_oversized_request() -> None:
         await until(lambda: peer_id(2) not in responder.transport.get_peers())
 
 
+@pytest.mark.slow
 async def test_timed_out_request_does_not_block_the_next_one() -> None:
     gate = asyncio.Event()
 
@@ -267,6 +268,7 @@ def open_streams(count: int, data: bytes, got: list[str]) -> Any:
 REQUEST = (1).to_bytes(4, "big") + b"?"
 
 
+@pytest.mark.slow
 async def test_open_network_refuses_requests_from_non_members() -> None:
     got: list[str] = []
     async with run_node(1, respond=echo, open_access=True) as responder:

@@ -61,6 +61,7 @@ async def test_message_crosses_a_chain_of_nodes_and_keeps_its_author() -> None:
         assert {author for author, _ in nodes[-1].received} == {peer_id(1)}
 
 
+@pytest.mark.slow
 async def test_message_reaches_peer_that_its_author_skips() -> None:
     async with (
         run_node(1, tuning=FIXED) as author,

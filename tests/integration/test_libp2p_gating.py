@@ -26,12 +26,14 @@ from support.p2p.p2p_network import (
 NON_MEMBER = 99
 
 
+@pytest.mark.slow
 async def test_accepts_noise_and_refuses_plaintext() -> None:
     async with run_node(1) as node:
         assert await visit(node.address, [2]) == [True]
         assert await visit(node.address, [2], plaintext=True) == [False]
 
 
+@pytest.mark.slow
 async def test_refuses_inbound_connection_from_non_member() -> None:
     async with run_node(1) as node:
         assert await visit(node.address, [NON_MEMBER]) == [False]
@@ -79,6 +81,7 @@ async def test_open_network_admits_non_members_and_reserves_room_for_members() -
         assert await visit(node.address, [NON_MEMBER, 2]) == [False, True]
 
 
+@pytest.mark.slow
 async def test_penalized_peer_is_disconnected_and_banned_temporarily() -> None:
     tuning = replace(QUICK, ban_s=1.0)
     async with run_star(2, tuning=tuning) as (hub, offender):
@@ -134,6 +137,7 @@ async def test_closed_connections_release_their_slots() -> None:
         assert await visit(node.address, list(range(2, 14))) == [True] * 12
 
 
+@pytest.mark.slow
 async def test_idle_sockets_do_not_lock_out_members() -> None:
     tuning = replace(QUICK, connections_max=8, pending_per_ip=8, upgrade_timeout_s=60.0)
     async with run_node(1, tuning=tuning) as node:
@@ -143,6 +147,7 @@ async def test_idle_sockets_do_not_lock_out_members() -> None:
             assert await visit(node.address, [2, 3]) == [True, True]
 
 
+@pytest.mark.slow
 async def test_refused_non_members_leave_no_connections() -> None:
     async with run_node(1) as node:
         refused = await asyncio.gather(*(visit(node.address, [NON_MEMBER + n]) for n in range(4)))

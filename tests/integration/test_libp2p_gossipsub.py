@@ -160,6 +160,7 @@ async def test_only_validly_signed_messages_of_a_direct_peer_are_delivered() -> 
         assert (node.count("malformed"), node.count("bans")) == (4, 0)
 
 
+@pytest.mark.slow
 async def test_peer_that_pruned_gets_only_own_messages_and_ids_even_after_reconnecting() -> None:
     async with run_node(1, tuning=FIXED) as node, subscribe(3, node) as author:
         async with subscribe(2, node) as peer:

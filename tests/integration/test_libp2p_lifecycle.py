@@ -60,6 +60,7 @@ async def run_process(number: int, bootstrap: str) -> AsyncIterator[asyncio.subp
         await process.wait()
 
 
+@pytest.mark.slow
 async def test_disconnects_peer_that_stops_answering_pings() -> None:
     tuning = replace(QUICK, ping_interval_s=0.3)
     async with run_node(1, tuning=tuning) as hub, run_process(2, hub.address) as process:
@@ -90,6 +91,7 @@ def has_pinged(transport: LibP2pTransport) -> bool:
     return any(connection.ping_ms is not None for connection in transport.get_connections())
 
 
+@pytest.mark.slow
 async def test_responsive_peer_stays_connected() -> None:
     tuning = replace(QUICK, ping_interval_s=0.5)
     async with run_star(2, tuning=tuning) as (hub, leaf):
@@ -99,6 +101,7 @@ async def test_responsive_peer_stays_connected() -> None:
         assert hub.count("dead_connections") == leaf.count("dead_connections") == 0
 
 
+@pytest.mark.slow
 async def test_killed_peer_is_removed_and_can_reconnect() -> None:
     async with run_node(1) as hub:
         for _ in range(2):
@@ -141,6 +144,7 @@ async def test_remote_close_leaves_no_socket_open() -> None:
         await until(lambda: count_open_sockets_to(port) == 0)
 
 
+@pytest.mark.slow
 async def test_reconnects_after_bootstrap_node_restarts() -> None:
     async with AsyncExitStack() as stack:
         hub = await start_node(make_config(1))
@@ -227,6 +231,7 @@ def has_first(node: RunningNode, number: int, address: str) -> bool:
     return bool(node.snapshots) and node.snapshots[-1].get(peer_id(number), ("",))[0] == address
 
 
+@pytest.mark.slow
 async def test_moved_bootstrap_node_is_found_through_its_announcement() -> None:
     pod = ("/ip4/127.0.0.1/tcp/1",)  # Node 3 would otherwise reconnect to the real address at once.
     async with run_node(1, is_bootstrap=True, announce=pod) as boot, AsyncExitStack() as stack:

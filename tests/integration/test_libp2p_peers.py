@@ -54,6 +54,7 @@ def sign(number: int, data: bytes, at_ns: int | None = None) -> Any:
     return identity.sign_message(data)
 
 
+@pytest.mark.slow
 async def test_malformed_dht_response_is_not_counted_as_bug() -> None:
     requested = 0
 
@@ -184,6 +185,7 @@ async def test_new_inbound_gossip_stream_replaces_the_old_one() -> None:
         await until(lambda: b"heard" in node.payloads)
 
 
+@pytest.mark.slow
 async def test_reset_gossip_stream_is_reopened_after_a_delay() -> None:
     opened = 0
 
@@ -312,6 +314,7 @@ async def read_greeting(reader: asyncio.StreamReader) -> bytes:
         return b""
 
 
+@pytest.mark.slow
 async def test_disconnecting_slow_reader_during_publish_does_not_affect_others(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

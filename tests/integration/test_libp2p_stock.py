@@ -124,11 +124,13 @@ async def check_gossip(node: RunningNode, stock: Stock) -> None:
     assert node.count("malformed") == node.count("bans") == 0
 
 
+@pytest.mark.slow
 async def test_exchanges_gossip_with_inbound_stock_host() -> None:
     async with run_node(1) as node, run_stock(node.address) as stock:
         await check_gossip(node, stock)
 
 
+@pytest.mark.slow
 async def test_open_network_accepts_listener_with_ed25519_key() -> None:
     async with (
         run_node(1, open_access=True) as node,
@@ -142,6 +144,7 @@ async def test_exchanges_gossip_with_outbound_stock_host() -> None:
         await check_gossip(node, stock)
 
 
+@pytest.mark.slow
 async def test_forwards_gossip_between_stock_host_and_other_nodes() -> None:
     async with run_star(2) as (hub, leaf), run_stock(hub.address) as stock:
         await check_gossip(hub, stock)
@@ -151,6 +154,7 @@ async def test_forwards_gossip_between_stock_host_and_other_nodes() -> None:
         await until(lambda: (peer_id(3), b"to the leaf") in leaf.received)
 
 
+@pytest.mark.slow
 async def test_stock_host_discovers_peers_through_our_dht(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peer_routing, "PROTOCOL_ID", make_dht_protocol_id(NETWORK))
     async with run_star(2) as (hub, leaf):

@@ -45,6 +45,7 @@ async def list_days(sql):
     return [(round_ - START) // DAY_S for (round_,) in rounds]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("jump", "has_run_before"), [(400, False), (3, True)])
 async def test_clock_jump_deletes_nothing_early(postgres_url, sql, jump, has_run_before):
     await store_days(postgres_url, 0, 11)

@@ -170,6 +170,7 @@ async def test_database_belongs_to_the_first_network_that_connects(
     assert await sql.fetchval("SELECT count(*) FROM epochs") == 1
 
 
+@pytest.mark.slow
 async def test_a_batch_is_one_insert_and_no_select(
     postgres_url: str, sql: asyncpg.Connection, postgres_log: Path, open_store: Open
 ) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, TypeVar
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -86,6 +87,7 @@ def has_reasons(result: object) -> bool:
     )
 
 
+@pytest.mark.slow
 @examples(300)
 @given(st.one_of(ANYTHING, st.dictionaries(NAMES, VALUES, max_size=4)))
 def test_any_spec_yields_a_document_or_is_rejected_with_reasons(
@@ -114,6 +116,7 @@ def test_any_yaml_text_is_parsed_or_rejected(text: str) -> None:
     assert has_reasons(attempt(lambda: parse_yaml(text)))
 
 
+@pytest.mark.slow
 @examples(200)
 @given(
     st.dictionaries(

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -122,6 +123,7 @@ class Model:
         )
 
 
+@pytest.mark.slow
 @examples(60)
 @given(st.lists(st.tuples(st.lists(RECORDS, max_size=6), st.booleans()), max_size=8))
 def test_journal_matches_the_model_across_reopening(

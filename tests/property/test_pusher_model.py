@@ -203,11 +203,13 @@ def play(seed: int, large_fee_max: int | None = None) -> None:
         run.play()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_every_due_price_lands_once_the_faults_end(seed: int) -> None:
     play(seed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_only_large_moves_exceed_the_normal_limit(seed: int) -> None:
     play(seed, LARGE_FEE_MAX)

@@ -83,6 +83,7 @@ def test_verifier_works_without_package_extras() -> None:
     assert (done.stdout, done.stderr) == ("2500.1\n", "")
 
 
+@pytest.mark.slow
 def test_eth_account_recovers_the_same_signers() -> None:
     done = subprocess.run(
         [sys.executable, str(ROOT / "examples" / "verify_with_eth_account.py")],

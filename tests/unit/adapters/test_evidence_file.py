@@ -77,6 +77,7 @@ def test_damage_is_reported_and_recording_resumes(tmp_path, page):
     assert file.read(150) == (150, [make_body(150)] * 2)
 
 
+@pytest.mark.slow
 def test_locked_file_is_not_taken_for_a_damaged_one(tmp_path):
     fill(file := EvidenceFile(tmp_path / "j", MIB), range(20))
     with closing(sqlite3.connect(tmp_path / "j.evidence")) as other:

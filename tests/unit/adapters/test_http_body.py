@@ -49,6 +49,7 @@ def encode(encoding: str, body: bytes, status: str = "200 OK") -> bytes:
     return make_response(body, status=status, extra=extra)
 
 
+@pytest.mark.slow
 @each_reader
 async def test_readable_body_is_accepted_under_any_label(reader):
     for encoding, body in (

@@ -58,6 +58,7 @@ runpy.run_module(package, run_name="__main__")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("package", "module", "word"),
     [

@@ -153,6 +153,7 @@ def test_command_trusts_only_the_named_ca(call, command, node, public, monkeypat
     assert not node.requests
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
 def test_command_uses_a_proxy_only_on_request(call, command, node, proxy, monkeypatch):
     with monkeypatch.context() as patch:

@@ -57,6 +57,7 @@ def test_default_source_is_compared_with_the_other_presets(
     assert capsys.readouterr().out.splitlines()[-1].startswith(f"cross-check ABC-USD: {verdict}")
 
 
+@pytest.mark.slow
 def test_json_checks_the_components_of_a_derived_pair(
     prices: dict, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

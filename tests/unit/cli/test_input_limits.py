@@ -61,6 +61,7 @@ def run_limited(kind, limit, *arguments):
     return done.returncode, done.stderr
 
 
+@pytest.mark.slow
 @linux_only
 @pytest.mark.parametrize(
     "make", [write_footer, lambda path: write_signatures(path, repeat("a" * 2 * MIB, 256))]

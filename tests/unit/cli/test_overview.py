@@ -218,6 +218,7 @@ DEGRADED_BY: dict[str, tuple[Change, str]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", DEGRADED_BY)
 def test_each_problem_is_reported_as_degraded(
     case: str, node: Node, capsys: pytest.CaptureFixture[str]
@@ -525,6 +526,7 @@ def test_source_error_is_shown_while_prices_are_fresh(priced, code, node, capsys
     assert (found, REFUSED in out) == (code, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [60, 80])
 @pytest.mark.parametrize("count", [4, 16, 101])
 def test_narrow_terminal_keeps_every_value_whole(width, count, node, capsys, monkeypatch) -> None:

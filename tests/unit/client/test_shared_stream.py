@@ -44,6 +44,7 @@ def test_reconnects_after_an_unrequested_pair_and_a_closed_stream(connect, hones
     assert honest.requests["stream"] == 3
 
 
+@pytest.mark.slow
 def test_reads_events_however_they_are_split(connect, honest, way, now):
     def write_pieces(handler):
         handler.send(200)

@@ -175,6 +175,7 @@ def two_pairs() -> Deployed:
     return Deployed(make_network(4, pairs=("BTC-USD", "ETH-USD")))
 
 
+@pytest.mark.slow
 @examples(150)
 @given(data=st.data())
 def test_rejects_calldata_with_any_bit_flipped(two_pairs: Deployed, data: st.DataObject) -> None:

@@ -42,6 +42,7 @@ def test_without_a_price_round_data_reverts_and_older_getters_return_zero() -> N
     assert read_older_getters(deployed, NETWORK.round(0)) == [0] * 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("keeps_history", "kept"), [(False, 2), (True, 5)])
 def test_round_id_minus_one_walks_back_through_the_kept_prices(
     keeps_history: bool, kept: int

@@ -78,6 +78,7 @@ def test_epoch_stores_prices_until_the_second_that_its_successor_starts() -> Non
     assert deployed.read(SECOND.round(0) - 1) == (FIRST.round(8), 2_500 * DOLLAR)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keeps_history", [False, True])
 @pytest.mark.parametrize("planted", [(200,), (10,), (199, 200), (10, 50, 200)])
 def test_future_rounds_signed_before_the_handover_do_not_block_the_next_epoch(

@@ -242,6 +242,7 @@ def test_a_long_line_is_not_wrapped(terminal: Terminal) -> None:
     assert len(terminal.lines) == 1
 
 
+@pytest.mark.slow
 def test_memory_is_bounded(terminal: Terminal) -> None:
     for number in range(TRACKED_MAX + 10):
         round_ = ROUND + number

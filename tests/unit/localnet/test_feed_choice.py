@@ -155,6 +155,7 @@ async def test_rejects_kubernetes_secret_header_and_suggests_file_or_env() -> No
         await choose_prices("live", price, PAIRS, {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("existing", [PriceKind.REAL, PriceKind.MIXED, PriceKind.UNKNOWN])
 async def test_auto_never_simulates_where_there_may_be_real_prices(
     server: CannedServer, existing: PriceKind

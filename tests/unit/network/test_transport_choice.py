@@ -106,11 +106,13 @@ def load_in_subprocess(name: str, *, before: str = "", after: str = "") -> str:
     return done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_builtin_transport_does_not_import_the_library() -> None:
     output = load_in_subprocess("builtin", after="print({'trio', 'libp2p'} & set(sys.modules))")
     assert output == "set()\n"
 
 
+@pytest.mark.slow
 def test_missing_system_library_is_reported_with_the_remedy() -> None:
     finder = (
         "class Finder:\n"

@@ -43,6 +43,7 @@ def test_the_line_counts_are_current_and_no_file_counts_twice():
     assert sum(map(len, files.values())) == len(set.union(*files.values()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("part", IMPORTS)
 def test_a_part_loads_only_its_own_and_the_shared_code(part):
     modules, borrowed = (names.split() for names in IMPORTS[part])

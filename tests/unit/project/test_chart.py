@@ -46,6 +46,7 @@ def find_schema(path: str) -> Mapping[str, Any]:
     return schema
 
 
+@pytest.mark.slow
 def test_chart_crd_is_up_to_date_and_kept_on_uninstall() -> None:
     name = "pricenetworks.gossip-price.io.yaml"
     assert (CHART / "files" / name).read_text() == format_crd(), "remedy: make manifests"

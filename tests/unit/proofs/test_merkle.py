@@ -18,6 +18,7 @@ Prices = st.dictionaries(
 )
 
 
+@pytest.mark.slow
 @given(prices=Prices, data=st.data())
 def test_proof_verifies_only_its_own_pair_and_price(
     prices: dict[str, int], data: st.DataObject

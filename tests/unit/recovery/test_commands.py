@@ -151,6 +151,7 @@ def test_timeout_says_what_pods_wait_for(cluster: Listed) -> None:
     assert not explain_pods(Kubectl(namespace="new"), "eth-", "--selector=any")
 
 
+@pytest.mark.slow
 def test_restore_neither_runs_keys_twice_nor_overwrites(cluster: Listed, capsys: Capture) -> None:
     ours, theirs = list_objects(), list_objects()
     save(Path("eth.zip"), ours)

@@ -80,6 +80,7 @@ def test_more_input_overturns_no_refusal() -> None:
     assert seen >= {ACCEPTED, "epoch_left", "epoch_retired", "epoch_conflict", "epoch_foreign"}
 
 
+@pytest.mark.slow
 def test_javascript_decides_as_python_does(tmp_path: Path) -> None:
     drawn = zip(range(3), draw_pairs(2), strict=False)
     questions = [one for _, (fewer, more) in drawn for one in fewer + more]

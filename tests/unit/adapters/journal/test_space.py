@@ -48,6 +48,7 @@ def measure_files(directory: Path) -> int:
     return sum(file.stat().st_size for file in directory.iterdir())
 
 
+@pytest.mark.slow
 def test_outage_drops_observations_then_stored_reports_then_pending_reports(
     journal: SqliteJournal, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -82,6 +83,7 @@ def test_outage_drops_observations_then_stored_reports_then_pending_reports(
         assert reopened.get_dropped_before() == 100 + usage.dropped_pending
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("then", [StoredRecord, LeftToOthers])
 def test_refused_report_outlasts_newer_finished_reports(
     journal: SqliteJournal, tmp_path: Path, then: type[StoredRecord | LeftToOthers]

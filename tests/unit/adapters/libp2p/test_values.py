@@ -212,6 +212,7 @@ def test_config_repr_omits_identity_key() -> None:
     assert OTHER not in repr(config)
 
 
+@pytest.mark.slow
 def test_node_imports_neither_trio_nor_the_libp2p_package() -> None:
     """Importing them would add 80 MB to every process and a second to its startup."""
     listed = subprocess.run(

@@ -45,6 +45,7 @@ async def connect(monkeypatch, caplog):
     assert not [one for one in caplog.get_records("call") if "zqxj" in one.getMessage()]
 
 
+@pytest.mark.slow
 async def test_signatures_are_canonical_and_outlast_a_moved_alias(kms, connect):
     """The nonces are random, so half of the signatures have a high s and half each value of v."""
     kms.backend.create_alias(SignerUri.parse(kms.add_key(SECRET)).target, "alias/member")

@@ -124,6 +124,7 @@ async def test_failing_pairs_do_not_hold_back_the_requests_for_others(exchanges)
     assert [one.pair for one in seen if one.price] == ["ETH-USD"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first_s", [0.35, 0.8], ids=["before the deadline", "after it"])
 @pytest.mark.parametrize("has_polled", [False, True])
 async def test_first_source_to_recover_does_not_set_the_price(exchanges, first_s, has_polled):

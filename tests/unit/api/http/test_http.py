@@ -178,6 +178,7 @@ WHOLE = b"GET /livez HTTP/1.1\r\nhost: node\r\n\r\n"
 WITH_BODY = b"GET /livez HTTP/1.1\r\nhost: node\r\ncontent-length: 999999\r\n\r\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("opening", "trickle"),
     [
@@ -302,6 +303,7 @@ async def wait_for_reset(held: list[socket.socket]) -> None:
         one.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("header", "count"),
     [(b"", 1), (b"", 2), (b"connection: close\r\n", 1)],

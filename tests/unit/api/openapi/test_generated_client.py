@@ -95,6 +95,7 @@ def generate(document: bytes, directory: Path) -> None:
     subprocess.run([*command, *options.split()], cwd=directory, check=True)
 
 
+@pytest.mark.slow
 async def test_generated_client_reads_every_json_route(
     url: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -147,6 +148,7 @@ async def test_generated_client_reads_every_json_route(
     verify(found["get_price_at"].to_dict(), "0x" + NETWORK.document.hash.hex())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", ["", "docs", "docs/"])
 async def test_links_and_redirects_keep_the_prefix(url: str, page: str) -> None:
     async with httpx.AsyncClient(trust_env=False, follow_redirects=True) as client:

@@ -118,6 +118,7 @@ async def test_price_responses_match_schema(node: ApiNode, where: str) -> None:
     check(find_response_schema("/api/v1/prices/{id}", 200), one.json())
 
 
+@pytest.mark.slow
 async def test_round_network_and_event_data_match_schema_throughout_a_run() -> None:
     world = ObservedWorld(NETWORK)
     name = find_response_schema("/api/v1/rounds", 200)
@@ -366,6 +367,7 @@ async def test_the_docs_page_needs_no_internet_and_no_script(node: ApiNode) -> N
             assert f"<code>{one['name']}</code>" in response.text
 
 
+@pytest.mark.slow
 async def test_serves_a_valid_openapi_document_unchanged() -> None:
     async with connect(make_app(make_docs_routes())) as client:
         response: httpx.Response = await client.get("/openapi.json")

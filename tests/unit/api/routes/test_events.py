@@ -148,6 +148,7 @@ async def test_rejects_malformed_last_event_id(client: httpx.AsyncClient, event_
     assert (response.status_code, response.json()["parameter"]) == (400, "Last-Event-ID")
 
 
+@pytest.mark.slow
 async def test_two_hundred_subscribers_receive_the_same_event(
     client: httpx.AsyncClient, server: HttpServer, ring: EventRing
 ) -> None:

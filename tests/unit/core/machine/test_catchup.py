@@ -116,6 +116,7 @@ def test_caught_up_reports_are_not_listed_as_open() -> None:
     assert not any(decode_open(beat.open) for beat in beats)
 
 
+@pytest.mark.slow
 def test_recovers_a_lost_volume_spanning_several_days_and_epochs() -> None:
     network = make_network(4, interval=1200)
     following = network.follow(start_index=100, members=5)
@@ -169,6 +170,7 @@ def test_old_reports_are_served_from_the_journal() -> None:
     assert len(world.nodes[0].stepper.machine._reports) < 20
 
 
+@pytest.mark.slow
 def test_caught_up_reports_that_are_already_stored_are_not_rewritten() -> None:
     network = make_network(4, interval=600)
     past = list(make_history(network, range(144)).values())
@@ -184,6 +186,7 @@ def test_caught_up_reports_that_are_already_stored_are_not_rewritten() -> None:
     assert world.nodes[3].stepper.machine.unstored == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("common", [0, 100])
 def test_both_sides_of_a_partition_converge(common: int) -> None:
     # Each half has proven rounds that the other half lacks.
@@ -201,6 +204,7 @@ def test_both_sides_of_a_partition_converge(common: int) -> None:
     assert not any(node.penalized for node in world.nodes)
 
 
+@pytest.mark.slow
 def test_healthy_network_has_matching_days_and_sends_no_requests() -> None:
     network = make_network(4, interval=15)
     world = World(network)
@@ -211,6 +215,7 @@ def test_healthy_network_has_matching_days_and_sends_no_requests() -> None:
     assert [node.sent_requests for node in world.nodes] == [[]] * 4
 
 
+@pytest.mark.slow
 def test_clock_skew_causes_no_catchup_requests() -> None:
     network = make_network(4, interval=15)
     world = World(network, clock_errors_ms=[-2_400, 2_400, 0, 1_000])
@@ -329,6 +334,7 @@ def test_provably_invalid_response_is_penalized(
     assert {peer for peer, _ in victim.penalized} == {world.nodes[3].peer_id}
 
 
+@pytest.mark.slow
 def test_day_of_nonexistent_reports_causes_few_requests() -> None:
     byzantine = ByzantinePeer(make_network(4, interval=600), make_fakes(24 * HOUR_REPORTS_MAX))
     _, victim = run_byzantine(byzantine, seconds=2_400)

@@ -36,6 +36,7 @@ def find_problem(world: World) -> str | None:
     return node.stepper.machine.find_clock_problem(world.now(node))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restart", [False, True], ids=["running", "restarted"])
 @pytest.mark.parametrize("lose", [False, True], ids=["old journal", "new journal"])
 @pytest.mark.parametrize("error_s", ERRORS_S)

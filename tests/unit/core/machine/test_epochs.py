@@ -196,6 +196,7 @@ def test_every_round_is_stored_across_an_interval_change(before_s: int, after_s:
     assert rounds[: len(expected) - 5] == expected[: len(expected) - 5]
 
 
+@pytest.mark.slow
 def test_member_that_learns_a_longer_interval_late_enters_the_current_round() -> None:
     first = make_epoch(range(4))
     chain = EpochChain([first, follow(first, range(4), START + 600, interval=600)])

@@ -267,6 +267,7 @@ def test_heartbeat_is_decoded_with_the_roster_of_its_own_epoch() -> None:
             assert one.connected == both - {one.member}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_one_dead", [True, False])
 def test_nearly_due_heartbeat_shares_an_outgoing_envelope(
     is_one_dead: bool, monkeypatch: pytest.MonkeyPatch
@@ -284,6 +285,7 @@ def test_nearly_due_heartbeat_shares_an_outgoing_envelope(
     assert beats[1] == beats[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("interval", "settle", "is_shared"),
     [(5, 30, True), (2, 30, True), (10, 30, False), (5, 8, False)],

@@ -30,6 +30,7 @@ def find_penalties(world: World) -> list[tuple[int, str, str]]:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1, 2, 3, 5, 6])
 def test_no_penalty_with_delays_reordering_and_clock_skew(
     seed: int,

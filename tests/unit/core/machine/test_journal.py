@@ -83,6 +83,7 @@ def test_crash_after_any_iteration_causes_no_equivocation_or_loss(index: int) ->
         assert not world.nodes[index].get_diagnostics(DiagnosticKind.JOURNAL_FAILED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reaches_disk", [False, True])
 @pytest.mark.parametrize("index", [PROPOSER, COSIGNER])
 def test_crash_during_any_journal_write_causes_no_equivocation_or_loss(
@@ -103,6 +104,7 @@ def test_crash_during_any_journal_write_causes_no_equivocation_or_loss(
         assert not world.nodes[index].get_diagnostics(DiagnosticKind.JOURNAL_FAILED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("after_s", [0.6, 5, 31, 31.5, 36])
 def test_proven_reports_are_stored_after_all_nodes_crash(after_s: float) -> None:
     world = World(NETWORK)
@@ -119,6 +121,7 @@ def test_proven_reports_are_stored_after_all_nodes_crash(after_s: float) -> None
     check_invariants(world)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("after_s", [0.2, 0.6, 1, 4, 14.9])
 def test_lost_volume_causes_no_equivocation(after_s: float) -> None:
     network = make_network(4)

@@ -38,6 +38,7 @@ def test_clock_step_does_not_change_the_settle_time(step_s: int) -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restart", [False, True])
 @pytest.mark.parametrize("back_s", [15, 16, 40, 3600])
 def test_setting_the_clock_back_reopens_no_round(back_s: int, restart: bool) -> None:

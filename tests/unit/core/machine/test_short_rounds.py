@@ -38,6 +38,7 @@ def test_window_covers_the_last_needed_slot_up_to_a_limit(
     assert network.document.voting_window == window
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("members", "interval", "delay"),
     [(4, 1, 2), (4, 2, 2), (7, 1, 2), (10, 3, 2), (13, 5, 2), (19, 60, 10), (4, 15, 30)],

@@ -17,6 +17,7 @@ FAILED = {"conditions": [{"type": "ControllerResizeError", "status": "True", "me
 INFEASIBLE = {"allocatedResourceStatuses": {"storage": "ControllerResizeInfeasible"}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "requested", "capacity", "status", "result", "message"),
     [

@@ -86,6 +86,7 @@ def test_configuration_page_lists_every_schema_field() -> None:
     assert fields <= listed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", sorted((ROOT / "examples").glob("*.yaml")), ids=lambda f: f.name)
 def test_server_defaults_do_not_change_parsed_examples(file: Path) -> None:
     given = yaml.safe_load(file.read_text())

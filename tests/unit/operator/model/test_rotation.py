@@ -159,6 +159,7 @@ async def test_node_leaves_together_with_its_entry() -> None:
     assert cluster.server.objects[k.SECRET, "mine-20"]["data"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("was_rotated", [False, True])
 async def test_member_that_lost_everything_is_not_regenerated(was_rotated: bool) -> None:
     cluster = await start()

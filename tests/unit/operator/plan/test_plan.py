@@ -281,6 +281,7 @@ def test_unproven_epoch_is_replaced_once_enough_members_have_loaded_it() -> None
     assert [document.pairs[0] for document in plan.file.epochs] == ["ETH-USD", "ETH-UDS", "ETH-USD"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("wrong_count", "running", "count"), [(7, 4, 4), (10, 6, 4), (40, 8, 4), (7, 5, 5)]
 )

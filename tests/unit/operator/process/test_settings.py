@@ -79,6 +79,7 @@ def test_the_documentation_lists_every_setting() -> None:
         assert f"| `{name}` | {description} |" in page
 
 
+@pytest.mark.slow
 def test_missing_cluster_credentials_exit_with_a_remedy(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-m", "gossip_price_operator"],

@@ -78,6 +78,7 @@ async def test_bootstrap_secret_database_and_owner_are_followed(pem: str, method
     assert "add my prices_writer with login" in cluster.conditions["PostgresReady"]["message"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("role", "user"),
     [
@@ -128,6 +129,7 @@ async def test_new_password_and_ca_reach_pods_without_a_restart(pem: str, tmp_pa
     assert list_restarts(cluster) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "name", "message"),
     [
@@ -212,6 +214,7 @@ async def test_external_ca_overrides_sslmode_and_is_required(pem: str) -> None:
     assert [port["port"] for port in rule["ports"]] == [5432, 6432]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "mode"),
     [

@@ -87,6 +87,7 @@ def test_command_compares_its_version(arguments: list[str] | None, code: int) ->
     assert caught.value.code == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "before", "after"),
     [
@@ -177,6 +178,7 @@ async def test_nodes_keep_the_sources_of_a_removed_pair_until_its_last_round() -
     assert len(list_restarts(cluster)) == 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", [{"scale": "0.001"}, {"inverted": True}])
 async def test_reverted_pair_keeps_its_scale_until_its_last_round(setting: dict[str, Any]) -> None:
     cluster = await start(NEW, PLAIN)

@@ -57,6 +57,7 @@ def fail(cluster: FakeCluster, workload: str, age_s: int, *messages: str, **cont
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("age_s", "messages", "reason", "text"),
     [

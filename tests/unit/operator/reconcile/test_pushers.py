@@ -101,6 +101,7 @@ async def test_changed_secret_restarts_the_pusher(secret: dict[str, str]) -> Non
     assert read_state(cluster) == ("False", "Starting"), "the old pod's response does not count"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pusher", "secret", "reason", "text"),
     [

@@ -102,6 +102,7 @@ async def test_each_write_is_logged_with_its_reason(caplog: pytest.LogCaptureFix
 # --- Failed writes ---
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", [400, 403, 404, 409, 422, 500, 503])
 async def test_rejected_object_is_reported_and_does_not_block_others(status: int) -> None:
     cluster = FakeCluster()
@@ -552,6 +553,7 @@ def make_pod(owner: dict[str, Any], revision: str, *, is_ready: bool, **metadata
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["eth-postgres", "eth-bootstrap"])
 @pytest.mark.parametrize(
     ("revision", "is_ready", "metadata", "is_deleted"),

@@ -98,6 +98,7 @@ async def test_failed_reconciliation_is_retried() -> None:
     await workers.stop()
 
 
+@pytest.mark.slow
 async def test_change_event_ends_backoff() -> None:
     reconciler = FakeReconciler(*[KubeError("apply", 500, "no such field")] * 8)
     workers = Workers(reconciler.reconcile, INTERVALS, rng=lambda: 0)

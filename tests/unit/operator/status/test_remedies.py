@@ -59,6 +59,7 @@ async def start_pricing() -> PricingCluster:
     return cluster
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [

@@ -23,7 +23,7 @@ spec:
       - name: okx
       - name: kucoin
     minSources: 4 # a majority, so that a few sources cannot set a price during an outage
-    maxDeviation: 3% # members disagree in a crash; see docs/sources.md#in-a-crash
+    maxDeviation: 5% # members disagree in a crash; see docs/sources.md#in-a-crash
   nodes:
     count: 4
   history:

@@ -399,23 +399,28 @@ groups:
         and run gossip-price explain to see what the sources quoted.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJump.md
   - alert: GossipPriceMemberOff
-    expr: avg by (job, member) (gossip_price_member_rounds_off_in_a_row) >= 3 or NaN * max without (alertname,
-      alertstate, severity, network_job) (ALERTS{alertname="GossipPriceMemberOff",alertstate="firing"})
-      and on (job, member) max by (job, member) (gossip_price_member_present) == 0 or NaN * max without
-      (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceMemberOff",alertstate="firing"})
-      and on (job) min by (job) (timestamp(gossip_price_stored_round_timestamp_seconds) - gossip_price_stored_round_timestamp_seconds)
+    expr: avg by (job, member) (gossip_price_member_rounds_off_in_a_row) >= 3 or (count_over_time((quantile
+      by (job, member) (0.5, abs(gossip_price_member_deviation_ratio) >= 0) > 0.01)[30m:1m]) >= 30 and
+      on (job) quantile by (job) (0.5, increase(gossip_price_reports_settled_total[30m])) >= 2 or count_over_time((quantile
+      by (job, member) (0.5, abs(gossip_price_member_deviation_ratio) >= 0) > 0.01)[180m:3m]) >= 60 and
+      on (job) quantile by (job) (0.5, increase(gossip_price_reports_settled_total[180m])) >= 2) and on
+      (job) gossip_price_max_deviation_ratio > 0.01 or NaN * max without (alertname, alertstate, severity,
+      network_job) (ALERTS{alertname="GossipPriceMemberOff",alertstate="firing"}) and on (job, member)
+      max by (job, member) (gossip_price_member_present) == 0 or NaN * max without (alertname, alertstate,
+      severity, network_job) (ALERTS{alertname="GossipPriceMemberOff",alertstate="firing"}) and on (job)
+      min by (job) (timestamp(gossip_price_stored_round_timestamp_seconds) - gossip_price_stored_round_timestamp_seconds)
       > (max by (job) (gossip_price_interval_seconds) + max by (job) (gossip_price_settle_cap_seconds))
       or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceMemberOff",alertstate="firing"})
+      and on (job, member) quantile by (job, member) (0.5, abs(gossip_price_member_deviation_ratio) >=
+      0) > 0.01 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceMemberOff",alertstate="firing"})
       and on (job) ALERTS{alertname="GossipPriceNodesAbsent"}
     for: 5m
     labels:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: '{{ if eq $value $value }}Observations of {{ $labels.member }} have deviated for {{ $value
-        | humanize }} rounds.{{ else }}A member''s observations have deviated by more than `maxDeviation`
-        for three rounds.{{ end }}'
-      description: Check the member's price sources. Deviating observations do not count towards a price.
+      summary: Observations of {{ $labels.member }} keep deviating from the agreed prices.
+      description: Check the member's price sources. A pair has no price if too many members deviate.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberOff.md
   - alert: GossipPriceEquivocation
     expr: max by (job, member) (increase(gossip_price_equivocations_total[1h])) > 0 or NaN * max without

@@ -53,6 +53,17 @@ _WHILE_BLOCKED: Final = "on ($by) gossip_price_maintenance_blocked{$m} == 1"
 _WHILE_SILENT: Final = (
     "on ($by, member) max by ($by, member) (gossip_price_member_present{$m}) == 0"
 )
+# The median ignores a node that is stuck on an old round, and `>= 0` drops NaN.
+_OVER_ONE_PERCENT: Final = (
+    "quantile by ($by, member) (0.5, abs(gossip_price_member_deviation_ratio{$m}) >= 0) > 0.01"
+)
+# A window in which two rounds settled shows the deviations of three. A range cannot depend on the
+# interval, so a second window covers rounds of up to an hour.
+_PERSISTENTLY_OFF: Final = " or ".join(
+    f"count_over_time(({_OVER_ONE_PERCENT})[{minutes}m:{step}m]) >= {minutes // step} and on ($by)"
+    f" quantile by ($by) (0.5, increase(gossip_price_reports_settled_total{{$m}}[{minutes}m])) >= 2"
+    for minutes, step in ((30, 1), (180, 3))
+)
 
 
 def while_active(alert: str, on: str = "$by") -> str:
@@ -445,13 +456,15 @@ NETWORK_ALERTS: Final = add_hold(
     ),
     Alert(
         "GossipPriceMemberOff",
-        "A member's observations have deviated by more than `maxDeviation` for three rounds.",
-        "avg by ($by, member) (gossip_price_member_rounds_off_in_a_row{$m}) >= 3",
+        "A member's observations have deviated by more than `maxDeviation` for three rounds, or by"
+        " more than 1% for at least three rounds and 30 minutes.",
+        "avg by ($by, member) (gossip_price_member_rounds_off_in_a_row{$m}) >= 3"
+        f" or ({_PERSISTENTLY_OFF}) and on ($by) gossip_price_max_deviation_ratio{{$m}} > 0.01",
         "5m",
         "warning",
-        "Observations of {{ $labels.member }} have deviated for {{ $value | humanize }} rounds.",
-        "Check the member's price sources. Deviating observations do not count towards a price.",
-        holds=(_WHILE_SILENT, WHILE_ROUND_MISSING),
+        "Observations of {{ $labels.member }} keep deviating from the agreed prices.",
+        "Check the member's price sources. A pair has no price if too many members deviate.",
+        holds=(_WHILE_SILENT, WHILE_ROUND_MISSING, f"on ($by, member) {_OVER_ONE_PERCENT}"),
     ),
     Alert(
         "GossipPriceEquivocation",

@@ -4657,7 +4657,14 @@ spec:
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJump.md
     - alert: GossipPriceMemberOff
       expr: avg by (namespace, app_kubernetes_io_instance, member) (gossip_price_member_rounds_off_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
-        >= 3 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
+        >= 3 or (count_over_time((quantile by (namespace, app_kubernetes_io_instance, member) (0.5, abs(gossip_price_member_deviation_ratio{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        >= 0) > 0.01)[30m:1m]) >= 30 and on (namespace, app_kubernetes_io_instance) quantile by (namespace,
+        app_kubernetes_io_instance) (0.5, increase(gossip_price_reports_settled_total{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[30m]))
+        >= 2 or count_over_time((quantile by (namespace, app_kubernetes_io_instance, member) (0.5, abs(gossip_price_member_deviation_ratio{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        >= 0) > 0.01)[180m:3m]) >= 60 and on (namespace, app_kubernetes_io_instance) quantile by (namespace,
+        app_kubernetes_io_instance) (0.5, increase(gossip_price_reports_settled_total{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[180m]))
+        >= 2) and on (namespace, app_kubernetes_io_instance) gossip_price_max_deviation_ratio{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        > 0.01 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance, member) max by (namespace, app_kubernetes_io_instance,
         member) (gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
@@ -4667,16 +4674,17 @@ spec:
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
         or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, member) quantile by (namespace, app_kubernetes_io_instance,
+        member) (0.5, abs(gossip_price_member_deviation_ratio{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        >= 0) > 0.01 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
       for: 5m
       labels:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: '{{ if eq $value $value }}Observations of {{ $labels.member }} have deviated for {{ $value
-          | humanize }} rounds.{{ else }}A member''s observations have deviated by more than `maxDeviation`
-          for three rounds.{{ end }}'
-        description: Check the member's price sources. Deviating observations do not count towards a price.
+        summary: Observations of {{ $labels.member }} keep deviating from the agreed prices.
+        description: Check the member's price sources. A pair has no price if too many members deviate.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberOff.md
     - alert: GossipPriceEquivocation
       expr: max by (namespace, app_kubernetes_io_instance, member) (increase(gossip_price_equivocations_total{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[1h]))

@@ -35,7 +35,7 @@ class Case:
     series: dict[tuple[str, str, str], str]
     at: int
     fires: tuple[dict[str, str], ...] = ()
-    terms: dict[str, int] = field(default_factory=dict)
+    terms: dict[str, float] = field(default_factory=dict)
 
 
 PAIR: Final = 'pair="ETH-USD"'
@@ -65,6 +65,55 @@ _STORE_UP: Final = ("store_up", "a", "")
 _NODE: Final = ({"node": "a"},)
 _MEMBER: Final = ({"member": "0xX"},)
 _NETWORK: Final[tuple[dict[str, str], ...]] = ({},)
+
+
+def _make_deviation_case(
+    description: str,
+    interval_s: int,
+    ratios: str,
+    at: int,
+    *,
+    fires: bool = False,
+    nodes: dict[str, str] | None = None,
+    limit: float = 0.05,
+) -> Case:
+    """Return a case of a member within `maxDeviation`. `nodes` overrides some nodes' `ratios`."""
+    by_node = dict.fromkeys(NODES, ratios) | (nodes or {})
+    series = {("member_deviation_ratio", node, X): one for node, one in by_node.items()}
+    settled = " ".join(str(minute * 60 // interval_s) for minute in range(at + 1))
+    series["reports_settled_total", "", ""] = settled
+    series["member_rounds_off_in_a_row", "", X] = f"0x{at}"
+    terms = {"interval_seconds": interval_s, "max_deviation_ratio": limit}
+    return Case(f"{interval_s} s rounds: {description}", series, at, _MEMBER * fires, terms)
+
+
+_DEVIATION_CASES: Final = (
+    *(
+        _make_deviation_case(description, interval_s, ratios, at, fires=fires)
+        for interval_s in (1, 600)
+        for description, ratios, at, fires in (
+            ("2% above", "0x9 0.02x40", 45, True),
+            ("2% below", "0x9 -0.02x40", 45, True),
+            ("alternating sides", "0x9" + " 0.02x9 -0.02x9" * 2, 45, True),
+            ("under 1%", "0.009x50", 45, False),
+            ("only 20 minutes", "0x39 0.02x19", 59, False),
+            ("interrupted", "0.02x19 0x9 0.02x19", 49, False),
+            ("a new member's first 10 minutes", "_x40 0.02x9", 49, False),
+            ("10 minutes after observing nothing", "NaN " * 40 + "0.02x9", 49, False),
+            ("back within 1%", "0.02x49 0x9", 52, False),
+            ("removed from the network", "0.02x49 stale", 52, False),
+        )
+    ),
+    _make_deviation_case("two rounds", 3600, "0x59 0.02x119", 179),
+    _make_deviation_case("four rounds", 3600, "0x59 0.02x200", 246, fires=True),
+    _make_deviation_case("a single round", 14_400, "0x239 0.02x239", 479),
+    _make_deviation_case("keeps firing between rounds", 1200, "0.02x60", 55, fires=True),
+    _make_deviation_case("one node is stuck", 1, "0x50", 45, nodes={"a": "0.049x50"}),
+    _make_deviation_case(
+        "other nodes see nothing", 1, "NaN " * 50, 45, fires=True, nodes={"a": "0.02x50"}
+    ),
+    _make_deviation_case("one unit of a tiny price, by default", 1, "0.02x50", 45, limit=0.01),
+)
 
 CASES: Final[dict[str, tuple[Case, ...]]] = {
     "GossipPriceNoPriceStored": (
@@ -542,6 +591,7 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         Case("a restart resets the counter", {("jumps_total", "a", PAIR): "1 1 0 0"}, at=3),
     ),
     "GossipPriceMemberOff": (
+        *_DEVIATION_CASES,
         Case(
             "three or more rounds",
             {("member_rounds_off_in_a_row", "", X): "0 1 2 3+1x10"},

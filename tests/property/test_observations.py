@@ -98,6 +98,22 @@ def test_one_more_than_f_byzantine_moves_the_price_within_max_deviation() -> Non
     assert compute_price([1_000, 1_000, 1_010, 1_010], 3, 100) == 1_005
 
 
+def test_two_of_four_raise_the_price_without_limit_at_100_percent() -> None:
+    assert compute_price([100, 100, 100_000, 100_000], 3, 10_000) == 50_050
+    assert compute_price([100, 100, 100_000, 100_000], 3, 2_000) == 0
+    assert compute_price([100, PRICE_MAX, PRICE_MAX], 3, 10_000) == PRICE_MAX
+
+
+@pytest.mark.parametrize("max_deviation", [100, 500, 1_000, 2_000, 5_000, 9_999])
+def test_two_of_four_reach_the_bounds_and_no_further(max_deviation: int) -> None:
+    honest = 100_000_000
+    lowest = -(-honest * 10_000 // (10_000 + max_deviation))
+    highest = honest * 10_000 // (10_000 - max_deviation)
+    claims = (lowest - 1, lowest, highest, highest + 1)
+    prices = [compute_price([honest, one, one], 3, max_deviation) for one in claims]
+    assert prices == [0, lowest, highest, 0]
+
+
 @EXAMPLES
 @given(st.lists(st.integers(1, 40), min_size=1, max_size=MEMBERS_MAX), st.integers(1, 12))
 def test_price_is_the_median_or_absent(seen: list[int], minimum_signers: int) -> None:

@@ -1,8 +1,9 @@
 """Aggregation of the members' observations into prices and a report (PROP-2).
 
 With at most `faulty` Byzantine members, each price lies within the range of the honest
-observations. With fewer than `minimumSigners`, it is within `maxDeviation` of an honest
-observation.
+observations. With fewer than `minimumSigners`, some honest observation h is within one unit or
+`maxDeviation` d of the price. As d is a fraction of the price, it allows h / (1 + d) to
+h / (1 - d), which has no upper limit at 100%.
 """
 
 from __future__ import annotations

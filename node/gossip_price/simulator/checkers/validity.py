@@ -2,8 +2,8 @@
 
 At least `minimumSigners` observations are within `maxDeviation` of the price. With at most `faulty`
 Byzantine members, the price lies within the range of honest observations. With fewer than
-`minimumSigners`, it is within `maxDeviation` of one. Honest observations are checked against what
-the members' sources returned.
+`minimumSigners`, one of them is within `maxDeviation` of the price. Honest observations are checked
+against what the members' sources returned.
 """
 
 from __future__ import annotations

@@ -1035,8 +1035,9 @@ spec:
                     - type: integer
                     - type: string
                     description: 'How far a member''s price may be from the median of all members, as
-                      a percentage (`1%`) or in basis points (`100`). A pair gets a price only if `minimumSigners`
-                      members are within it. Default: 100.'
+                      a percentage (`1%`) or in basis points (`100`) of that median. A pair gets a price
+                      only if `minimumSigners` members are within it. A value above 20% causes a warning.
+                      Default: 100.'
                     pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                     minimum: 1
                     maximum: 10000

@@ -19,6 +19,7 @@ from gossip_price.legacy.documents import (
     parse_network_file,
 )
 from gossip_price.network.admission import get_admitted
+from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import Document, DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import Clock
@@ -121,6 +122,11 @@ def _copy_access(status: os.stat_result, descriptor: int) -> None:
         os.fchmod(descriptor, status.st_mode & 0o777)
 
 
+def _warn_of_deviation(document: Document) -> None:
+    for detail in find_deviation_warnings(document.max_deviation):
+        log.warning("max_deviation_high", extra={"epoch": document.epoch, "detail": detail})
+
+
 class NetworkWatch:
     """Polls the network file and passes changes to the node through callbacks.
 
@@ -157,6 +163,7 @@ class NetworkWatch:
         self._status: tuple[int, ...] | None = None
         self._seen_ms = self._read_ms = 0
         self._last_error = ""
+        _warn_of_deviation(chain.newest)
 
     @property
     def chain(self) -> EpochChain:
@@ -215,6 +222,8 @@ class NetworkWatch:
         if problem is not None:
             raise DocumentError(f"network file: {problem}")
         self._apply_epochs(chain)
+        if chain.newest.max_deviation != self._chain.newest.max_deviation:
+            _warn_of_deviation(chain.newest)
         if self._last_error:
             fields = {"path": str(self._path), "epoch": chain.newest.epoch}
             log.info("network_file_accepted", extra=fields)

@@ -1,4 +1,4 @@
-"""The text of a price disagreement, shared by the node's log, `status` and the operator."""
+"""Messages about disagreements and `maxDeviation`, shared by the node, commands and operator."""
 
 from __future__ import annotations
 
@@ -11,6 +11,21 @@ REMEDY: Final = (
     "run `gossip-price sources` on each member and correct the sources that differ, or raise"
     " maxDeviation"
 )
+_DEVIATION_ADVISED_MAX_BP: Final = 2_000
+
+
+def find_deviation_warnings(max_deviation_bp: int) -> list[str]:
+    """Return a warning if `maxDeviation` is too high to keep a price near an honest observation."""
+    if max_deviation_bp <= _DEVIATION_ADVISED_MAX_BP:
+        return []
+    rest_bp = 10_000 - max_deviation_bp
+    rise = f"by {max_deviation_bp / rest_bp:.0%}" if rest_bp else "without limit"
+    warning = (
+        f"maxDeviation is {format_basis_points(max_deviation_bp)}, so if more members are faulty"
+        f" than the network tolerates, they can raise a price {rise}, even without a quorum;"
+        f" set it to {format_basis_points(_DEVIATION_ADVISED_MAX_BP)} or less"
+    )
+    return [warning]
 
 
 def may_affect(disagreement: Disagreement, pairs: Collection[str]) -> bool:

@@ -197,8 +197,8 @@ class PricePart(Part):
     max_deviation: Deviation = Field(
         default=MAX_DEVIATION_BP,
         description="How far a member's price may be from the median of all members, as a"
-        " percentage (`1%`) or in basis points (`100`). A pair gets a price only if"
-        " `minimumSigners` members are within it.",
+        " percentage (`1%`) or in basis points (`100`) of that median. A pair gets a price only if"
+        " `minimumSigners` members are within it. A value above 20% causes a warning.",
     )
 
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Any, Final
 
+from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import NetworkFile
 from gossip_price.spec.consumer_impact import describe_impact
 from gossip_price.spec.deprecations import find_deprecations
@@ -232,6 +233,7 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
     for reason, warnings in (
         ("PairExcluded", find_unpriced(spec)),
         ("SourcesNotIndependent", dependent),
+        ("MaxDeviationHigh", find_deviation_warnings(spec.price.max_deviation)),
     ):
         if warnings:
             more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""

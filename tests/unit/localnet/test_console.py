@@ -285,10 +285,11 @@ def test_suppresses_warning_already_shown_in_banner(terminal: Terminal) -> None:
     assert terminal.lines == []
 
 
-def test_warning_about_sources_is_printed_once_for_all_nodes(terminal: Terminal) -> None:
+@pytest.mark.parametrize("event", ["sources_fragile", "max_deviation_high"])
+def test_warning_about_settings_is_printed_once(terminal: Terminal, event: str) -> None:
     console = Console(file=terminal.file)
     terminal.log = LiveLog(console, NAMES, {}, lambda: ROUND, UTC, source_warnings=["at start-up"])
     for name in NAMES.values():
         for detail in ("at start-up", "new"):
-            terminal.read(name, "sources_fragile", level="warning", detail=detail)
+            terminal.read(name, event, level="warning", detail=detail)
     assert terminal.messages == ["warning: new"]

@@ -28,6 +28,7 @@ from gossip_price.localnet.overrides import (
     read_resource,
 )
 from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import DocumentError, Member, NetworkFile
 from gossip_price.network.multiaddrs import check_dial, check_full
 from gossip_price.network.protocols import PROTOCOL_VERSION
@@ -115,22 +116,29 @@ def run(options: argparse.Namespace) -> int:
         print(f"bounds     start each node with -f MANIFEST, or set {name}={shlex.quote(value)}")
     if members:
         print(f"fingerprint {compute_fingerprint(file)}")
-        warn(list_risks(file, document))
-        # Members that keep their own keys also choose their own version.
-        if document.bands or document.protocol > PROTOCOL_VERSION:
-            feature = "bands" if document.bands else "one-character symbols"
-            warn([f"check that all members and pushers support {feature} (version 0.2.0 or later)"])
-        if not bootstraps:
-            warn(
-                [
-                    "the network file has no bootstrap address, so nodes cannot find each other;"
-                    " set GP_BOOTSTRAPADDR on each node, or add one with `network next"
-                    " --add-bootstrap`"
-                ]
-            )
+        _warn_of_shared(file)
+    else:
+        warn(find_deviation_warnings(document.max_deviation))
     if options.keep:
         warn(f"--keep: {text}" for text in _list_ignored(spec, file, members))
     return 0
+
+
+def _warn_of_shared(file: NetworkFile) -> None:
+    document = file.epochs[-1]
+    warn(list_risks(file, document))
+    # Members that keep their own keys also choose their own version.
+    if document.bands or document.protocol > PROTOCOL_VERSION:
+        feature = "bands" if document.bands else "one-character symbols"
+        warn([f"check that all members and pushers support {feature} (version 0.2.0 or later)"])
+    if not file.peers.bootstrap:
+        warn(
+            [
+                "the network file has no bootstrap address, so nodes cannot find each other;"
+                " set GP_BOOTSTRAPADDR on each node, or add one with `network next"
+                " --add-bootstrap`"
+            ]
+        )
 
 
 def _check_options(members: Sequence[Member], own: Sequence[str], nodes: str | None) -> None:

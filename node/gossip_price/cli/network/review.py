@@ -9,7 +9,7 @@ from typing import Final
 import msgspec
 
 from gossip_price.crypto import keccak256
-from gossip_price.network.disagreement import format_basis_points
+from gossip_price.network.disagreement import find_deviation_warnings, format_basis_points
 from gossip_price.network.document import Document, Member, NetworkFile, Peers
 from gossip_price.network.keys import normalize_peer_id
 from gossip_price.network.pairs import label_pairs
@@ -99,6 +99,7 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
             f"fallbackDelay ({format_duration(wanted.fallback_delay)}) is over half the interval,"
             " so the next round starts before another member replaces an offline leader"
         )
+    yield from find_deviation_warnings(wanted.max_deviation)
     if wanted.protocol not in PROTOCOLS_KNOWN:
         yield f"this release does not implement protocol {wanted.protocol}, so it signs no prices"
     former = {member.peer_id for document in file.epochs for member in document.members}

@@ -938,7 +938,7 @@ spec:
                   streams:
                     type: boolean
                     description: Whether to use the WebSocket stream of sources that have one. Applies
-                      only to intervals of up to 30s.
+                      to intervals of up to 30s, and to a source whose requests do not fit in a round.
                     default: true
                   proxy:
                     type: object

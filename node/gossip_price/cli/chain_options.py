@@ -11,6 +11,7 @@ from typing import Final
 
 from gossip_price.adapters.node_api import parse_url
 from gossip_price.adapters.node_transport import read_node_proxy
+from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.adapters.signer.remote import SignerSetupError, check_address
 from gossip_price.cli.shared_options import add_scheme
 from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_signer_address
@@ -18,7 +19,6 @@ from gossip_price.evm.fees import GWEI, FeeLimitError
 from gossip_price.evm.provider import BoundedProvider
 from gossip_price.evm.record import Record, read_record
 from gossip_price.evm.rpc import normalize_address
-from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.signing import TransactionSigner
 from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
 from gossip_price.network.keys import KeyFormatError, parse_secret

@@ -16,6 +16,7 @@ import msgspec
 from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.adapters.node_api import NodeApi
 from gossip_price.adapters.node_transport import make_client
+from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.cli.chain_options import (
     FAILED,
     SUCCESS,
@@ -38,7 +39,6 @@ from gossip_price.cli.verify.trust import (
 from gossip_price.evm.inspection import MismatchError, identify, read_view, trace_epochs
 from gossip_price.evm.record import Deployed, Record
 from gossip_price.evm.rpc import Rpc, normalize_address
-from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.price_json import read_epochs
 from gossip_price.legacy.trust import Epochs

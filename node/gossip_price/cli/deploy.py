@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from gossip_price.adapters.network_file import read_network
+from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.cli.chain_options import (
     FAILED,
     REMOTE_ERRORS,
@@ -41,7 +42,6 @@ from gossip_price.evm.contracts import (
 from gossip_price.evm.fees import ETHER
 from gossip_price.evm.record import Deployed, Record, describe_creation
 from gossip_price.evm.rpc import Rpc, normalize_address
-from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
 from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.epochs import EpochChain

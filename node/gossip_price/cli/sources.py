@@ -27,7 +27,9 @@ from gossip_price.adapters.sources.cross_check import (
     compare,
     compare_derived,
 )
+from gossip_price.adapters.sources.schedule import Misfit, Timing
 from gossip_price.adapters.sources.source_json import describe_sources
+from gossip_price.adapters.sources.stream import PAIRS_MAX
 from gossip_price.cli.shared_options import add_pairs_option
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import (
@@ -43,6 +45,7 @@ from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
 from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
+from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.parsing.problems import ProblemsError
 from gossip_price.proofs.proof import format_price
@@ -93,25 +96,27 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "Queries the sources in the manifest or in GP_SOURCES as a node with the same settings"
         " would. If no source is configured, it queries all built-in sources (presets), and"
         " --cross-check compares the default source with the others. Exit codes: 0 all sources"
-        " agree; 1 a source failed or deviates by more than 1%, or a pair has no price; 2 the"
-        " configuration is invalid and no source was queried."
+        " agree; 1 a source failed, deviates by more than 1% or is too slow for the interval, or a"
+        " pair has no price; 2 the configuration is invalid and no source was queried."
     )
 
 
 def run(options: argparse.Namespace) -> int:
     """Query the sources and print the results.
 
-    Returns 0 if all sources agree, 1 if a source fails or deviates or a pair has no price, and 2 if
-    the configuration is invalid.
+    Returns 0 if all sources agree, 1 if a source fails, deviates or is too slow or a pair has no
+    price, and 2 if the configuration is invalid.
     """
     try:
         given, pairs = read_raw_settings(os.environ, options.config), options.pairs
         known: Sequence[str] = ()
-        deviation_bp = 0
+        deviation_bp, timing = 0, None
         if options.file is not None:
             manifest = HostManifest(options.file, os.environ)
             given |= manifest.make_source_variables() | manifest.find_source_files(given)
             known, deviation_bp = manifest.spec.pairs, manifest.spec.price.max_deviation
+            if manifest.spec.document_ref is None:
+                timing = Timing.from_interval(manifest.spec.price.interval)
         settings = load_source_settings(given)
         configured = settings
         if options.cross_check:
@@ -127,10 +132,11 @@ def run(options: argparse.Namespace) -> int:
         deviation_bp = deviation_bp or (
             network.epochs[-1].max_deviation if network else MAX_DEVIATION_BP
         )
+        timing = timing or (Timing.of(network.epochs[-1]) if network else None)
         pairs = _complete_bands(pairs or known, known)
         default_bounds = find_price_bounds(network) if options.file is None else {}
-        prices, responses, described = asyncio.run(
-            _query_sources(settings, pairs, default_bounds, deviation_bp)
+        prices, responses, described, found = asyncio.run(
+            _query_sources(settings, pairs, default_bounds, deviation_bp, timing)
         )
     except (ProblemsError, DocumentError, OSError) as error:
         print(f"gossip-price sources: {error}", file=sys.stderr)
@@ -149,7 +155,12 @@ def run(options: argparse.Namespace) -> int:
     listed = set(omit_edges(pairs))
     prices = tuple(one for one in prices if one.pair in listed)
     lines = _format(prices, bands, responses, int(time.time() * 1000))
-    described["warnings"] = _list_warnings(configured, pairs, responses)
+    misfits = [found[one.name] for one in configured.sources if one.name in found]
+    described["warnings"] = [
+        *_list_warnings(configured, pairs, responses),
+        *(one.message for one in misfits),
+        *find_deviation_warnings(deviation_bp),
+    ]
     lines += [f"warning: {one}" for one in described["warnings"]]
     is_ok = not any(map(_has_problem, responses)) and all(one.price for one in prices)
     if options.cross_check:
@@ -158,7 +169,7 @@ def run(options: argparse.Namespace) -> int:
         lines += ["", *map(_format_comparison, comparisons)]
         is_ok = not any(one.problem for one in comparisons)
     print(json.dumps(described) if options.json else "\n".join(lines))
-    if is_ok:
+    if is_ok and not any(one.is_slow for one in misfits):
         return EXIT_OK
     if settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
         print(f"gossip-price sources: {unused}", file=sys.stderr)
@@ -178,13 +189,18 @@ async def _query_sources(
     pairs: Sequence[str],
     default_bounds: Mapping[str, PriceBounds],
     max_deviation_bp: int = MAX_DEVIATION_BP,
-) -> tuple[tuple[SourcePrice, ...], tuple[SourceAnswer, ...], Any]:
-    """Return each pair's price, each source's response, and the responses in the API's format."""
+    timing: Timing | None = None,
+) -> tuple[tuple[SourcePrice, ...], tuple[SourceAnswer, ...], Any, dict[str, Misfit]]:
+    """Return the prices, the responses, those in the API's format, and the misfits for `timing`."""
     source = make_price_source(settings, pairs, default_bounds)
     try:
-        deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S
+        # `coinbase-exchange` gets two requests a second, even for pairs that a node would stream.
+        deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S + min(len(pairs), PAIRS_MAX) // 2
         prices = await source.probe(pairs, deadline_s, max_deviation_bp)
-        return prices, source.describe(), dict(describe_sources(source))
+        responses, described = source.describe(), dict(describe_sources(source))
+        if timing and any((one.latency_ms or 0) > timing.deadline_s * 1_000 for one in responses):
+            await source.probe(pairs, deadline_s)  # over open connections, as a node would
+        return prices, responses, described, source.find_misfits(timing) if timing else {}
     finally:
         await source.aclose()
 
@@ -232,7 +248,7 @@ def _cross_check(
         references = extended.model_copy(
             update={"sources": add_references(()), "derived": {}, "price_bounds": bounds}
         )
-        _, direct, _ = asyncio.run(_query_sources(references, computed, {}))
+        _, direct, *_ = asyncio.run(_query_sources(references, computed, {}))
     return compare_derived(prices, direct, comparisons, derived)
 
 

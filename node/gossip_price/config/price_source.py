@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 
 from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.config.settings import SettingsError, SourceSettings
 from gossip_price.markets.price_bounds import find_bounds_problems
 from gossip_price.markets.price_policy import PriceBounds, Weights
@@ -17,6 +18,7 @@ def make_price_source(
     settings: SourceSettings,
     pairs: Sequence[str],
     default_bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
+    get_timing: Callable[[], Timing] | None = None,
 ) -> HttpPriceSource:
     """Create the price source for `pairs`; the caller closes it.
 
@@ -45,6 +47,7 @@ def make_price_source(
             bounds=bounds,
             is_weighted=settings.weights is Weights.VOLUME,
             may_stream=settings.streams,
+            get_timing=get_timing,
             proxy=proxy,
             ca_file=settings.source_ca_file,
         )

@@ -280,8 +280,8 @@ class SourceSettings(BaseModel):
     streams: Annotated[bool, BeforeValidator(_parse_bool)] = Field(
         default=True,
         alias="GP_STREAMS",
-        description="Whether to use the WebSocket stream of sources that have one. Applies only"
-        " to intervals of up to 30s.",
+        description="Whether to use the WebSocket stream of sources that have one. Applies to"
+        " intervals of up to 30s, and to a source whose requests do not fit in a round.",
     )
     source_proxy: Annotated[SecretStr | None, BeforeValidator(_parse_proxy)] = Field(
         default=None,

@@ -87,3 +87,14 @@ def split_creation(data: bytes) -> tuple[str, bytes]:
         if keccak256(data[:size]).hex() == hash_:
             return name, data[size:]
     raise ValueError("its code is not version 2 or 3 of gossip-price's contracts")
+
+
+def find_contract_error(message: str) -> str:
+    """Return the PriceNetwork error whose selector or name is in `message`, or an empty string."""
+    for item in read_contracts()["PriceNetwork"].abi:
+        if item["type"] == "error":
+            name: str = item["name"]
+            signature = f"{name}({','.join(one['type'] for one in item['inputs'])})"
+            if name in message or f"0x{keccak256(signature.encode())[:4].hex()}" in message:
+                return name
+    return ""

@@ -11,12 +11,12 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final
 
+from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.crypto import keccak256
 from gossip_price.evm.calldata import EPOCH_TYPE, FEED_TYPE, hash_terms
 from gossip_price.evm.contracts import get_code, make_network_code, split_creation
 from gossip_price.evm.record import Deployed, describe_creation
 from gossip_price.evm.rpc import Rpc
-from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.network.document import Document
 
 #: The constructors of PriceNetwork and PullFeed emit these.

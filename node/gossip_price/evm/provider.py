@@ -22,7 +22,7 @@ from gossip_price.adapters.http_body import (
 )
 from gossip_price.adapters.http_client import make_standard_tls, suggest_ca
 from gossip_price.adapters.node_api import parse_url
-from gossip_price.evm.rpc_errors import Cause, RpcError
+from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.parsing.redaction import redact_url
 
 _TIMEOUT_S: Final = 10

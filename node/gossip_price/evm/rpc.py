@@ -6,7 +6,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
-from gossip_price.evm.rpc_errors import Cause, RpcError, classify, find_contract_error
+from gossip_price.adapters.rpc_errors import Cause, RpcError, classify
+from gossip_price.evm.contracts import find_contract_error
 from gossip_price.network.keys import format_address, parse_address
 from gossip_price.parsing.redaction import redact_url
 

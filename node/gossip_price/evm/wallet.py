@@ -11,10 +11,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 
+from gossip_price.adapters.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.crypto import keccak256
 from gossip_price.evm.fees import FeeLimitError, Limit, Offer, list_offers, make_offer, outbid
 from gossip_price.evm.rpc import Head, Provider, Rpc
-from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.signing import Transaction, TransactionSigner
 from gossip_price.network.keys import format_address, parse_address
 

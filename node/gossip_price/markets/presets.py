@@ -72,6 +72,7 @@ _EXCHANGES: Final = (
         url="https://api.kraken.com/0/public/Ticker?pair={pairs}",
         each="{base}{quote}",
         **_locate(("result", "{base}{quote}"), "c.0", bid="b.0", ask="a.0", volume="v.1"),
+        time_unit="rfc3339",  # only the stream has timestamps
         listing=Listing(keys=KRAKEN_KEYS, unknown="EQuery:Unknown asset pair"),
         limit=RateLimit(60, 60, signal="Too many requests|Rate limit exceeded|Throttled|lockout"),
         stream=Stream(
@@ -81,7 +82,9 @@ _EXCHANGES: Final = (
             '"params":{"channel":"ticker","symbol":["{base}/{quote}"],"event_trigger":"bbo"}}',
             market_path=("data", "0", "symbol"),
             market="{base}/{quote}",
-            **_locate(("data", "0"), "last", bid="bid", ask="ask", volume="volume"),
+            **_locate(
+                ("data", "0"), "last", bid="bid", ask="ask", time="timestamp", volume="volume"
+            ),
             # The stream uses the usual BTC and DOGE symbols.
             aliases=tuple((dict(ALIASES["kraken"]) | {"BTC": "BTC", "DOGE": "DOGE"}).items()),
             heartbeat=(("channel",), "heartbeat"),

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from decimal import Decimal
-from typing import Final, NamedTuple
+from operator import ne
+from typing import Final, Generic, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
@@ -12,10 +13,10 @@ from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.parsing.durations import format_duration
-from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, check_range, get_live_quote
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_live_quote
 from gossip_price.proofs.types import Now
 
-#: In a live market, a trade or an order changes the price, the book or the rolling 24-hour volume
+#: In a live market, a trade or an order changes the price or the book, or raises the volume,
 #: well within this time.
 FROZEN_MS: Final = 3_600_000
 #: A book whose ask exceeds its bid by more than this factor does not determine a price.
@@ -24,6 +25,8 @@ _BOOK_RATIO_MAX: Final = 2
 _TICK_MAX: Final = Decimal("0.01")
 #: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
 _PEG_TOLERANCE: Final = Decimal("0.005")
+
+_T = TypeVar("_T")
 
 
 def clamp_to_book(last: Decimal, book: tuple[Decimal, Decimal] | None) -> Decimal:
@@ -71,6 +74,12 @@ def _find_tick(low: Decimal, high: Decimal) -> Decimal:
     return min(unpadded, max(find_step(low, high), high / 5), _TICK_MAX)
 
 
+def shows_trading(before: Quote, after: Quote) -> bool:
+    """Return whether a market was active between two quotes. A rolling volume falls by itself."""
+    has_risen = before.volume and after.volume and after.volume > before.volume
+    return bool(has_risen) or after.price != before.price or after.book != before.book
+
+
 class _Book(NamedTuple):
     """A pair's last book, when it was last received, and when it replaced another (monotonic)."""
 
@@ -91,7 +100,7 @@ class Freshness:
         self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
         self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
         #: When each pair's ticker changed, and each table, under the first pair of its request.
-        self._tickers, self._table_prices = _LastChanges(), _LastChanges()
+        self._tickers, self._table_prices = _LastChanges(shows_trading), _LastChanges[int](ne)
         self._is_dated_by_book = source.is_dated_by_book
         self._books: dict[str, _Book] = {}
         self._started_ms = 0
@@ -131,8 +140,7 @@ class Freshness:
         return result
 
     def check(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> None:
-        """Raise `SourceError` if a quote is out of range, stale or dated in the future."""
-        check_range(quote.price)
+        """Raise `SourceError` if a quote is stale or dated in the future."""
         if cached_ms > self.max_age_ms:
             detail = f"the response is {cached_ms // 1_000} s old by its Date or Age header"
             raise SourceError("stale", detail, quote=quote)
@@ -141,15 +149,14 @@ class Freshness:
             detail = f"the price's timestamp is {age_ms // 1_000} s old"
             raise SourceError("stale", detail, quote=quote)
         if age_ms < -self._ahead_max_ms:
-            # The quote is not attached, because its timestamp may be too large to format.
             detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
             raise SourceError("ahead", detail)
-        if quote.book is not None:
-            ticker = quote.price, quote.volume, quote.book
-            age_ms = self._tickers.measure_age_ms(pair, ticker, now.mono_ms)
+        if quote.book is not None or quote.volume is not None:
+            age_ms = self._tickers.measure_age_ms(pair, quote, now.mono_ms)
             if age_ms > self._frozen_ms:
                 detail = (
-                    f"the price, book and volume have not changed for {age_ms // 60_000} minutes"
+                    f"the price and book have not changed for {age_ms // 60_000} minutes, and the"
+                    " volume has not risen"
                 )
                 raise SourceError("stale", detail, quote=quote)
 
@@ -173,18 +180,20 @@ class Freshness:
         }
 
 
-class _LastChanges:
-    """Remembers when a value that belongs to a pair last changed."""
+class _LastChanges(Generic[_T]):
+    """Remembers when a pair's value last changed. `is_change` compares the old and the new one."""
 
-    def __init__(self) -> None:
-        self._since: dict[str, tuple[object, int]] = {}
+    def __init__(self, is_change: Callable[[_T, _T], bool]) -> None:
+        self._is_change = is_change
+        self._since: dict[str, tuple[_T, int]] = {}
 
-    def measure_age_ms(self, pair: str, value: object, mono_ms: int) -> int:
-        """Record a pair's current value, and return for how long it has been the same."""
-        known = self._since.get(pair)
-        if known is None or known[0] != value:
-            known = self._since[pair] = value, mono_ms
-        return mono_ms - known[1]
+    def measure_age_ms(self, pair: str, value: _T, mono_ms: int) -> int:
+        """Record a pair's current value, and return the time since its last change."""
+        before, since_ms = self._since.get(pair, (value, mono_ms))
+        if self._is_change(before, value):
+            since_ms = mono_ms
+        self._since[pair] = value, since_ms
+        return mono_ms - since_ms
 
     def keep(self, pairs: Collection[str]) -> None:
         """Forget all other pairs."""

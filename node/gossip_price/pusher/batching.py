@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from gossip_price.adapters.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.calldata import encode_follow, encode_update
 from gossip_price.evm.rpc import Head, Rpc
-from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.wallet import GAS_MARGIN
 from gossip_price.network.keys import parse_address
 from gossip_price.pusher.attempts import HANDOVER, Attempts, Step

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NoReturn
 
+from gossip_price.adapters.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.crypto import keccak256
 from gossip_price.evm.rpc import Block, Rpc
-from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.state import VERSION_CALL, Answer, ContractState, list_state_calls
 from gossip_price.proofs.merkle import pad_pair
 from gossip_price.pusher.status import ProblemError

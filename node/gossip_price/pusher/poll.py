@@ -21,10 +21,10 @@ from typing import Final
 import httpx
 
 from gossip_price.adapters.node_transport import make_client
+from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
 from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address
-from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.evm.state import Answer, ContractState
 from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
 from gossip_price.parsing.durations import format_duration

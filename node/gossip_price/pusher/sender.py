@@ -7,9 +7,9 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
+from gossip_price.adapters.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
 from gossip_price.evm.rpc import Head, Rpc
-from gossip_price.evm.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.evm.wallet import STUCK_S, NonceTakenError, Wallet
 from gossip_price.ports import SignerError
 from gossip_price.pusher.attempts import Attempts, Delivery, Rank, Step

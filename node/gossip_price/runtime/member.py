@@ -27,6 +27,7 @@ from gossip_price.adapters.postgres.maintenance import Maintenance, Policy
 from gossip_price.adapters.postgres.store import PostgresStore
 from gossip_price.adapters.signer import LocalSigner
 from gossip_price.adapters.sources import HttpPriceSource
+from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import Settings, SettingsError, find_unused_proxies
 from gossip_price.core.events import Diagnostic, DiagnosticKind, NetworkChanged
@@ -137,7 +138,11 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         now=now,
     )
     # Without a signing key, the node has no sources and may have only read access to the database.
-    source = None if is_keyless else _make_source(settings, network)
+    source = (
+        None
+        if is_keyless
+        else _make_source(settings, network, lambda: Timing.of(watch.get_current()))
+    )
     is_simulated = any(one.simulated for one in settings.sources)
     database_url = _make_database_url(settings)
     store = _make_store(database_url, chain, is_writer=not is_keyless)
@@ -351,9 +356,11 @@ def _make_store(url: Callable[[], str], chain: EpochChain, *, is_writer: bool) -
     return store
 
 
-def _make_source(settings: Settings, network: NetworkFile) -> HttpPriceSource:
+def _make_source(
+    settings: Settings, network: NetworkFile, get_timing: Callable[[], Timing]
+) -> HttpPriceSource:
     source = make_price_source(
-        settings, network.epochs[-1].pairs, default_bounds=find_price_bounds(network)
+        settings, network.epochs[-1].pairs, find_price_bounds(network), get_timing
     )
     has_proxy = settings.read_source_proxy() is not None
     if not has_proxy and not source.simulated and (unused := find_unused_proxies(os.environ)):

@@ -181,8 +181,8 @@ class PricePart(Part):
     )
     streams: StrictBool = Field(
         default=True,
-        description="Whether to use the WebSocket stream of sources that have one. Applies only"
-        " to intervals of up to 30s.",
+        description="Whether to use the WebSocket stream of sources that have one. Applies to"
+        " intervals of up to 30s, and to a source whose requests do not fit in a round.",
     )
     proxy: ProxyPart | None = Field(
         default=None,

@@ -15,9 +15,9 @@ import pytest
 from gossip_price.adapters.http_body import BODY_BYTES_MAX, read_error_body
 from gossip_price.adapters.http_client import get_node_tls
 from gossip_price.adapters.node_api import NodeApi, NodeError
+from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.adapters.sources.fetch import fetch, make_client
 from gossip_price.evm.provider import BoundedProvider
-from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.pricing.quotes import SourceError
 from support.sources.canned_server import CannedServer, make_response
 

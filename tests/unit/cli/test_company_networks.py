@@ -20,11 +20,11 @@ import pytest
 from gossip_price.adapters.http_client import CA_FIX, make_standard_tls, suggest_ca
 from gossip_price.adapters.node_api import NodeError
 from gossip_price.adapters.node_transport import make_client
+from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.cli import push, run
 from gossip_price.client.node import Node
 from gossip_price.config.settings import read_raw_settings
 from gossip_price.evm.provider import BoundedProvider
-from gossip_price.evm.rpc_errors import RpcError
 from gossip_price.pusher.node_source import NodeSource
 from support.protocol.networks import PAIR, make_network
 from support.sources.certificates import make_certificate, make_private_ca_certificates

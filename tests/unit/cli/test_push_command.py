@@ -15,8 +15,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from gossip_price.adapters import rpc_errors
 from gossip_price.cli import push, run
-from gossip_price.evm import rpc_errors
 from gossip_price.evm.provider import BoundedProvider
 from support.localnet.live_network import make_environment
 

@@ -16,6 +16,7 @@ from gossip_price.network.document import NetworkFile
 from gossip_price.spec.parse import make_resource
 from support.protocol.networks import make_network
 from support.sources.canned_server import CannedServer, make_response
+from support.sources.exchanges import Exchanges
 
 PRICED = make_response('{"ETH-USD": 3000.5, "BTC-USD": 60000, "ETH-BTC": 0.05}')
 BLOCKED = make_response("not in your country", status="451 Unavailable")
@@ -187,3 +188,33 @@ def test_band_that_lost_sources_follows_the_manifests_max_deviation(servers, tmp
     (file := tmp_path / "network.yaml").write_text(json.dumps(make_resource(spec)))
     assert run(["sources", "-f", str(file)]) == 1
     assert "confidence 0.75%" in capsys.readouterr().out
+
+
+def write_manifest(tmp_path: Path, **price: object) -> str:
+    path = tmp_path / "network.json"
+    path.write_text(json.dumps(make_resource({"price": price})))
+    return str(path)
+
+
+def test_warns_of_a_rate_limit_and_a_high_max_deviation(monkeypatch, tmp_path, capsys) -> None:
+    Exchanges(monkeypatch).reply = lambda _url: {"result": {"XETHZUSD": {"c": ["3"]}}}
+    price = {"sources": ["kraken"], "interval": "1s", "streams": False, "maxDeviation": "21%"}
+    assert run(["sources", "--json", "-f", write_manifest(tmp_path, **price)]) == 0
+    limited, deviation = json.loads(capsys.readouterr().out)["warnings"]
+    assert "each round of 1s, so expect quotes up to 4s old; use longer rounds" in limited
+    assert deviation.startswith("maxDeviation is 21%")
+
+
+@pytest.mark.parametrize(
+    ("interval", "again_s", "code"), [("5s", 2, 1), ("5s", 0, 0), ("1m", 2, 0)]
+)
+def test_source_that_stays_too_slow_fails(
+    monkeypatch, tmp_path, capsys, *, interval, again_s, code
+):
+    exchanges, delays_s = Exchanges(monkeypatch), iter([2, again_s])
+    exchanges.reply = lambda _url: exchanges.advance(next(delays_s)) or {"p": 3}
+    monkeypatch.setattr("gossip_price.config.price_source.SystemClock", lambda: exchanges.clock)
+    source = {"name": "far", "url": "https://far.example/", "path": ["p"]}
+    path = write_manifest(tmp_path, sources=[source], interval=interval)
+    assert run(["sources", "-f", path]) == code
+    assert ("warning: far needs longer than the 1 s" in capsys.readouterr().out) == bool(code)

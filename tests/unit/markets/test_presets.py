@@ -54,7 +54,7 @@ KNOWN = {
     "upbit": Venue("ETH-KRW", "151250.0", 1542883543096, "88112.7140021", 750),
     "bitfinex": Venue("ETH-USD", "223.43", None, "90122.18850301", 400),
     "gemini": Venue("ETH-USD", "257.54", None, None, 450),
-    "coinbase-exchange": Venue("ETH-USD", "2650.32", 1790680413000, "88412.50317702", 1),
+    "coinbase-exchange": Venue("ETH-USD", "2650.32", 1790680413012, "88412.50317702", 1),
     "coingecko": Venue("ETH-USD", "2650.3184467", 1790680380000, None, 140),
     "coinmarketcap": Venue("ETH-USD", "2650.3184467", 1790680380000, None, 140),
 }
@@ -105,7 +105,9 @@ def test_stream_message_matches_the_http_response(name: str) -> None:
     message, market, reading = source.stream.expand(source, "ETH-USD")
     assert json.loads(message) == json.loads(sent)
     assert ParsedResponse(received).find_text(source.stream.market_path) == market
-    assert parse(received, reading, source) == read(name, "ETH-USD")
+    streamed, requested = parse(received, reading, source), read(name, "ETH-USD")
+    assert streamed.time_ms == (requested.time_ms or 1790680413012)  # Kraken dates only its stream
+    assert (streamed.price, streamed.volume) == (requested.price, requested.volume)
 
 
 @pytest.mark.parametrize(("pair", "market"), [("BTC-USD", "BTC/USD"), ("LUNA-USD", "LUNA2/USD")])
@@ -138,16 +140,18 @@ async def test_rejected_pair_is_looked_up_in_all_markets_once(refusal: bytes) ->
     assert (seen.reason, server.count("/all"), listed.price) == ("unlisted", 1, 2 * 10**18)
 
 
-async def test_failing_source_gets_one_all_markets_request_per_minute() -> None:
+async def test_failing_source_backs_off_to_one_all_markets_request_per_minute() -> None:
     refusal, clock = make_response("", status="403 Forbidden"), ManualClock(0)
     async with CannedServer.start() as server:
         single = Single(server.serve("/one", refusal))
         source = Source("venue", server.serve("/all", refusal), ("{pair}",), single=single)
         async with aclosing(make_observer(source, clock=clock)) as observer:
-            for _ in range(24):
+            searches = []
+            for _ in range(30):
                 await observer.observe(["ETH-USD"], 20)
-                clock.mono_ms += 5_000
-    assert (server.count("/one"), server.count("/all")) == (24, 2)
+                searches.append(server.count("/all"))
+                clock.mono_ms += 15_000
+    assert (server.count("/one"), searches[1], searches[-1] - searches[-13]) == (30, 2, 3)
 
 
 #: Coinbase Exchange needs one request per pair, and the others can return many pairs.

@@ -13,8 +13,8 @@ import httpx
 import pytest
 from prometheus_client import CollectorRegistry
 
+from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.evm.fees import GWEI
-from gossip_price.evm.rpc_errors import Cause, RpcError
 from gossip_price.pusher.loop import PushLoop
 from gossip_price.pusher.metrics import PushMetrics
 from gossip_price.pusher.node_reader import NodeReader, Wanted

@@ -9,19 +9,23 @@ from __future__ import annotations
 import asyncio
 import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Collection, Mapping, Sequence
+from contextlib import suppress
 from decimal import Decimal
 from itertools import count
-from typing import Final
+from math import ceil
+from typing import Final, TypeVar
 
 import httpx
 
+from gossip_price.adapters.rpc_errors import NOT_REPEATED, READ_ATTEMPTS, Cause, classify
 from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
 from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.late_requests import LateRequests
 from gossip_price.adapters.sources.response import ParsedResponse, show
-from gossip_price.adapters.sources.retries import TRANSIENT, Retries
+from gossip_price.adapters.sources.retries import TRANSIENT
+from gossip_price.adapters.sources.schedule import Misfit, Observation, Timing, explain_slow
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.crypto import keccak256
 from gossip_price.markets.chain_markets import (
@@ -44,6 +48,14 @@ _THROTTLED: Final = ("-32005", "429")
 _TICK_BASE: Final = Decimal("1.0001")
 _TICK_MAX: Final = 887_272
 _DECIMALS_MAX: Final = 36
+#: HTTP statuses with which providers reject a key, which no retry corrects.
+_UNAUTHORIZED: Final = (401, 402, 403)
+
+_T = TypeVar("_T")
+
+
+class _EndpointError(SourceError):
+    """An error that the endpoint reported and that is not the contract's, so it may pass."""
 
 
 class ChainClient:
@@ -71,8 +83,10 @@ class ChainClient:
         self._clock = clock
         self._throttle = Throttle(None, clock)
         self._slots = asyncio.Semaphore(REQUESTS_MAX)
-        #: For each checked pool, the base token's decimals minus the quote token's.
-        self._shifts: dict[UniswapV3, int] = {}
+        #: The markets of the last query.
+        self._markets: Mapping[str, ChainMarket] = {}
+        #: For each checked pool, the decimals of the base token and the quote token.
+        self._decimals: dict[UniswapV3, list[int]] = {}
 
     async def aclose(self) -> None:
         """Cancel late requests and close the HTTP client."""
@@ -80,10 +94,10 @@ class ChainClient:
         await self._client.aclose()
 
     async def query(
-        self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
+        self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
     ) -> None:
         """Read the markets of `pairs` and add each result to `results` as it arrives."""
-        markets = {
+        self._markets = markets = {
             pair: market
             for pair in pairs
             if (market := self._chain.find_market(self.source.find_market(pair).fill("{pair}")))
@@ -91,9 +105,16 @@ class ChainClient:
         for attempt in count(1):
             sent_ms = self._clock.now().mono_ms
             failed = await self._query_once(markets, results) if markets else []
-            if not await retries.wait(failed, attempt, sent_ms, self._throttle.get_pause_s()):
+            pause_s = self._throttle.get_pause_s()
+            if not await observation.retries.wait(failed, attempt, sent_ms, pause_s):
                 return
             markets = {pair: markets[pair] for pair in failed}
+
+    def find_misfit(self, timing: Timing, _rates: Collection[str]) -> Misfit | None:
+        """Return a warning if reading the block and then the markets takes too long for a round."""
+        calls = sum(2 if one.uniswap_v3 else 1 for one in self._markets.values())
+        needed_s = (1 + ceil(calls / REQUESTS_MAX)) * self._throttle.get_latency_s()
+        return explain_slow(self.source, timing) if needed_s > timing.deadline_s else None
 
     async def _query_once(
         self, markets: Mapping[str, ChainMarket], results: dict[str, QuoteResult]
@@ -105,8 +126,7 @@ class ChainClient:
             block, block_s = await self._read_head()
         except SourceError as error:
             results.update(dict.fromkeys(markets, error))
-            # Here, unlike in a call, a JSON-RPC error is the endpoint's and not a contract's.
-            return list(markets) if error.reason in (*TRANSIENT, "rpc") else failed
+            return list(markets) if _may_pass(error) or error.reason == "rpc" else failed
 
         async def read(pair: str, market: ChainMarket) -> None:
             try:
@@ -116,7 +136,7 @@ class ChainClient:
                 results[pair] = Quote(price, time_s * 1_000)
             except SourceError as error:
                 results[pair] = error
-                if error.reason in TRANSIENT:
+                if _may_pass(error):
                     failed.append(pair)
 
         await asyncio.gather(*(read(pair, market) for pair, market in markets.items()))
@@ -125,11 +145,12 @@ class ChainClient:
 
     async def _read_head(self) -> tuple[str, int]:
         """Return the latest block's number and Unix time, after checking the chain id and age."""
-        chain_id = _read_quantity(await self._request("eth_chainId"), "result")
-        if chain_id != self._chain.id:
+        chain, head = await _gather(
+            self._request("eth_chainId"), self._request("eth_getBlockByNumber", "latest", False)
+        )
+        if (chain_id := _read_quantity(chain, "result")) != self._chain.id:
             detail = f"the endpoint serves chain {chain_id}, not {self._chain.id}; correct the url"
             raise SourceError("wrong_chain", detail)
-        head = await self._request("eth_getBlockByNumber", "latest", False)
         number, time_s = (_read_quantity(head, "result", key) for key in ("number", "timestamp"))
         age_s, limit_s = self._clock.now().wall_ms // 1_000 - time_s, self._chain.max_block_age
         if age_s > limit_s:
@@ -172,13 +193,12 @@ class ChainClient:
         return price, time_s
 
     async def _read_twap(self, twap: UniswapV3, block: str) -> Decimal:
-        if twap not in self._shifts:
-            # Its four calls may not fit in a short round.
-            await self._late.run(self._check_pool(twap, block))
-        (current,) = await self._call(block, twap.pool, "liquidity()", words=1)
-        # The argument is the array [window, 0], and the results are two arrays of two values.
-        observed = await self._call(
-            block, twap.pool, "observe(uint32[])", 32, 2, twap.window, 0, words=8
+        (base, quote), (current,), observed = await _gather(
+            # The first check of many pools may not fit in a short round.
+            self._late.run(self._check_pool(twap, block)),
+            self._call(block, twap.pool, "liquidity()", words=1),
+            # The argument is the array [window, 0], and the results are two arrays of two values.
+            self._call(block, twap.pool, "observe(uint32[])", 32, 2, twap.window, 0, words=8),
         )
         _, _, _, tick_before, tick_now, _, inverse_before, inverse_now = observed
         # Both accumulators wrap by design: int56 for ticks, uint160 for seconds per liquidity.
@@ -195,24 +215,28 @@ class ChainClient:
         # A tick prices the token with the lower address in the other token.
         is_base_first = int(twap.base, 16) < int(twap.quote, 16)
         price = ARITHMETIC.power(_TICK_BASE, tick if is_base_first else -tick)
-        return ARITHMETIC.scaleb(price, self._shifts[twap])
+        return ARITHMETIC.scaleb(price, base - quote)
 
-    async def _check_pool(self, twap: UniswapV3, block: str) -> None:
-        """Check the pool's tokens, and record the base's decimals minus the quote's."""
-        tokens = [
-            (await self._call(block, twap.pool, function, words=1))[0]
-            for function in ("token0()", "token1()")
-        ]
+    async def _check_pool(self, twap: UniswapV3, block: str) -> list[int]:
+        """Check the pool's tokens once, and return the decimals of the base and the quote."""
+        if twap not in self._decimals:
+            _, (base,), (quote,) = await _gather(
+                self._check_tokens(twap, block),
+                self._call(block, twap.base, "decimals()", words=1),
+                self._call(block, twap.quote, "decimals()", words=1),
+            )
+            if max(base, quote) > _DECIMALS_MAX:
+                raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
+            self._decimals[twap] = [base, quote]
+        return self._decimals[twap]
+
+    async def _check_tokens(self, twap: UniswapV3, block: str) -> list[int]:
+        calls = (self._call(block, twap.pool, one, words=1) for one in ("token0()", "token1()"))
+        tokens = [token for (token,) in await _gather(*calls)]
         if tokens != sorted(int(token, 16) for token in (twap.base, twap.quote)):
             found = " and ".join(f"0x{token:040x}" for token in tokens)
             raise SourceError("wrong_pair", f"the pool trades {found}; correct base and quote")
-        base, quote = [
-            (await self._call(block, token, "decimals()", words=1))[0]
-            for token in (twap.base, twap.quote)
-        ]
-        if max(base, quote) > _DECIMALS_MAX:
-            raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
-        self._shifts[twap] = base - quote
+        return tokens
 
     async def _call(
         self, block: str, address: str, function: str, *arguments: int, words: int = 0
@@ -228,16 +252,19 @@ class ChainClient:
                 "; the pool has too few observations for the window, so shorten `window` or call"
                 " the pool's increaseObservationCardinalityNext"
             ) * ("OLD" in error.detail)
-            raise SourceError(error.reason, f"{function}: {error.detail}{hint}") from None
+            raise type(error)(error.reason, f"{function}: {error.detail}{hint}") from None
         result = response.find_text(("result",))
         if not _WORDS.fullmatch(result) or (words and len(result) != 2 + 64 * words):
             detail = f"{function} at {address} returned no valid result; check the address"
-            raise SourceError("rpc", detail)
+            raise (SourceError if result else _EndpointError)("rpc", detail)
         return [int(result[at : at + 64], 16) for at in range(2, len(result), 64)]
 
     async def _request(self, method: str, *parameters: object) -> ParsedResponse:
         """Send one JSON-RPC request. Raises `SourceError` without any credential in its text."""
         async with self._slots:
+            for _ in range(READ_ATTEMPTS - 1):
+                with suppress(_EndpointError):
+                    return await self._late.run(self._send(method, parameters))
             return await self._late.run(self._send(method, parameters))
 
     async def _send(self, method: str, parameters: Sequence[object]) -> ParsedResponse:
@@ -245,7 +272,7 @@ class ChainClient:
         payload = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
         if self._throttle.get_pause_s():
             raise SourceError(self._throttle.pause_error.reason, self._throttle.pause_error.detail)
-        outcome = "timeout"
+        outcome, start_ms = "timeout", self._clock.now().mono_ms
         try:
             body, _ = await fetch(
                 self._client,
@@ -261,23 +288,48 @@ class ChainClient:
             outcome = error.reason
             keys = [*headers.values(), *query.values()]
             detail = hide_keys(error.detail, [self.source.url], keys)
-            hidden = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
+            # Some providers send their JSON-RPC errors with a 4xx status.
+            is_rpc = outcome == "http_4xx" and error.status not in _UNAUTHORIZED
+            kind = _choose_error(classify(None, error.detail)) if is_rpc else type(error)
+            hidden = kind(outcome, detail, retry_after_s=error.retry_after_s)
             raise self._throttle.record_failure(hidden) from None
         finally:
             self.requests[outcome] += 1
+        self._throttle.latencies_ms.append(self._clock.now().mono_ms - start_ms)
         if method == "eth_call":  # providers often throttle only the expensive calls
             self._throttle.record_success()
         return response
 
 
+async def _gather(*calls: Awaitable[_T]) -> list[_T]:
+    """Make calls concurrently. If several fail, raise the error of the first in this order."""
+    results = []
+    for result in await asyncio.gather(*calls, return_exceptions=True):
+        if isinstance(result, BaseException):
+            raise result
+        results.append(result)
+    return results
+
+
+def _may_pass(error: SourceError) -> bool:
+    return error.reason in TRANSIENT or isinstance(error, _EndpointError)
+
+
+def _choose_error(cause: Cause) -> type[SourceError]:
+    return SourceError if cause in NOT_REPEATED else _EndpointError
+
+
 def _parse(body: bytes) -> ParsedResponse:
     response = ParsedResponse(body)
-    if code := response.find_text(("error", "code")):
-        reason = "throttled" if code in _THROTTLED else "rpc"
-        raise SourceError(
-            reason, f"JSON-RPC error {show(response.find_text(('error', 'message')))}"
-        )
-    return response
+    code, message, data = (
+        response.find_text(("error", key)) for key in ("code", "message", "data")
+    )
+    message = message or response.find_text(("error",))
+    if not (code or message):
+        return response
+    cause = Cause.RATE_LIMITED if code in _THROTTLED else classify(code, f"{message} {data}")
+    reason = "throttled" if cause is Cause.RATE_LIMITED else "rpc"
+    raise _choose_error(cause)(reason, f"JSON-RPC error {show(message)}")
 
 
 def _read_quantity(response: ParsedResponse, *path: str) -> int:

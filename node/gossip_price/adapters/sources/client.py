@@ -9,9 +9,10 @@ from __future__ import annotations
 import asyncio
 import re
 from collections import Counter
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import count
+from math import ceil, inf
 from typing import Final
 
 import httpx
@@ -21,9 +22,19 @@ from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.late_requests import LateRequests
 from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.adapters.sources.retries import TRANSIENT, Retries
-from gossip_price.adapters.sources.stream import StreamClient, StreamRequest
+from gossip_price.adapters.sources.schedule import (
+    Misfit,
+    Observation,
+    Timing,
+    Turns,
+    explain_limited,
+    explain_slow,
+    take_turns,
+)
+from gossip_price.adapters.sources.stream import PAIRS_MAX, StreamClient, StreamRequest
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
+from gossip_price.adapters.sources.unlisted import Unlisted
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
@@ -32,11 +43,6 @@ from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 
 #: Maximum concurrent requests to one source, which matters when each pair has its own URL.
 REQUESTS_MAX: Final = 16
-#: How long to remember that a source does not list a pair before checking again.
-UNLISTED_MS: Final = 3_600_000
-#: If a source also rejects the request for all its markets, it is overloaded or blocking this node.
-#: That request is then not repeated for this long.
-ALL_MARKETS_PAUSE_MS: Final = 60_000
 #: An error body with status 200 may also be a wrong path, which must not use up the rate limit in
 #: short rounds. It is not retried if the previous observation ended with one this recently.
 BUSY_MS: Final = 30_000
@@ -81,14 +87,13 @@ class SourceClient:
         self._timeout_s = timeout_s
         self._clock = clock
         self._sleep = sleep
-        #: For each pair that the source does not list, the error and its expiry time (monotonic).
-        self._unlisted: dict[str, tuple[SourceError, int]] = {}
-        #: Earliest time (monotonic) for the next fallback request for all markets.
-        self._all_markets_from_ms = 0
+        self._unlisted = Unlisted()
+        #: Whether a batch was rejected, and the rate limit has not allowed a search since.
+        self._is_search_due = False
         #: When each URL's last attempt (monotonic) returned an error body with status 200.
         self._busy_ms: dict[str, int] = {}
         self._throttle = Throttle(source.limit, clock)
-        #: Each pair's result from the last response, and that response's origin time (monotonic).
+        #: Each pair's last result from a response or the stream, and when it was read (monotonic).
         self._recent: dict[str, tuple[QuoteResult, int]] = {}
         #: The table of each request for the current pairs, by URL.
         self._tables: dict[str, tuple[Request, Table | None]] = {}
@@ -101,82 +106,103 @@ class SourceClient:
         await self._client.aclose()
 
     async def query(
-        self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
+        self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
     ) -> None:
         """Query the source for `pairs` and add each result to `results` as it arrives."""
         now_ms = self._clock.now().mono_ms
         self._freshness.start_query(now_ms)
-        self._unlisted = {
-            pair: (result, until_ms)
-            for pair, (result, until_ms) in self._unlisted.items()
-            if now_ms < until_ms
-        }
+        self._unlisted.expire(now_ms)
         self._busy_ms = {url: ms for url, ms in self._busy_ms.items() if now_ms - ms < BUSY_MS}
         if tuple(pairs) != self._pairs:
             self._pairs = tuple(pairs)
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
             self._freshness.keep(pairs)
             self._tables.clear()
-        if unlisted := self._unlisted:
-            results.update({pair: unlisted[pair][0] for pair in pairs if pair in unlisted})
+        if unlisted := self._unlisted.errors:
+            results.update({pair: unlisted[pair] for pair in pairs if pair in unlisted})
         try:
             headers = read_credentials(self.source.headers)
             query = read_credentials(self.source.query)
         except SourceError as error:
-            results.update({pair: error for pair in pairs if pair not in self._unlisted})
+            results.update({pair: error for pair in pairs if pair not in unlisted})
             return
-        context = _QueryContext(self.source.url, headers, query, results, retries)
-        self._record_streamed(pairs, context)
+        context = _QueryContext(self.source.url, headers, query, results, observation.retries)
+        self._record_streamed(observation, context)
         self.streamed = context.streamed
-        if not self.source.is_narrowed(pairs):
-            planned = self.source.plan(pairs)
-            # A request for unlisted pairs alone is repeated only if there is nothing else to send.
-            useful = [
-                request
-                for request in planned
-                if any(one.pair not in self._unlisted for one in request.readings)
-            ]
-            await self._send_all(useful or planned[:1], context)
-            return
-        # One unlisted pair can fail a whole batch, so omit those unless it is the only pair.
-        listed = [pair for pair in pairs if pair not in self._unlisted or len(pairs) == 1]
-        requests = self.source.plan(listed)
-        await self._send_all(requests, context)
-        has_all_markets = not self.source.listing.needs_id
-        if has_all_markets and any(_is_refused(request, context) for request in requests):
-            await self._request_all_markets(pairs, context)
+        is_search = self._is_search_due
+        requests = [self.source.make_all_markets_request(pairs)] if is_search else self._plan()
+        await self._send_in_turns(requests, observation, context)
+        can_search = self.source.is_narrowed(pairs) and not self.source.listing.needs_id
+        if can_search and not is_search and any(_is_refused(one, context) for one in requests):
+            await self._search(context)
 
-    async def _request_all_markets(self, pairs: Sequence[str], context: _QueryContext) -> None:
-        """Request all of the source's markets to find out which of `pairs` it does not list.
+    def find_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
+        """Return why the last query's pairs cannot all have a new quote in each round, if so."""
+        if self._stream and len(self._pairs) <= PAIRS_MAX and not self._stream.is_failing:
+            return None
+        return self._find_request_misfit(timing, rates)
 
-        If this request is rejected too, it is not repeated for `ALL_MARKETS_PAUSE_MS`.
-        """
-        now_ms = self._clock.now().mono_ms
-        if now_ms < self._all_markets_from_ms:
+    def _find_request_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
+        requests = self._plan()
+        due, _, rounds = self._take_turns(requests, timing, rates)
+        trips = max(1, ceil(len(due) / REQUESTS_MAX))
+        if trips * self._throttle.get_latency_s() > timing.deadline_s:
+            return explain_slow(self.source, timing)
+        if rounds * timing.interval_s <= max(timing.interval_s, self.source.poll_interval_s or 0):
+            return None
+        max_age_s = self._freshness.max_age_ms // 1_000
+        return explain_limited(self.source, timing, len(requests), rounds, max_age_s)
+
+    def _plan(self) -> Sequence[Request]:
+        """Return the requests that a round needs without the stream."""
+        pairs, unlisted = self._pairs, self._unlisted.errors
+        if self.source.is_narrowed(pairs):
+            # One unlisted pair can fail a whole batch, so omit those unless it is the only pair.
+            return self.source.plan(
+                [one for one in pairs if one not in unlisted or len(pairs) == 1]
+            )
+        planned = self.source.plan(pairs)
+        # A request for unlisted pairs alone is repeated only if there is nothing else to send.
+        return [one for one in planned if _reads_others(one, unlisted)] or planned[:1]
+
+    def _take_turns(
+        self, requests: Sequence[Request], timing: Timing, rates: Collection[str]
+    ) -> Turns:
+        number = self._clock.now().wall_ms // 1_000 // timing.interval_s
+        return take_turns(requests, rates, self._throttle.compute_capacity(timing), number)
+
+    async def _search(self, context: _QueryContext) -> None:
+        """Request all of the source's markets to find out which pairs it does not list."""
+        if self._clock.now().mono_ms < self._unlisted.search_from_ms:
             return
-        unavailable = [pair for pair in pairs if isinstance(context.results[pair], SourceError)]
+        failed = [pair for pair in self._pairs if isinstance(context.results[pair], SourceError)]
         # Include the streamed pairs: a response with no known pair could be mistaken for an error
         # body.
-        request = self.source.make_all_markets_request([*unavailable, *context.streamed])
-        await self._send(request, context)
+        request = self.source.make_all_markets_request([*failed, *context.streamed])
+        self._is_search_due = True
+        await self._send(request, context, is_extra=True)
         if _is_refused(request, context):
-            self._all_markets_from_ms = now_ms + ALL_MARKETS_PAUSE_MS
+            self._unlisted.pause_search(self._clock.now().mono_ms)
 
-    def _record_streamed(self, pairs: Sequence[str], context: _QueryContext) -> None:
+    def _record_streamed(self, observation: Observation, context: _QueryContext) -> None:
         """Record the stream's valid quotes, leaving the other pairs to be requested over HTTP."""
-        if self._stream is None:
+        if self._stream is None or not observation.is_repeated:
             return
-        quotes = self._stream.get_quotes()
+        quotes, pairs, timing = self._stream.get_quotes(), self._pairs, observation.timing
         # Do not open a stream during a pause, or if the source lists none of the pairs.
-        if quotes or not (self._throttle.get_pause_s() or self._unlisted.keys() >= set(pairs)):
-            self._stream.want(StreamRequest(tuple(pairs), context.headers, context.query))
+        if quotes or not (self._throttle.get_pause_s() or set(self._unlisted.errors) >= set(pairs)):
+            self._stream.want(
+                StreamRequest(pairs, context.headers, context.query),
+                timing.skew_s,
+                is_needed=self._find_request_misfit(timing, observation.rates) is not None,
+            )
         now = self._clock.now()
         valid = {
             pair: self._freshness.date(pair, quotes[pair], 0, now)
             for pair in quotes.keys() & pairs
             if isinstance(self._freshness.recheck(pair, quotes[pair], 0, now), Quote)
         }
-        self._update_unlisted(context, valid)
+        self._remember(valid, now.mono_ms, context)
         self._record(context, valid)
         context.streamed.update(valid)
 
@@ -188,41 +214,58 @@ class SourceClient:
         """
         for pair, result in updates.items():
             if pair not in context.streamed:
-                context.results[pair] = (
-                    self._unlisted[pair][0] if pair in self._unlisted else result
-                )
+                context.results[pair] = self._unlisted.errors.get(pair, result)
 
-    def _update_unlisted(self, context: _QueryContext, results: Mapping[str, QuoteResult]) -> None:
-        until_ms = self._clock.now().mono_ms + UNLISTED_MS
-        for pair, result in results.items():
-            if isinstance(result, Quote):
-                self._unlisted.pop(pair, None)
-            elif result.reason == "unlisted" and pair not in context.streamed:
-                self._unlisted[pair] = result, until_ms
+    def _remember(
+        self, results: Mapping[str, QuoteResult], origin_ms: int, context: _QueryContext
+    ) -> None:
+        """Keep what the source said at `origin_ms` for later rounds."""
+        results = {pair: one for pair, one in results.items() if pair not in context.streamed}
+        self._unlisted.update(results, self._clock.now().mono_ms)
+        if self.source.limit is not None:
+            # A late response may have been overtaken.
+            self._recent |= {
+                pair: (result, origin_ms)
+                for pair, result in results.items()
+                if pair not in self._recent or self._recent[pair][1] <= origin_ms
+            }
 
-    async def _send_all(self, requests: Sequence[Request], context: _QueryContext) -> None:
-        await asyncio.gather(*(self._send(request, context) for request in requests))
+    async def _send_in_turns(
+        self, requests: Sequence[Request], observation: Observation, context: _QueryContext
+    ) -> None:
+        """Send the requests that are due, and those that have no results from their last turn."""
+        self._throttle.set_aside(len(requests), observation.timing)
+        settled = context.streamed | self._unlisted.errors.keys()
+        if context.streamed:
+            requests = [one for one in requests if _reads_others(one, settled)]
+        turns = self._take_turns(requests, observation.timing, observation.rates)
+        sending = [self._send(one, context, is_extra=False) for one in turns.due]
+        # Half a round allows for the moment within its round at which a request was sent.
+        oldest_ms = (turns.rounds - 0.5) * observation.timing.interval_s * 1_000
+        for request in turns.waiting:
+            reused = {} if self._throttle.get_pause_s() else self._reuse(request, oldest_ms)
+            if _reads_others(request, settled | reused.keys()):
+                sending.append(self._send(request, context, is_extra=True))
+            else:
+                self._record(context, reused)
+        await asyncio.gather(*sending)
 
-    async def _send(self, request: Request, context: _QueryContext) -> None:
+    async def _send(self, request: Request, context: _QueryContext, *, is_extra: bool) -> None:
         """Send a request and retry transient failures for as long as that is useful."""
         pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
-        if context.streamed and all(pair in self._unlisted for pair in pairs):
-            return
-        was_busy = request.url in self._busy_ms
+        was_busy, throttle = request.url in self._busy_ms, self._throttle
         for attempt in count(1):
             # A request that waits for its retry holds no slot, so it delays no other pair.
             async with context.slots:
-                if (
-                    attempt == 1
-                    and not self._throttle.get_pause_s()
-                    and self._reuse(pairs, context)
-                ):
-                    return
-                if refusal := await self._await_budget():
+                # For a retry, `Retries` has already weighed the deadline.
+                in_time_s = context.retries.get_left_s() - throttle.get_latency_s()
+                limit_s = in_time_s if attempt == 1 else self._timeout_s
+                if refusal := await self._await_budget(limit_s, is_extra=is_extra or attempt > 1):
                     if attempt == 1:  # otherwise the previous attempt's error is the cause
-                        self._record(context, dict.fromkeys(pairs, refusal))
+                        reused = {} if throttle.get_pause_s() else self._reuse(request, inf)
+                        self._record(context, dict.fromkeys(pairs, refusal) | reused)
                     return
-                sent_ms = self._clock.now().mono_ms
+                sent_ms, self._is_search_due = self._clock.now().mono_ms, False
                 results, outcome = await self._late.run(self._send_once(request, context))
             self._record(context, results)
             if outcome == "busy":
@@ -230,37 +273,32 @@ class SourceClient:
             else:
                 self._busy_ms.pop(request.url, None)
             is_transient = not was_busy if outcome == "busy" else outcome in TRANSIENT
-            listed = [pair for pair in pairs if pair not in self._unlisted]
-            pause_s = max(self._throttle.get_pause_s(), self._throttle.get_delay_s())
+            listed = [pair for pair in pairs if pair not in self._unlisted.errors]
+            pause_s = max(throttle.get_pause_s(), throttle.get_delay_s(is_extra=True))
             if not (is_transient and await context.retries.wait(listed, attempt, sent_ms, pause_s)):
                 return
 
-    def _reuse(self, pairs: Sequence[str], context: _QueryContext) -> bool:
-        """Record the previous response's results if they are recent and the budget is scarce."""
-        if not pairs or not all(map(self._recent.__contains__, pairs)):
-            return False
-        now = self._clock.now()
-        age_ms = now.mono_ms - min([self._recent[pair][1] for pair in pairs])
-        if age_ms > self._freshness.max_age_ms or not self._throttle.is_scarce(age_ms):
-            return False
-        recent = {
-            pair: self._freshness.recheck(pair, self._recent[pair][0], age_ms, now)
-            for pair in pairs
-        }
-        self._record(context, recent)
-        return True
+    def _reuse(self, request: Request, oldest_ms: float) -> dict[str, QuoteResult]:
+        """Return the earlier results for a request's pairs, up to that age and `maxAge`."""
+        now, reused = self._clock.now(), {}
+        for pair in self._recent.keys() & {one.pair for one in request.readings}:
+            result, origin_ms = self._recent[pair]
+            if (age_ms := now.mono_ms - origin_ms) <= min(oldest_ms, self._freshness.max_age_ms):
+                reused[pair] = self._freshness.recheck(pair, result, age_ms, now)
+        return reused
 
-    async def _await_budget(self) -> SourceError | None:
-        """Wait until a request may be sent, or return why none may be sent in time."""
+    async def _await_budget(self, limit_s: float, *, is_extra: bool) -> SourceError | None:
+        """Wait less than `limit_s` until a request may be sent, or return why none may be."""
         if not self._throttle.get_pause_s():
-            delay_s = self._throttle.get_delay_s()
-            if delay_s > self._timeout_s:
+            delay_s = self._throttle.get_delay_s(is_extra=is_extra)
+            if delay_s and delay_s >= limit_s:
                 detail = (
                     f"this node's share of the source's rate limit allows no request for"
                     f" {delay_s:.0f} s; use longer rounds or take fewer pairs from this source"
                 )
                 return SourceError("rate_limit", detail)
-            if self._throttle.reserve():
+            self._throttle.reserve(delay_s, is_extra=is_extra)
+            if delay_s:
                 await self._sleep(delay_s)
         return self._throttle.pause_error if self._throttle.get_pause_s() else None
 
@@ -292,12 +330,14 @@ class SourceClient:
             failure = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
             shown = self._throttle.record_failure(failure)
             refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
-            self._update_unlisted(context, refused)
+            if outcome == "unlisted":
+                self._remember(refused, start_ms, context)
             return refused, "busy" if outcome == "invalid_json" else outcome
         finally:
             self.requests[outcome] += 1
         self._throttle.record_success()
         self.latency_ms = self._clock.now().mono_ms - start_ms
+        self._throttle.latencies_ms.append(self.latency_ms)
         by_pair = self._read(parsed, request, age_s * 1_000, context)
         if not (parsed.lists_many or any(isinstance(one, Quote) for one in by_pair.values())):
             # An error object with several fields looks like a market list that lacks these pairs,
@@ -311,15 +351,7 @@ class SourceClient:
             # An overloaded server may return an error body with status 200.
             return by_pair, outcome if self._is_unknown_market(excerpt) else "busy"
         by_pair |= self._find_frozen(parsed, request, by_pair)
-        self._update_unlisted(context, by_pair)
-        if self.source.limit is not None:
-            # A late response is as old as its request, and may have been overtaken.
-            origin_ms = start_ms - age_s * 1_000
-            self._recent |= {
-                pair: (result, origin_ms)
-                for pair, result in by_pair.items()
-                if pair not in self._recent or self._recent[pair][1] <= origin_ms
-            }
+        self._remember(by_pair, start_ms - age_s * 1_000, context)
         return by_pair, outcome
 
     def _classify(self, error: SourceError, request: Request) -> str:
@@ -412,6 +444,11 @@ def _downgrade_unlisted(result: QuoteResult) -> QuoteResult:
     if isinstance(result, SourceError) and result.reason == "unlisted":
         return SourceError("missing_path", result.detail)
     return result
+
+
+def _reads_others(request: Request, pairs: Collection[str]) -> bool:
+    """Return whether a request has a pair that is not among `pairs`."""
+    return any(one.pair not in pairs for one in request.readings)
 
 
 def _is_refused(request: Request, context: _QueryContext) -> bool:

@@ -23,6 +23,7 @@ from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client
 from gossip_price.adapters.sources.polling import Poller, Query
 from gossip_price.adapters.sources.retries import Retries
+from gossip_price.adapters.sources.schedule import Misfit, Observation, Timing
 from gossip_price.adapters.sources.stream import StreamClient
 from gossip_price.markets.conversions import ARITHMETIC, Derived
 from gossip_price.markets.coverage import (
@@ -35,6 +36,7 @@ from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, Price
 from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import omit_edges
+from gossip_price.network.document import DAY_S, compute_skew
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate, compute_median, price_directly
 from gossip_price.pricing.band import observe_edges
@@ -98,6 +100,9 @@ class HttpPriceSource:
     certificates. WebSocket streams are opened only if `may_stream` is true. `jitter` returns random
     numbers in [0, 1) for retry jitter, and `sleep` waits between attempts.
 
+    `get_timing` returns the current epoch's timing. Without it, the interval is the time since the
+    previous call of `observe`.
+
     Raises ValueError if the configuration is unusable.
     """
 
@@ -114,6 +119,7 @@ class HttpPriceSource:
         bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
         is_weighted: bool = False,
         may_stream: bool = True,
+        get_timing: Callable[[], Timing] | None = None,
         proxy: str | None = None,
         ca_file: Path | None = None,
         jitter: Callable[[], float] = random.random,
@@ -145,12 +151,14 @@ class HttpPriceSource:
         self.seen: tuple[SourcePrice, ...] = ()
         #: The weaknesses of the settings, given the pairs that the sources listed in it.
         self.warnings: tuple[str, ...] = ()
-        self._checked: tuple[Plan, set[tuple[str, str]]] | None = None
+        self._checked: object = None
         self._logged: deque[str] = deque(maxlen=_LOGGED_MAX)
         self._parts = derived
         self._bounds = bounds
         self._is_weighted = is_weighted
         self._clock = clock
+        self._get_timing = get_timing
+        self._started_s = -DAY_S
         self._jitter = jitter
         self._sleep = sleep
         tls = make_tls(ca_file)
@@ -245,6 +253,12 @@ class HttpPriceSource:
         # Any other pair is priced directly by the only source.
         return self._failures.count_expected(self._newest[pair]) if pair in self._newest else 1
 
+    def find_misfits(self, timing: Timing) -> dict[str, Misfit]:
+        """Return the sources that cannot give new quotes in every round, given their responses."""
+        rates = self._plan.rate_parts
+        found = {name: one.find_misfit(timing, rates) for name, one in self._clients.items()}
+        return {name: misfit for name, misfit in found.items() if misfit}
+
     async def observe(
         self,
         pairs: Sequence[str],
@@ -314,9 +328,12 @@ class HttpPriceSource:
         retries = Retries(
             deadline_s, find_limit_s, clock=self._clock, jitter=self._jitter, sleep=self._sleep
         )
+        timing = self._find_timing(deadline_s, is_probe=is_probe)
+        is_repeated = self._get_timing is not None or not is_probe
+        observation = Observation(timing, plan.rate_parts, retries, is_repeated)
         tasks = [
-            asyncio.create_task(query(plan.by_source[name].requested, by_source[name], retries))
-            for name, query in self._queries.items()
+            asyncio.create_task(self._query(name, one.requested, by_source[name], observation))
+            for name, one in plan.by_source.items()
         ]
         try:
             await _wait_for_sources(set(tasks), is_outage, deadline_s, last_s, retries.delay_max_s)
@@ -324,8 +341,6 @@ class HttpPriceSource:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
-        for task in filterfalse(asyncio.Task.cancelled, tasks):
-            task.result()  # an exception here is a bug, so let it propagate
         too_late = SourceError("timeout", f"no response within {deadline_s:g} s")
         for name, results in by_source.items():
             missing = filterfalse(results.__contains__, plan.by_source[name].requested)
@@ -336,6 +351,28 @@ class HttpPriceSource:
             return self.seen
         seen = {one.pair: one for one in self.seen} | observe_edges(outcome, max_deviation_bp)
         return tuple(map(seen.__getitem__, pairs))
+
+    def _find_timing(self, deadline_s: float, *, is_probe: bool) -> Timing:
+        if self._get_timing is not None:
+            return self._get_timing()
+        interval_s, now_s = DAY_S, self._clock.now().wall_ms // 1_000
+        if not is_probe:
+            interval_s, self._started_s = max(1, now_s - self._started_s), now_s
+        return Timing(interval_s, deadline_s, compute_skew(interval_s))
+
+    async def _query(
+        self,
+        name: str,
+        pairs: Sequence[str],
+        results: dict[str, QuoteResult],
+        observation: Observation,
+    ) -> None:
+        try:
+            await self._queries[name](pairs, results, observation)
+        except Exception as error:  # noqa: BLE001  # a response must not cost the others' quotes
+            # A library's message may include input such as a key.
+            failure = SourceError("request", f"internal error: {type(error).__name__}")
+            results.update({pair: failure for pair in pairs if pair not in results})
 
     def _record(self, plan: Plan, outcome: Combination) -> None:
         """Keep a finished observation, and log what has changed."""
@@ -349,10 +386,11 @@ class HttpPriceSource:
         self._warn(plan, outcome.find_unlisted())
 
     def _warn(self, plan: Plan, unlisted: set[tuple[str, str]]) -> None:
-        """Update `warnings` if the pairs or their listings have changed, and log each one once."""
-        if self._checked == (plan, unlisted):
+        """Update `warnings` if their causes have changed, and log each one once."""
+        misfits = self.find_misfits(self._get_timing()) if self._get_timing else {}
+        if self._checked == (plan, unlisted, misfits):
             return
-        self._checked = plan, unlisted
+        self._checked = plan, unlisted, misfits
         dependent, fragile = find_source_warnings(
             plan.with_edges,
             self._sources,
@@ -361,7 +399,7 @@ class HttpPriceSource:
             bounds=self._bounds,
             unlisted=unlisted,
         )
-        self.warnings = (*dependent, *fragile)
+        self.warnings = (*dependent, *fragile, *(one.message for one in misfits.values()))
         for warning in filterfalse(self._logged.__contains__, self.warnings):
             event = "sources_not_independent" if warning in dependent else "sources_fragile"
             log.warning(event, extra={"detail": warning})

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Final
 
-from gossip_price.adapters.sources.retries import Retries
+from gossip_price.adapters.sources.schedule import Observation
 from gossip_price.ports import Clock
 from gossip_price.pricing.quotes import Quote, QuoteResult, get_quote, is_unlisted
 from gossip_price.proofs.types import Now
@@ -15,7 +15,7 @@ REPEAT_MS_MAX: Final = 3_600_000
 #: A poll that missed its deadline is repeated once this soon, while its connection is still open.
 LATE_REPEAT_MS_MAX: Final = 10_000
 
-Query = Callable[[Sequence[str], dict[str, QuoteResult], Retries], Coroutine[None, None, None]]
+Query = Callable[[Sequence[str], dict[str, QuoteResult], Observation], Coroutine[None, None, None]]
 """Queries a source for pairs, and adds each result to the dictionary as it arrives."""
 
 
@@ -36,13 +36,15 @@ class Poller:
         self._results: dict[str, QuoteResult] = {}
         #: Each pair's last quote. This and all other times are monotonic.
         self._quotes: dict[str, tuple[Quote, int]] = {}
+        #: The pairs that have ever had a quote. If one is unlisted, that may be a passing fault.
+        self._quoted: set[str] = set()
         #: The pairs that the last poll failed for, since when, and when to repeat it.
         self._failed: set[str] = set()
         self._failed_ms = self._repeat_ms = 0
         self._is_repeated_soon = False
 
     async def query(
-        self, pairs: Sequence[str], results: dict[str, QuoteResult], retries: Retries
+        self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
     ) -> None:
         """Add the kept results to `results`, and replace them by new ones if a poll is due."""
         now = self._clock.now()
@@ -57,7 +59,7 @@ class Poller:
             return
         new: dict[str, QuoteResult] = {}
         try:
-            await self._query(pairs, new, retries)
+            await self._query(pairs, new, observation)
         finally:  # also when the observation's deadline cancels the query
             self._polled, self._results = poll, new
             self._keep(pairs, now.mono_ms)
@@ -73,9 +75,11 @@ class Poller:
         for pair, result in self._results.items():
             if isinstance(result, Quote):
                 self._quotes[pair] = result, mono_ms
+                self._quoted.add(pair)
             elif is_unlisted(result) or get_quote(result):
                 self._quotes.pop(pair, None)  # the market itself is gone or dead
-            if (isinstance(result, Quote) and not result.wide) or is_unlisted(result):
+            is_unknown = is_unlisted(result) and pair not in self._quoted
+            if (isinstance(result, Quote) and not result.wide) or is_unknown:
                 failed.discard(pair)
         if failed != self._failed:
             self._failed, self._failed_ms = failed, mono_ms

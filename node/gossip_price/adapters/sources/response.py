@@ -19,7 +19,15 @@ from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import ONLY, Reading
 from gossip_price.parsing.redaction import CUT
 from gossip_price.pricing.dead_markets import check_market, clamp_to_book
-from gossip_price.pricing.quotes import HIGHEST, LOWEST, Quote, SourceError, adjust, invert_rate
+from gossip_price.pricing.quotes import (
+    HIGHEST,
+    LOWEST,
+    Quote,
+    SourceError,
+    adjust,
+    check_range,
+    invert_rate,
+)
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
 #: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.
@@ -31,6 +39,8 @@ _NUMBER_LENGTH_MAX: Final = 100
 _TIME_TEXT_MAX: Final = 40
 #: Whole timestamps up to this length, which covers nanoseconds, need no decimal arithmetic.
 _TIME_DIGITS_MAX: Final = 20
+#: The largest timestamp that the evidence can store.
+_TIME_MS_MAX: Final = 2**63 - 1
 _PER_SECOND: Final = {"s": 1, "ms": 1_000, "us": 1_000_000, "ns": 1_000_000_000}
 #: Maximum length of untrusted text quoted in an error. A body this short is probably an error
 #: message, so it is quoted when a path is missing.
@@ -90,9 +100,13 @@ class ParsedResponse:
         book = self._read_book(reading) if reading.bid_path else None
         market_price = clamp_to_book(last, book)
         price = adjust(market_price, reading.scale, is_inverted=reading.is_inverted)
+        # Even a rejected quote is shown and stored, so its price and time must be in range.
+        check_range(price)
         time_ms = None
         if reading.time_path:
             time_ms = _read_time(self._follow(reading.time_path), time_unit)
+            if time_ms > _TIME_MS_MAX:
+                raise SourceError("ahead", "the timestamp is far in the future; check its unit")
         volume = None
         if reading.volume_path:
             # A missing or invalid volume does not invalidate the price, but a zero volume does.
@@ -112,7 +126,7 @@ class ParsedResponse:
         return check_market(quote, bounds, is_unchanged=bool(is_unchanged))
 
     def read_table(self, table: Table) -> dict[str, Quote]:
-        """Return the table's plainly written prices that `read_quote` and `check_range` accept.
+        """Return the table's plainly written prices that `read_quote` accepts.
 
         The other pairs are omitted, and `read_quote` gives their result.
         """
@@ -292,7 +306,7 @@ def _read_time(value: object, unit: str) -> int:
             with suppress(ValueError, OverflowError):  # dates near year 1 or 9999 can overflow
                 moment = datetime.fromisoformat(value)
                 if moment.tzinfo is not None:
-                    return int(moment.astimezone(UTC).timestamp()) * 1_000
+                    return int(moment.astimezone(UTC).timestamp() * 1_000)
         elif len(value) <= _TIME_DIGITS_MAX and value.isascii() and value.isdigit():
             return int(value) * 1_000 // _PER_SECOND[unit]
         elif _UNIX_TIME.fullmatch(value):

@@ -40,6 +40,11 @@ class Retries:
         self._jitter = jitter
         self._sleep = sleep
         self._start_ms = clock.now().mono_ms
+        self._deadline_s = deadline_s
+
+    def get_left_s(self) -> float:
+        """Return the seconds until the deadline, which are negative after it."""
+        return self._deadline_s - (self._clock.now().mono_ms - self._start_ms) / 1_000
 
     async def wait(
         self, pairs: Collection[str], attempts: int, sent_ms: int, pause_s: float

@@ -1,8 +1,7 @@
-"""Receive a source's latest prices over a WebSocket, to save HTTP requests in short rounds.
+"""Receive a source's latest prices over a WebSocket, where requests would be slow or too many.
 
-The stream is only an optimisation. Any pair without a current streamed price is requested over
-HTTP, so a stream that is down, silent or lagging never costs a round. There is no reconnect timer:
-the stream connects when an observation needs prices.
+Any pair without a current streamed price is requested over HTTP, so a stream that is down, silent
+or lagging is no worse than none.
 """
 
 from __future__ import annotations
@@ -27,11 +26,16 @@ from gossip_price.adapters.sources.fetch import explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Reading, Source, Stream
+from gossip_price.network.document import DAY_S
 from gossip_price.ports import Clock
+from gossip_price.pricing.dead_markets import shows_trading
 from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.proofs.types import Now
 
 #: Streams are used for rounds of up to 30 s. The extra 3 s allow for a round that starts late.
 SHORT_ROUND_MS: Final = 33_000
+#: If a source's requests do not fit in a round, its stream stays open for the longest interval.
+NEEDED_MS: Final = DAY_S * 1_000 + SHORT_ROUND_MS
 #: Maximum pairs for streaming. Each streamed pair adds a constant message load, whereas one request
 #: covers all pairs (see `make bench-sources`).
 PAIRS_MAX: Final = 20
@@ -121,7 +125,7 @@ class _BoundedConnection(ClientConnection):
 
 
 class StreamClient:
-    """Keeps a source's WebSocket open while rounds are short, and caches the latest quotes.
+    """Keeps a source's WebSocket open while it is wanted, and caches the latest quotes.
 
     A quote is valid for `max_age_s` after it arrives. Connecting takes at most `timeout_s`, and
     `proxy` is a URL. Internal times are monotonic unless noted. Call `aclose` when done.
@@ -159,6 +163,10 @@ class StreamClient:
         #: apart.
         self._wanted_ms = 0
         self._short_rounds = 0
+        #: Until when the stream is kept open, and reopened, without another call of `want`.
+        self._needed_until_ms = 0
+        #: The permitted and the estimated lead of this node's clock, and the last message's lag.
+        self._skew_ms = self._lead_ms = self._lag_ms = 0
         #: The latest quote and its arrival time, by pair.
         self._quotes: dict[str, tuple[Quote, int]] = {}
         #: When the newest quote was produced: its arrival time minus the lag that its timestamp
@@ -175,6 +183,11 @@ class StreamClient:
         #: The reason of the ongoing failure if it has been logged, otherwise "".
         self._logged_reason = ""
 
+    @property
+    def is_failing(self) -> bool:
+        """Whether the stream has failed repeatedly and not recovered."""
+        return bool(self._logged_reason)
+
     def get_quotes(self) -> dict[str, Quote]:
         """Return the unexpired quotes by pair, or none at all if the stream is lagging.
 
@@ -186,26 +199,28 @@ class StreamClient:
         oldest_ms = now_ms - self._max_age_ms
         return {pair: quote for pair, (quote, ms) in self._quotes.items() if ms >= oldest_ms}
 
-    def want(self, wanted: StreamRequest) -> None:
-        """Record that an observation needs these pairs, and connect if streaming is worthwhile.
+    def want(self, wanted: StreamRequest, skew_s: int, *, is_needed: bool) -> None:
+        """Record that an observation needs these pairs. Connect if `is_needed` or rounds are short.
 
-        This never blocks. If the pairs or credentials have changed, the connection is closed and a
-        later call opens a new one.
+        This never blocks. If the pairs or credentials have changed, the connection is replaced.
+        `skew_s` is how wrong this node's clock may be.
         """
-        now_ms = self._clock.now().mono_ms
+        now_ms, self._skew_ms = self._clock.now().mono_ms, skew_s * 1_000
+        if is_needed:
+            self._needed_until_ms = now_ms + NEEDED_MS
         self._short_rounds = (
             self._short_rounds + 1 if now_ms - self._wanted_ms <= SHORT_ROUND_MS else 1
         )
         self._wanted_ms = now_ms
         if self._task is not None and not self._task.done():
-            if wanted != self._wanted:
-                self._quotes.clear()
-                self._task.cancel()
-            return
+            if wanted == self._wanted:
+                return
+            self._quotes.clear()
+            self._task.cancel()
         # Two close calls do not imply short rounds: a node observes at startup, and a long round
         # may begin right afterwards.
         if (
-            self._short_rounds > 2
+            (is_needed or self._short_rounds > 2)
             and len(wanted.pairs) <= PAIRS_MAX
             and now_ms >= self._paused_until_ms
         ):
@@ -219,17 +234,19 @@ class StreamClient:
             await asyncio.wait([self._task])
 
     async def _run(self, wanted: StreamRequest) -> None:
-        """Run one connection until it is no longer needed or fails, and back off after a
-        failure.
-        """
-        try:
-            await self._follow(wanted)
-        except* (WebSocketException, OSError, SourceError) as errors:
-            self._pause(_explain(errors.exceptions[0]), wanted)
-        except* Exception as errors:  # noqa: BLE001  # a bug here must stop only the stream
-            # Log only the type, because a library's message may include input such as a proxy
-            # password.
-            self._pause(SourceError("request", type(errors.exceptions[0]).__name__), wanted)
+        """Run a connection until it is unwanted or fails. A needed one reopens after its pause."""
+        while True:
+            try:
+                await self._follow(wanted)
+            except* (WebSocketException, OSError, SourceError) as errors:
+                self._pause(_explain(errors.exceptions[0]), wanted)
+            except* Exception as errors:  # noqa: BLE001  # a bug here must stop only the stream
+                # Log only the type, because a library's message may include input such as a proxy
+                # password.
+                self._pause(SourceError("request", type(errors.exceptions[0]).__name__), wanted)
+            if (now_ms := self._clock.now().mono_ms) >= self._needed_until_ms:
+                return
+            await asyncio.sleep((self._paused_until_ms - now_ms) / 1_000)
 
     async def _follow(self, wanted: StreamRequest) -> None:
         subscriptions = [self._stream.expand(self._source, pair) for pair in wanted.pairs]
@@ -274,10 +291,11 @@ class StreamClient:
     async def _receive(
         self, socket: ClientConnection, readings: Mapping[str, list[Reading]]
     ) -> None:
-        """Process messages while rounds are short. Raises `SourceError` if prices stop."""
+        """Process messages while they are wanted. Raises `SourceError` if prices stop."""
         opened_ms = now_ms = self._clock.now().mono_ms
         self._newest_ms, self._last_message = opened_ms - LAG_MS_MAX - 1, b""
-        while now_ms - self._wanted_ms <= SHORT_ROUND_MS:
+        self._lead_ms = self._skew_ms
+        while now_ms <= max(self._wanted_ms + SHORT_ROUND_MS, self._needed_until_ms):
             try:
                 async with asyncio.timeout(SILENCE_MS_MAX / 1_000):
                     self._handle_message(await socket.recv(decode=False), readings)
@@ -299,9 +317,10 @@ class StreamClient:
         now = self._clock.now()
         heartbeat = self._stream.heartbeat
         if heartbeat is not None and parsed.find_text(heartbeat[0]) == heartbeat[1]:
-            # The server has nothing newer to send, so the cached quotes are still its latest.
-            if self._quotes:
-                self._newest_ms = now.mono_ms
+            # The server has nothing newer to send. A heartbeat has no timestamp, so it may be as
+            # late as the message before it, and proves nothing after a silence.
+            if self.get_quotes():
+                self._newest_ms = max(self._newest_ms, now.mono_ms - self._lag_ms)
         elif not found:
             self._last_message = message
         for reading in found:
@@ -312,29 +331,33 @@ class StreamClient:
                 self._last_message = message
                 self._quotes.pop(reading.pair, None)
                 continue
-            if not self._is_current(reading, quote):
-                continue
-            lag_ms = 0 if quote.time_ms is None else now.wall_ms - quote.time_ms
-            self._quotes.pop(reading.pair, None)
-            dated_ms = quote.time_ms or 0
-            # Drop quotes that are dated in the future or out of order. The pair is then requested
-            # over HTTP.
-            if lag_ms >= -LAG_MS_MAX and dated_ms >= self._dated_ms.get(reading.pair, 0):
-                self._dated_ms[reading.pair] = dated_ms
-                self._quotes[reading.pair] = quote, now.mono_ms
-                self._newest_ms = max(self._newest_ms, now.mono_ms - max(0, lag_ms))
+            if self._is_current(reading, quote):
+                self._keep(reading.pair, quote, now)
+
+    def _keep(self, pair: str, quote: Quote, now: Now) -> None:
+        """Cache a quote. If it is late, out of order or from the future, leave its pair to HTTP."""
+        self._quotes.pop(pair, None)
+        if quote.time_ms is not None:
+            apparent_ms = now.wall_ms - quote.time_ms
+            if apparent_ms < -self._skew_ms or quote.time_ms < self._dated_ms.get(pair, 0):
+                return
+            # No message arrives before it is sent, so the fastest one bounds the clock's lead.
+            self._lead_ms = min(self._lead_ms, apparent_ms)
+            self._dated_ms[pair], self._lag_ms = quote.time_ms, apparent_ms - self._lead_ms
+        if self._lag_ms <= LAG_MS_MAX:
+            self._quotes[pair] = quote, now.mono_ms
+            self._newest_ms = max(self._newest_ms, now.mono_ms - self._lag_ms)
 
     def _is_current(self, reading: Reading, quote: Quote) -> bool:
         """Return whether a streamed quote is as reliable as a response with a book.
 
-        Without a book, only a new price or a higher volume shows that the last trade is recent. A
-        rolling volume also falls without trades.
+        Without a book, only a sign of trading shows that the last trade is recent.
         """
         if reading.bid_path or not self._source.bid_path:
             return True
         before = self._traded.get(reading.pair, quote)
         self._traded[reading.pair] = quote
-        return quote.price != before.price or (quote.volume or 0) > (before.volume or 0)
+        return shows_trading(before, quote)
 
     def _explain_silence(self) -> SourceError:
         excerpt = f"; last message: {show(self._last_message)}" if self._last_message else ""

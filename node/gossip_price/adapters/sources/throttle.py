@@ -5,9 +5,11 @@ from __future__ import annotations
 import re
 from collections import deque
 from datetime import UTC, datetime
+from fractions import Fraction
 from math import ceil
 from typing import Final
 
+from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.markets.sources import RateLimit
 from gossip_price.ports import Clock
 from gossip_price.pricing.quotes import SourceError
@@ -20,11 +22,15 @@ PAUSE_S_MIN: Final = 10
 PAUSE_S_MAX: Final = 600
 #: A limit with a longer window is applied pro rata to this one, so a spent budget returns soon.
 WINDOW_S_MAX: Final = 60
-#: Throttling shows that more clients share the address, so it doubles the time for which a response
-#: is reused, up to this factor. It never withholds a request that is needed for a current price.
+#: Requests take different times to arrive, so a window that spans rounds is extended by this much.
+_TRANSIT_MS: Final = 500
+#: Throttling shows that more clients share the address, so it halves the rate of requests, up to
+#: this factor. It never withholds a request that is needed for a current price.
 SLOWDOWN_MAX: Final = 16
 #: The factor halves again after this long without throttling.
 RECOVERY_MS: Final = 3_600_000
+#: The number of responses from which the usual latency is taken.
+_LATENCIES: Final = 16
 
 
 class Throttle:
@@ -33,13 +39,17 @@ class Throttle:
     def __init__(self, limit: RateLimit | None, clock: Clock) -> None:
         self._limit = limit
         self._clock = clock
-        self._allowed = self._window_ms = 0
+        self._allowed = self._window_s = 0
         if limit is not None:
-            window_s = min(limit.window_s, WINDOW_S_MAX)
+            self._window_s = window_s = min(limit.window_s, WINDOW_S_MAX)
             self._allowed = max(1, limit.requests * window_s // limit.window_s // NODES_PER_ADDRESS)
-            self._window_ms = window_s * 1_000
+        self._window_ms = self._window_s * 1_000
         #: When the most recent requests were or will be sent (monotonic), oldest first.
         self._sent_ms: deque[int] = deque(maxlen=self._allowed)
+        #: The same for the extra requests among them, and how many of those a window may have.
+        self._extra_ms: deque[int] = deque(maxlen=self._allowed)
+        self._spare = self._allowed
+        self.latencies_ms: deque[int] = deque(maxlen=_LATENCIES)
         self._slowdown = 1
         self._slowed_ms = 0
         self._backoff_s = 0
@@ -51,33 +61,48 @@ class Throttle:
         """Return the seconds that remain of a pause that the source has asked for."""
         return max(0, self._paused_until_ms - self._clock.now().mono_ms) / 1_000
 
-    def get_delay_s(self) -> float:
-        """Return the seconds until the budget allows another request."""
-        if not self._sent_ms or len(self._sent_ms) < self._allowed:
-            return 0
-        return max(0, self._sent_ms[0] + self._window_ms - self._clock.now().mono_ms) / 1_000
+    def get_latency_s(self) -> float:
+        """Return the median latency, or 0 if the only response also had to open the connection."""
+        ordered = sorted(self.latencies_ms)
+        return ordered[(len(ordered) - 1) // 2] / 1_000 if len(ordered) > 1 else 0
 
-    def is_scarce(self, age_ms: int) -> bool:
-        """Return whether a response of this age should be reused to save a request.
-
-        Requests are spread evenly once half of the budget is spent, and after throttling.
-        """
+    def compute_capacity(self, timing: Timing) -> Fraction | None:
+        """Return how many requests an average round can have answered, or None without a limit."""
         if not self._allowed:
-            return False
+            return None
+        windows = ceil((timing.deadline_s - self.get_latency_s()) / self._window_s)
         slowdown = self._get_slowdown()
-        middle = self._allowed // 2 + 1
-        is_half_spent = (
-            len(self._sent_ms) >= middle
-            and self._sent_ms[-middle] > self._clock.now().mono_ms - self._window_ms
+        per_window = self._allowed // slowdown or Fraction(self._allowed, slowdown)
+        return min(
+            Fraction(self._allowed * max(1, windows), self._count_rounds(timing)),
+            per_window * Fraction(timing.interval_s, self._window_s),
         )
-        is_early = age_ms * self._allowed < self._window_ms * slowdown
-        return self.get_delay_s() > 0 or (is_early and (is_half_spent or slowdown > 1))
 
-    def reserve(self) -> float:
-        """Count a request, and return the seconds to wait before sending it."""
-        delay_s = self.get_delay_s()
-        self._sent_ms.append(self._clock.now().mono_ms + ceil(delay_s * 1_000))
-        return delay_s
+    def set_aside(self, requests: int, timing: Timing) -> None:
+        """Keep enough of the budget from extra requests to send `requests` in every round.
+
+        Otherwise the retries in a brief outage could leave nothing for the rounds after it.
+        """
+        rounds = self._count_rounds(timing)
+        self._window_ms, self._spare = self._window_s * 1_000, self._allowed
+        if rounds > 1 and (capacity := self.compute_capacity(timing)):
+            self._window_ms += _TRANSIT_MS
+            self._spare = max(1, self._allowed - ceil(min(capacity, Fraction(requests)) * rounds))
+
+    def get_delay_s(self, *, is_extra: bool) -> float:
+        """Return the seconds until the budget allows a request. An extra one is not in its turn."""
+        now_ms = from_ms = self._clock.now().mono_ms
+        if 0 < self._allowed <= len(self._sent_ms):
+            from_ms = max(from_ms, self._sent_ms[0] + self._window_ms)
+        if is_extra and 0 < self._spare <= len(self._extra_ms):
+            from_ms = max(from_ms, self._extra_ms[-self._spare] + self._window_ms)
+        return (from_ms - now_ms) / 1_000
+
+    def reserve(self, delay_s: float, *, is_extra: bool) -> None:
+        """Count a request that will be sent after `delay_s`."""
+        self._sent_ms.append(sent_ms := self._clock.now().mono_ms + round(delay_s * 1_000))
+        if is_extra:
+            self._extra_ms.append(sent_ms)
 
     def is_signal(self, text: str) -> bool:
         """Return whether an error's text is this source's way of reporting throttling."""
@@ -107,6 +132,10 @@ class Throttle:
         detail = f"{error.detail}; requests are paused until {until:%Y-%m-%d %H:%M:%S} UTC"
         self.pause_error, self._paused_until_ms = SourceError(error.reason, detail), until_ms
         return self.pause_error
+
+    def _count_rounds(self, timing: Timing) -> int:
+        """Return how many rounds share one window's budget, counting those at both of its ends."""
+        return self._window_s // timing.interval_s + 1 if timing.interval_s < self._window_s else 1
 
     def _get_slowdown(self) -> int:
         now_ms = self._clock.now().mono_ms

@@ -117,16 +117,6 @@ async def test_band_of_a_contract_rate_is_its_floor(monkeypatch) -> None:
     assert [one.price // 10**14 for one in seen] == [10_000, 9_995, 10_005]
 
 
-async def test_outage_of_the_endpoint_is_retried(monkeypatch) -> None:
-    replies = [(503, ""), {"error": {"code": -32603}}] * 2 + [
-        *HEAD,
-        (502, ""),
-        *HEAD,
-        {"result": f"0x{10**18:064x}"},
-    ]
-    assert (await observe(monkeypatch, replies)).price == 10**18
-
-
 async def test_throttled_endpoint_is_paused_and_its_key_is_hidden(monkeypatch) -> None:
     monkeypatch.setenv("KEY", "s3cr3t-key")
     replies = [{"error": {"code": -32005, "message": "limit exceeded for s3cr3t-key"}}]

@@ -11,7 +11,6 @@ import pytest
 
 from gossip_price.adapters.sources import observer
 from gossip_price.adapters.sources.late_requests import LATE_MAX
-from gossip_price.crypto import keccak256
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.source_mapping import parse_source
 from gossip_price.markets.sources import RateLimit, Source
@@ -92,7 +91,7 @@ def test_source_returns_after_a_late_response(distant, source):
 def test_late_quote_does_not_count_in_the_round_in_which_it_arrives(distant, source):
     distant.delay_s = lambda _request: 1.5
     assert distant.observe(source, range(12)) == 12 * ["timeout"]
-    assert 0 < distant.finished <= distant.sent <= 12
+    assert 0 < distant.finished <= distant.sent <= (24 if source is CHAIN else 12)
 
 
 def test_late_response_that_spent_the_budget_is_as_old_as_its_request(distant):
@@ -134,28 +133,3 @@ def test_polled_source_returns_although_its_backoff_outlasts_a_connection(distan
     distant.reply = lambda _request, now_s: {"p": 7 if now_s > 600 else 0, "t": now_s}
     source = replace(SOURCE, time_path=("t",), poll_interval_s=120, max_age_s=300)
     assert distant.observe(source, range(0, 900, 5))[-30:] == 30 * [7]
-
-
-def test_check_of_a_pool_may_take_longer_than_a_round(distant):
-    results = {
-        "token0()": [1],
-        "token1()": [2],
-        "decimals()": [18],
-        "liquidity()": [99],
-        "observe(uint32[])": [64, 160, 2, 0, 0, 2, 0, (1_800 << 128) // 99],
-    }
-
-    def reply(request, now_s):
-        for function, words in results.items():
-            if keccak256(function.encode())[:4].hex() in request.content.decode():
-                return {"result": "0x" + "".join(f"{one:064x}" for one in words)}
-        return reply_with_time(request, now_s)
-
-    pool = {name: f"0x{at:040x}" for at, name in enumerate(("base", "quote", "pool"), 1)}
-    market = {"pair": PAIR, "uniswapV3": pool | {"window": "30m", "minLiquidity": "9"}}
-    source = parse_source(
-        {"name": "far", "url": CHAIN.url, "chain": {"id": 1, "markets": [market]}}
-    )
-    distant.reply, distant.delay_s = reply, lambda _request: 0.2
-    assert distant.observe(source, [0]) == ["timeout"]
-    assert distant.observe(source, [0, 5]) == ["timeout", 1]

@@ -6,6 +6,7 @@ from collections import deque
 
 import pytest
 
+from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.adapters.sources.throttle import RECOVERY_MS, Throttle
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import RateLimit
@@ -109,11 +110,11 @@ def test_backoff_is_capped_and_the_share_recovers() -> None:
         pauses.append(throttle.get_pause_s())
         clock.mono_ms += int(pauses[-1] * 1_000)
     assert pauses == [10, 20, 40, 80, 160, 320, 600, 600]
-    reused_s = []
+    spacing_s = []
     for _ in range(6):
-        reused_s.append(next(s for s in range(1_000) if not throttle.is_scarce(s * 1_000)))
+        spacing_s.append(60 / throttle.compute_capacity(Timing.from_interval(60)))
         clock.mono_ms += RECOVERY_MS
-    assert reused_s == [960, 480, 240, 120, 0, 0]
+    assert spacing_s == [960, 480, 240, 120, 60, 60]
     throttle.record_success()
     throttle.record_failure(SourceError("throttled", ""))
     assert throttle.get_pause_s() == 10

@@ -216,7 +216,7 @@ async def test_silent_or_lagging_stream_is_not_used() -> None:
     async with open_venue() as venue:
         venue.start()
         await venue.connect()
-        await venue.tick(*PAIRS, age_s=4)
+        await venue.tick(*PAIRS, age_s=9)
         assert await venue.observe() == [REQUESTED, REQUESTED]
         await venue.tick(*PAIRS)
         assert await venue.observe(after_s=3) == [STREAMED, STREAMED]
@@ -238,7 +238,7 @@ async def test_unchanged_price_is_used_until_it_expires() -> None:
 
 
 @pytest.mark.parametrize(
-    "wrong", [{"price": 0}, {"price": None}, {"price": "1e30"}, {"age_s": 2}, {"age_s": -4}]
+    "wrong", [{"price": 0}, {"price": None}, {"price": "1e30"}, {"age_s": 2}, {"age_s": -6}]
 )
 async def test_invalid_price_clears_the_previous_quote(wrong: dict[str, Any]) -> None:
     async with open_venue() as venue:
@@ -394,7 +394,6 @@ async def test_changed_key_opens_a_new_connection(monkeypatch: pytest.MonkeyPatc
             monkeypatch.setenv("KEY", key)
             venue.http.serve(f"/all?key={key}", make_response(TABLE))
             await venue.observe()
-            await wait_for_end()
             await venue.connect()
             request = venue.socket.request
             assert request is not None
@@ -440,8 +439,9 @@ async def test_heartbeats_keep_a_quiet_stream_current_until_its_price_expires() 
         await venue.tick("ETH-USD")
         seen = []
         for _ in range(4):
-            venue.advance(20)
-            await venue.send('{"channel": "heartbeat"}')
+            for _ in range(10):
+                venue.advance(2)
+                await venue.send('{"channel": "heartbeat"}')
             seen += await venue.observe(["ETH-USD"])
         assert seen == [STREAMED, STREAMED, STREAMED, REQUESTED]
 
@@ -478,3 +478,32 @@ async def test_spread_limit_of_a_pair_applies_to_its_stream() -> None:
             book = {"b": STREAMED, "a": STREAMED * 1.02}
             await venue.send(json.dumps({"s": pair, "p": STREAMED, **book}))
         assert await venue.observe() == [REQUESTED, STREAMED]
+
+
+@pytest.mark.parametrize("lead_s", [-5, 0, 5])
+async def test_lag_of_one_market_is_told_from_a_wrong_clock(lead_s: int) -> None:
+    async with open_venue() as venue:
+        venue.start()
+        await venue.connect()
+        await venue.tick(*PAIRS, age_s=lead_s)
+        assert await venue.observe(after_s=1) == [STREAMED, STREAMED]
+        venue.advance(5)
+        await venue.tick("ETH-USD", age_s=lead_s)
+        await venue.tick("BTC-USD", age_s=lead_s + 4)
+        assert await venue.observe() == [STREAMED, REQUESTED]
+
+
+@pytest.mark.parametrize("is_silent", [True, False])
+async def test_heartbeat_does_not_vouch_for_a_stream_that_is_behind(is_silent: bool) -> None:
+    async with open_venue() as venue:
+        venue.stream = venue.stream._replace(heartbeat=(("channel",), "heartbeat"))
+        venue.start()
+        await venue.connect()
+        await venue.tick(*PAIRS)
+        for behind_s in range(1, 6):
+            venue.advance(1)
+            if not is_silent:
+                await venue.tick("ETH-USD", age_s=behind_s)
+                await venue.send('{"channel": "heartbeat"}')
+        await venue.send('{"channel": "heartbeat"}')
+        assert await venue.observe() == [REQUESTED, REQUESTED]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from gossip_price.evm.rpc_errors import Cause, classify
+from gossip_price.adapters.rpc_errors import Cause, classify
 
 #: Messages of geth and its forks, Nethermind, Besu, Erigon, Reth and anvil.
 MESSAGES = {

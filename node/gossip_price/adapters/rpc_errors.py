@@ -11,9 +11,6 @@ import re
 from enum import Enum, auto
 from typing import Final
 
-from gossip_price.crypto import keccak256
-from gossip_price.evm.contracts import read_contracts
-
 
 class Cause(Enum):
     """The class of a failed request."""
@@ -39,7 +36,13 @@ class Cause(Enum):
 
 #: Causes that say nothing about the request itself.
 TRANSIENT: Final = frozenset({Cause.UNAVAILABLE, Cause.RATE_LIMITED, Cause.BEHIND})
+#: Behind a load balancer, the next backend may have what this one lacks. A read is therefore tried
+#: this often without a pause, whatever the error's wording, unless its cause is in `NOT_REPEATED`.
+READ_ATTEMPTS: Final = 3
+NOT_REPEATED: Final = frozenset({Cause.REVERTED, Cause.RATE_LIMITED})
 
+#: How much of a message is searched. Some patterns take quadratic time.
+_MESSAGE_CHARS: Final = 4_096
 #: The first match wins. Messages are matched in lower case and with only their letters, because
 #: clients write the same error as `InsufficientFunds`, `INSUFFICIENT_FUNDS` or in words.
 _PATTERNS: Final = {
@@ -82,20 +85,9 @@ class RpcError(Exception):
 
 def classify(code: object, message: str) -> Cause:
     """Return the class of a JSON-RPC error. `message` should include the error's `data`."""
-    if code == 3:  # EIP-1474
-        return Cause.REVERTED
-    if code == 429:
+    if code in (429, "429"):
         return Cause.RATE_LIMITED
-    letters = re.sub("[^a-z]", "", message.lower())
-    return next((cause for cause, one in _PATTERNS.items() if re.search(one, letters)), Cause.OTHER)
-
-
-def find_contract_error(message: str) -> str:
-    """Return the PriceNetwork error whose selector or name is in `message`, or an empty string."""
-    for item in read_contracts()["PriceNetwork"].abi:
-        if item["type"] == "error":
-            name: str = item["name"]
-            signature = f"{name}({','.join(one['type'] for one in item['inputs'])})"
-            if name in message or f"0x{keccak256(signature.encode())[:4].hex()}" in message:
-                return name
-    return ""
+    letters = re.sub("[^a-z]", "", message[:_MESSAGE_CHARS].lower())
+    found = next((one for one in _PATTERNS if re.search(_PATTERNS[one], letters)), Cause.OTHER)
+    # EIP-1474 gives a revert the code 3, which Alchemy also uses for an unknown block.
+    return Cause.REVERTED if code in (3, "3") and found is not Cause.BEHIND else found

@@ -1,0 +1,58 @@
+"""Remember which pairs a source does not list, and decide when to ask for them again."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from gossip_price.pricing.quotes import QuoteResult, SourceError
+
+#: The longest time for which a pair is not requested, and the time for one that was never quoted.
+UNLISTED_MS: Final = 3_600_000
+#: The longest pause of requests for all markets. A source that rejects even those is overloaded or
+#: blocking this node.
+SEARCH_PAUSE_MS_MAX: Final = 60_000
+#: A pause is this fraction of the time that the fault has lasted, so a brief one ends at once.
+_BACKOFF: Final = 0.25
+
+
+class Unlisted:
+    """One source's unlisted pairs. Times are monotonic.
+
+    Some sources reject a whole batch for one unlisted pair. A *search* then requests all their
+    markets to find it.
+    """
+
+    def __init__(self) -> None:
+        #: The error of each pair that should not be requested now.
+        self.errors: dict[str, SourceError] = {}
+        #: The earliest time for the next search.
+        self.search_from_ms = 0.0
+        self._until_ms: dict[str, float] = {}
+        #: For each pair that the source has quoted, since when it is missing, or None.
+        self._missing_ms: dict[str, int | None] = {}
+        self._refused_ms: int | None = None
+
+    def expire(self, now_ms: int) -> None:
+        """Forget the errors of the pairs that are due for another request."""
+        self._until_ms = {pair: ms for pair, ms in self._until_ms.items() if now_ms < ms}
+        self.errors = {pair: one for pair, one in self.errors.items() if pair in self._until_ms}
+
+    def update(self, results: Mapping[str, QuoteResult], now_ms: int) -> None:
+        """Record which pairs a response or a stream has listed, and which it has not."""
+        for pair, result in results.items():
+            if not isinstance(result, SourceError) or result.quote:
+                self.errors.pop(pair, None)
+                self._missing_ms[pair] = self._refused_ms = None
+            elif result.reason == "unlisted":
+                pause_ms: float = UNLISTED_MS
+                if pair in self._missing_ms:
+                    since_ms = self._missing_ms[pair] = self._missing_ms[pair] or now_ms
+                    pause_ms = min(pause_ms, (now_ms - since_ms) * _BACKOFF)
+                self.errors[pair], self._until_ms[pair] = result, now_ms + pause_ms
+
+    def pause_search(self, now_ms: int) -> None:
+        """Record that the source has rejected a search."""
+        self._refused_ms = self._refused_ms or now_ms
+        pause_ms = min((now_ms - self._refused_ms) * _BACKOFF, SEARCH_PAUSE_MS_MAX)
+        self.search_from_ms = now_ms + pause_ms

@@ -1,0 +1,179 @@
+"""Freshness and recovery through the presets. tests/property draws further cases."""
+
+from __future__ import annotations
+
+import math
+from itertools import pairwise
+
+import msgspec
+import pytest
+
+from gossip_price.adapters.sources.client import SourceClient
+from gossip_price.adapters.sources.source_json import describe_sources
+from gossip_price.pricing.trace import trace
+from support.sources.preset_world import Member, World, make_ticker
+from support.sources.wire_formats import VENUES
+
+COINS = ["ETH", *(f"C{number}" for number in range(20))]
+PAIRS = [f"{coin}-USD" for coin in COINS]
+ETH, RATE, COINBASE = "ETH-USD", "USDT-USD", "coinbase-exchange"
+STREAMING = [name for name in VENUES if VENUES[name].stream_host]
+
+
+def list_tickers(_name, time_s):
+    prices = dict.fromkeys(COINS, 100 + time_s / 100) | {"USDT": 1 + time_s / 10**6}
+    return {coin: make_ticker(price, time_s) for coin, price in prices.items()}
+
+
+def run(world, sources, pairs, end_s, from_s=0.5, **options):
+    member = Member(sources, ((from_s, math.inf),), options={"may_stream": False} | options)
+    world.run([member], PAIRS[:pairs], end_s)
+    assert not world.throttled
+    return member
+
+
+def list_ages(member, name, pair=ETH, from_s=0):
+    """Return a quote's age in each round, in whole seconds, or infinity if there was none."""
+    rounds = (seen for start_s, seen in member.rounds.items() if start_s >= from_s)
+    return [max(0, round(one.ages_s.get((name, pair), math.inf), 0)) for one in rounds]
+
+
+def fail(world, fault, from_s, until_s):
+    world.fault = lambda _name, time_s: fault if from_s <= time_s < until_s else None
+
+
+@pytest.mark.parametrize(("interval_s", "pairs"), [(15, 4), (60, 10)])
+def test_requests_wait_for_the_budget(interval_s, pairs):
+    member = run(World(list_tickers, interval_s), [COINBASE], pairs, 4 * interval_s)
+    assert [list_ages(member, COINBASE, one) for one in PAIRS[:pairs]] == pairs * [[0, 0, 0]]
+    assert not member.rounds[interval_s].warnings
+
+
+def test_rate_goes_first_and_the_other_pairs_take_turns():
+    member = run(World(list_tickers, 15), [COINBASE, "binance"], 10, 200)
+    assert max(list_ages(member, COINBASE, RATE)) == 0
+    assert max(max(list_ages(member, COINBASE, one, 60)) for one in PAIRS[:10]) in (44, 45)
+    assert "expect quotes up to 45s old; take fewer pairs" in member.rounds[195].warnings[-1]
+
+
+@pytest.mark.parametrize(("name", "pairs"), [("kraken", 1), (COINBASE, 7)])
+def test_members_reuse_quotes_in_the_same_rounds_whenever_they_started(name, pairs):
+    one, other = (run(World(list_tickers, 2), [name], pairs, 180, at) for at in (0.5, 3))
+    assert list_ages(one, name, from_s=130) == list_ages(other, name, from_s=130)
+
+
+@pytest.mark.parametrize(("name", "gaps_s"), [("kraken", {4, 5}), ("bitfinex", {8, 9})])
+def test_requests_are_spaced_evenly(name, gaps_s):
+    member = run(World(list_tickers, 1), [name], 1, 200)
+    assert {round(b - a) for a, b in pairwise(member.requests[name]) if a > 130} <= gaps_s
+    assert max(list_ages(member, name, from_s=130)) == max(gaps_s) - 1
+    assert max(list_ages(member, name)) <= max(gaps_s)  # the first request is out of turn
+    assert f"expect quotes up to {max(gaps_s) - 1}s old" in member.rounds[199].warnings[0]
+
+
+@pytest.mark.parametrize(("pairs", "is_streamed"), [(10, False), (11, True), (21, False)])
+def test_long_rounds_use_a_stream_only_if_the_requests_do_not_fit(pairs, is_streamed):
+    world = World(list_tickers, 60)
+    fail(world, "closed", 70, 72)
+    member = run(world, [COINBASE], pairs, 121, may_stream=True)
+    assert (member.requests[COINBASE][-1] < 60) == is_streamed
+    assert bool(member.rounds[120].warnings) == (pairs > 20)
+
+
+def test_needed_stream_that_keeps_failing_causes_a_warning(caplog):
+    world = World(list_tickers, 60)
+    fail(world, "closed", 0, math.inf)
+    run(world, [COINBASE], 11, 200, may_stream=True)
+    (logged,) = (one.detail for one in caplog.records if one.message == "sources_fragile")
+    assert "up to 1m old and rounds without one" in logged
+
+
+@pytest.mark.parametrize("name", STREAMING)
+def test_stream_that_is_behind_from_the_start_is_not_used(name):
+    world = World(list_tickers, 5)
+    fail(world, "lagging", 0, 40)
+    member = run(world, [name, "bitstamp"], 1, 60, may_stream=True)
+    assert max(list_ages(member, name)) == 0
+    assert 35 < member.requests[name][-1] < 45
+
+
+@pytest.mark.parametrize("lead_s", [-4.9, 4.9])
+def test_stream_is_used_with_a_clock_within_the_skew(lead_s):
+    member = Member(["kraken"], lead_s=lead_s)
+    World(list_tickers, 5).run([member], [ETH], 60)
+    assert member.requests["kraken"][-1] < 20
+
+
+def test_retries_leave_a_budget_for_the_rounds_after_an_outage():
+    world = World(list_tickers, 5)
+    fail(world, "overloaded", 0, 24)
+    assert max(list_ages(run(world, ["kraken"], 1, 100), "kraken", from_s=25)) == 0
+
+
+def omit(from_s, until_s):
+    def list_others(name, time_s):
+        tickers = list_tickers(name, time_s)
+        if from_s <= time_s < until_s:
+            del tickers["ETH"]
+        return tickers
+
+    return list_others
+
+
+@pytest.mark.parametrize("name", ["kraken", "binance", COINBASE, "okx", "gemini"])
+def test_missing_market_returns_in_the_next_round(name):
+    member = run(World(omit(29, 50), 15), [name, "bitstamp"], 2, 90)
+    assert list_ages(member, name) == [0, math.inf, math.inf, 0, 0]
+    assert max(list_ages(member, name, PAIRS[1])) == 0
+
+
+def test_missing_market_of_a_polled_source_returns_before_the_next_poll():
+    source = {"name": "kraken", "pollInterval": "4m", "maxAge": "5m"}
+    member = run(World(omit(239, 250), 60), [source], 2, 400)
+    assert list_ages(member, "kraken", from_s=240) == [math.inf, 0, 60]
+
+
+def test_delisted_market_is_requested_ever_less_often_up_to_an_hour():
+    member = run(World(omit(700, math.inf), 600), ["kraken"], 2, 36_000)
+    searches = [b for a, b in pairwise(member.requests["kraken"]) if b - a < 5]
+    gaps = [round((b - a) / 600) for a, b in pairwise(searches)]
+    assert (gaps == sorted(gaps), gaps[0], gaps[-2:]) == (True, 1, [7, 7])
+
+
+def test_delisted_market_is_found_although_the_budget_is_spent():
+    member = run(World(omit(70, math.inf), 1), ["kraken"], 2, 200)
+    assert member.rounds[85].results["kraken", ETH].reason == "unlisted"
+    assert max(list_ages(member, "kraken", PAIRS[1])) <= 12
+
+
+@pytest.mark.parametrize(("trend", "rounds"), [(-1, 6), (0, 6), (1, 11)])
+def test_only_a_rising_volume_keeps_an_unchanged_market_alive(trend, rounds):
+    def list_halted(_name, time_s):
+        return {"ETH": make_ticker(100, time_s)._replace(volume=10_000 + trend * time_s)}
+
+    member = run(World(list_halted, 600), ["kraken"], 1, 7_200, 100)
+    assert list_ages(member, "kraken").count(0) == rounds
+
+
+@pytest.mark.parametrize("wrong", [{"traded_s": 1e30}, {"last": 1e39}, {"last": 1e-39}])
+def test_rejected_quote_with_an_absurd_value_costs_no_evidence(wrong):
+    def list_absurd(name, time_s):
+        tickers = list_tickers(name, time_s)
+        if name in ("upbit", "kraken"):
+            tickers["ETH"] = tickers["ETH"]._replace(volume=0, bid=0, **wrong)
+        return tickers
+
+    world = World(list_absurd, 5)
+    world.inspect = lambda node: msgspec.msgpack.encode(
+        [trace(node.outcome), describe_sources(node)]
+    )
+    assert run(world, ["upbit", "kraken", "bitstamp"], 1, 6).rounds[5].prices[ETH]
+
+
+def test_bug_in_reading_one_source_is_its_failure_alone(monkeypatch):
+    monkeypatch.setattr(
+        SourceClient, "_find_frozen", lambda self, *_: {"gemini": {}}[self.source.name]
+    )
+    seen = run(World(list_tickers, 5), ["kraken", "gemini"], 1, 6).rounds[5]
+    assert seen.prices[ETH]
+    assert seen.results["kraken", ETH].detail == "internal error: KeyError"

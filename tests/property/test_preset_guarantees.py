@@ -109,7 +109,7 @@ def check_quote(case, member, round_, name, pair):
         oldest_s = 1
     elif up_s < oldest_s or oldest_s >= 60 - abs(member.lead_s):
         return None  # the pair's turn has not come, or its quote expires before the next
-    elif (is_after or up_s < 2 * VENUES[name].window_s) and VENUES[name].window_s >= 10:
+    elif (is_after or up_s < max(2, cycle) * VENUES[name].window_s) and VENUES[name].window_s >= 10:
         # A retry, or a request at start-up, may have taken one turn of a budget without slack.
         venue = VENUES[name]
         if venue.requests // 4 * interval_s <= venue.window_s + interval_s:

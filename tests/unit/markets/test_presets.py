@@ -126,7 +126,7 @@ def test_stream_may_use_different_symbols_than_its_source(pair: str, market: str
     ],
     ids=["status", "words", "null"],
 )
-async def test_rejected_pair_is_looked_up_in_all_markets_once(refusal: bytes) -> None:
+async def test_rejected_pair_is_looked_up_in_all_markets_only_twice(refusal: bytes) -> None:
     markets = json.dumps({f"C{number}-USD": "1" for number in range(20)})
     async with CannedServer.start() as server:
         server.serve("/NOPE-USD", refusal)
@@ -134,10 +134,11 @@ async def test_rejected_pair_is_looked_up_in_all_markets_once(refusal: bytes) ->
         url = server.serve("/all", make_response(markets))
         async with aclosing(make_observer(Source("venue", url, ("{pair}",), single=single))) as it:
             await it.observe(["NOPE-USD"], 20)
+            await it.observe(["NOPE-USD"], 20)
             (seen,) = await it.observe(["NOPE-USD"], 20)
             server.serve("/NOPE-USD", make_response('{"data": {"last": 2}}'))
             (listed,) = await it.observe(["NOPE-USD"], 20)
-    assert (seen.reason, server.count("/all"), listed.price) == ("unlisted", 1, 2 * 10**18)
+    assert (seen.reason, server.count("/all"), listed.price) == ("unlisted", 2, 2 * 10**18)
 
 
 async def test_failing_source_backs_off_to_one_all_markets_request_per_minute() -> None:

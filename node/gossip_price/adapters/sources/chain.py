@@ -83,6 +83,8 @@ class ChainClient:
         self._clock = clock
         self._throttle = Throttle(None, clock)
         self._slots = asyncio.Semaphore(REQUESTS_MAX)
+        #: How often a request is repeated at once. A lasting error must not multiply the retries.
+        self._repeats = 0
         #: The markets of the last query.
         self._markets: Mapping[str, ChainMarket] = {}
         #: For each checked pool, the decimals of the base token and the quote token.
@@ -104,6 +106,7 @@ class ChainClient:
         }
         for attempt in count(1):
             sent_ms = self._clock.now().mono_ms
+            self._repeats = READ_ATTEMPTS - 1 if attempt == 1 else 0
             failed = await self._query_once(markets, results) if markets else []
             pause_s = self._throttle.get_pause_s()
             if not await observation.retries.wait(failed, attempt, sent_ms, pause_s):
@@ -262,7 +265,7 @@ class ChainClient:
     async def _request(self, method: str, *parameters: object) -> ParsedResponse:
         """Send one JSON-RPC request. Raises `SourceError` without any credential in its text."""
         async with self._slots:
-            for _ in range(READ_ATTEMPTS - 1):
+            for _ in range(self._repeats):
                 with suppress(_EndpointError):
                     return await self._late.run(self._send(method, parameters))
             return await self._late.run(self._send(method, parameters))

@@ -39,7 +39,7 @@ from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import Freshness
-from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote
 
 #: Maximum concurrent requests to one source, which matters when each pair has its own URL.
 REQUESTS_MAX: Final = 16
@@ -88,7 +88,7 @@ class SourceClient:
         self._clock = clock
         self._sleep = sleep
         self._unlisted = Unlisted()
-        #: Whether a batch was rejected, and the rate limit has not allowed a search since.
+        #: Whether a search for unlisted pairs is waiting for the rate limit. It gets the next turn.
         self._is_search_due = False
         #: When each URL's last attempt (monotonic) returned an error body with status 200.
         self._busy_ms: dict[str, int] = {}
@@ -111,10 +111,14 @@ class SourceClient:
         """Query the source for `pairs` and add each result to `results` as it arrives."""
         now_ms = self._clock.now().mono_ms
         self._freshness.start_query(now_ms)
-        self._unlisted.expire(now_ms)
+        missing = self._unlisted.expire(pairs, now_ms)
+        can_search = self.source.is_narrowed(pairs) and not self.source.listing.needs_id
+        # A preset looks for these among all markets, so that they cannot fail the others' batch.
+        if is_recheck := bool(missing and can_search and self.source.limit and len(pairs) > 1):
+            self._unlisted.update(missing, now_ms)
         self._busy_ms = {url: ms for url, ms in self._busy_ms.items() if now_ms - ms < BUSY_MS}
         if tuple(pairs) != self._pairs:
-            self._pairs = tuple(pairs)
+            self._pairs, self._is_search_due = tuple(pairs), False
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
             self._freshness.keep(pairs)
             self._tables.clear()
@@ -132,8 +136,8 @@ class SourceClient:
         is_search = self._is_search_due
         requests = [self.source.make_all_markets_request(pairs)] if is_search else self._plan()
         await self._send_in_turns(requests, observation, context)
-        can_search = self.source.is_narrowed(pairs) and not self.source.listing.needs_id
-        if can_search and not is_search and any(_is_refused(one, context) for one in requests):
+        is_refused = can_search and any(_is_refused(one, context) for one in requests)
+        if (is_refused or is_recheck) and not is_search:
             await self._search(context)
 
     def find_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
@@ -158,9 +162,8 @@ class SourceClient:
         pairs, unlisted = self._pairs, self._unlisted.errors
         if self.source.is_narrowed(pairs):
             # One unlisted pair can fail a whole batch, so omit those unless it is the only pair.
-            return self.source.plan(
-                [one for one in pairs if one not in unlisted or len(pairs) == 1]
-            )
+            listed = [pair for pair in pairs if pair not in unlisted or len(pairs) == 1]
+            return self.source.plan(listed)
         planned = self.source.plan(pairs)
         # A request for unlisted pairs alone is repeated only if there is nothing else to send.
         return [one for one in planned if _reads_others(one, unlisted)] or planned[:1]
@@ -175,10 +178,9 @@ class SourceClient:
         """Request all of the source's markets to find out which pairs it does not list."""
         if self._clock.now().mono_ms < self._unlisted.search_from_ms:
             return
-        failed = [pair for pair in self._pairs if isinstance(context.results[pair], SourceError)]
-        # Include the streamed pairs: a response with no known pair could be mistaken for an error
-        # body.
-        request = self.source.make_all_markets_request([*failed, *context.streamed])
+        # Include the quoted pairs: a response with no known pair could be mistaken for an error.
+        request = self.source.make_all_markets_request(self._pairs)
+        context.kept.update(pair for pair, one in context.results.items() if get_quote(one))
         self._is_search_due = True
         await self._send(request, context, is_extra=True)
         if _is_refused(request, context):
@@ -188,7 +190,8 @@ class SourceClient:
         """Record the stream's valid quotes, leaving the other pairs to be requested over HTTP."""
         if self._stream is None or not observation.is_repeated:
             return
-        quotes, pairs, timing = self._stream.get_quotes(), self._pairs, observation.timing
+        quotes, quiet = self._stream.get_quotes(), self._stream.find_quiet()
+        pairs, timing = self._pairs, observation.timing
         # Do not open a stream during a pause, or if the source lists none of the pairs.
         if quotes or not (self._throttle.get_pause_s() or set(self._unlisted.errors) >= set(pairs)):
             self._stream.want(
@@ -197,14 +200,14 @@ class SourceClient:
                 is_needed=self._find_request_misfit(timing, observation.rates) is not None,
             )
         now = self._clock.now()
-        valid = {
-            pair: self._freshness.date(pair, quotes[pair], 0, now)
-            for pair in quotes.keys() & pairs
-            if isinstance(self._freshness.recheck(pair, quotes[pair], 0, now), Quote)
-        }
-        self._remember(valid, now.mono_ms, context)
-        self._record(context, valid)
-        context.streamed.update(valid)
+        for pair in quotes.keys() & pairs:
+            if not isinstance(quote := self._freshness.recheck(pair, quotes[pair], 0, now), Quote):
+                continue
+            if pair not in quiet:
+                quote = self._freshness.date(pair, quote, 0, now)
+            self._remember({pair: quote}, quiet.get(pair, now.mono_ms), context)
+            context.results[pair] = quote
+            (context.kept if pair in quiet else context.streamed).add(pair)
 
     def _record(self, context: _QueryContext, updates: Mapping[str, QuoteResult]) -> None:
         """Add results to the observation.
@@ -213,7 +216,7 @@ class SourceClient:
         even if the request fails in another way.
         """
         for pair, result in updates.items():
-            if pair not in context.streamed:
+            if pair not in context.streamed and (pair not in context.kept or get_quote(result)):
                 context.results[pair] = self._unlisted.errors.get(pair, result)
 
     def _remember(
@@ -239,11 +242,17 @@ class SourceClient:
         if context.streamed:
             requests = [one for one in requests if _reads_others(one, settled)]
         turns = self._take_turns(requests, observation.timing, observation.rates)
+        poll_s = self.source.poll_interval_s or 0
+        if turns.rounds * observation.timing.interval_s <= poll_s:
+            # A poll cannot wait for its turn. It is repeated until it has reached every pair.
+            context.reuse_ms = self._clock.now().wall_ms % (poll_s * 1_000)
+            every = [*turns.due, *turns.waiting]
+            turns = Turns(sorted(every, key=lambda one: bool(self._reuse(one, context.reuse_ms))))
         sending = [self._send(one, context, is_extra=False) for one in turns.due]
         # Half a round allows for the moment within its round at which a request was sent.
         oldest_ms = (turns.rounds - 0.5) * observation.timing.interval_s * 1_000
         for request in turns.waiting:
-            reused = {} if self._throttle.get_pause_s() else self._reuse(request, oldest_ms)
+            reused = self._reuse(request, oldest_ms)
             if _reads_others(request, settled | reused.keys()):
                 sending.append(self._send(request, context, is_extra=True))
             else:
@@ -262,7 +271,7 @@ class SourceClient:
                 limit_s = in_time_s if attempt == 1 else self._timeout_s
                 if refusal := await self._await_budget(limit_s, is_extra=is_extra or attempt > 1):
                     if attempt == 1:  # otherwise the previous attempt's error is the cause
-                        reused = {} if throttle.get_pause_s() else self._reuse(request, inf)
+                        reused = self._reuse(request, context.reuse_ms)
                         self._record(context, dict.fromkeys(pairs, refusal) | reused)
                     return
                 sent_ms, self._is_search_due = self._clock.now().mono_ms, False
@@ -280,6 +289,8 @@ class SourceClient:
 
     def _reuse(self, request: Request, oldest_ms: float) -> dict[str, QuoteResult]:
         """Return the earlier results for a request's pairs, up to that age and `maxAge`."""
+        if self._throttle.get_pause_s():
+            return {}  # the pause must show as the source's failure
         now, reused = self._clock.now(), {}
         for pair in self._recent.keys() & {one.pair for one in request.readings}:
             result, origin_ms = self._recent[pair]
@@ -414,7 +425,7 @@ class SourceClient:
         return known[1]
 
 
-@dataclass(frozen=True)
+@dataclass
 class _QueryContext:
     """State shared by all requests to one source during one observation."""
 
@@ -425,6 +436,10 @@ class _QueryContext:
     retries: Retries
     #: The pairs for which the stream supplied a quote.
     streamed: set[str] = field(default_factory=set)
+    #: The pairs that are requested although they have a quote, which a failure must not replace.
+    kept: set[str] = field(default_factory=set)
+    #: The age up to which results are reused if the budget allows no request.
+    reuse_ms: float = inf
     slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_MAX))
 
     def hide(self, text: str) -> str:
@@ -453,7 +468,7 @@ def _reads_others(request: Request, pairs: Collection[str]) -> bool:
 
 def _is_refused(request: Request, context: _QueryContext) -> bool:
     """Return whether every pair of a request failed in a way that suggests an unlisted pair."""
-    pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
+    pairs = {one.pair for one in request.readings} - context.streamed - context.kept
     return bool(pairs) and all(
         isinstance(one, SourceError) and one.reason in _POSSIBLY_UNLISTED
         for one in map(context.results.__getitem__, pairs)

@@ -21,7 +21,7 @@ from gossip_price.adapters.sources.chain import ChainClient
 from gossip_price.adapters.sources.client import SourceClient
 from gossip_price.adapters.sources.failures import Failures
 from gossip_price.adapters.sources.fetch import make_client
-from gossip_price.adapters.sources.polling import Poller, Query
+from gossip_price.adapters.sources.polling import Poller
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.sources.schedule import Misfit, Observation, Timing
 from gossip_price.adapters.sources.stream import StreamClient
@@ -177,7 +177,7 @@ class HttpPriceSource:
             if may_stream and source.stream is not None
         }
         self._clients: dict[str, SourceClient | ChainClient] = {}
-        self._queries: dict[str, Query] = {}
+        self._pollers: dict[str, Poller] = {}
         for source in sources:
             client: SourceClient | ChainClient
             # With a pool of its own, a source that hangs cannot displace the others' connections.
@@ -202,10 +202,10 @@ class HttpPriceSource:
                     clock=clock,
                     sleep=sleep,
                 )
-            self._clients[source.name], self._queries[source.name] = client, client.query
+            self._clients[source.name] = client
             if interval_s := source.poll_interval_s:
                 poller = Poller(client.query, interval_s, source.get_max_age_ms(max_age_s), clock)
-                self._queries[source.name] = poller.query
+                self._pollers[source.name] = poller
         self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
         #: The most recent observation's quotes and prices, or None before the first.
@@ -367,8 +367,12 @@ class HttpPriceSource:
         results: dict[str, QuoteResult],
         observation: Observation,
     ) -> None:
+        client, poller = self._clients[name], self._pollers.get(name)
+        misfit = poller and client.find_misfit(observation.timing, observation.rates)
+        if misfit and not misfit.is_slow:
+            poller = None  # the rate limit spaces the requests further than the polls would
         try:
-            await self._queries[name](pairs, results, observation)
+            await (poller or client).query(pairs, results, observation)
         except Exception as error:  # noqa: BLE001  # a response must not cost the others' quotes
             # A library's message may include input such as a key.
             failure = SourceError("request", f"internal error: {type(error).__name__}")

@@ -102,7 +102,7 @@ def explain_limited(
         effect += " and rounds without one"
     remedy = "take fewer pairs from it" if requests > 1 else "use longer rounds or another source"
     if source.stream is not None:
-        remedy += f", or let it use its stream, which serves up to {PAIRS_MAX} pairs"
+        remedy += f", or let it use its stream, which serves up to {PAIRS_MAX} pairs and rates"
     message = (
         f"the rate limit of {source.name} does not allow all its requests in each round of"
         f" {format_duration(timing.interval_s)}, so expect {effect}; {remedy}"

@@ -12,6 +12,7 @@ import ssl
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from math import inf
 from typing import Any, Final
 
 import httpx
@@ -42,6 +43,8 @@ PAIRS_MAX: Final = 20
 #: If the newest streamed price is older than this, the stream may be dead or lagging, and none of
 #: its prices are used.
 LAG_MS_MAX: Final = 3_000
+#: How fast this node's clock is assumed to drift at most.
+_DRIFT: Final = 0.001
 #: The connection is closed after this long without a current price.
 SILENCE_MS_MAX: Final = 60_000
 #: Bounds of the exponential reconnect backoff. Exchanges ban clients that reconnect too often.
@@ -145,6 +148,7 @@ class StreamClient:
     ) -> None:
         self._source = source
         self._stream = stream
+        self._lacks_book = bool(source.bid_path and not stream.bid_path)
         self._bounds = bounds
         self._max_age_ms = int(max_age_s * 1_000)
         self._clock = clock
@@ -165,8 +169,11 @@ class StreamClient:
         self._short_rounds = 0
         #: Until when the stream is kept open, and reopened, without another call of `want`.
         self._needed_until_ms = 0
-        #: The permitted and the estimated lead of this node's clock, and the last message's lag.
-        self._skew_ms = self._lead_ms = self._lag_ms = 0
+        #: How wrong this node's clock may be, and the last message's lag.
+        self._skew_ms = self._lag_ms = 0
+        #: How far the clock can be ahead of the source's, and when that was estimated. It outlasts
+        #: a connection, because the next one may be behind from its start.
+        self._lead_ms, self._estimated_ms = inf, 0
         #: The latest quote and its arrival time, by pair.
         self._quotes: dict[str, tuple[Quote, int]] = {}
         #: When the newest quote was produced: its arrival time minus the lag that its timestamp
@@ -198,6 +205,13 @@ class StreamClient:
             return {}
         oldest_ms = now_ms - self._max_age_ms
         return {pair: quote for pair, (quote, ms) in self._quotes.items() if ms >= oldest_ms}
+
+    def find_quiet(self) -> dict[str, int]:
+        """Return the arrival time of each quote whose book may have moved without a message."""
+        if not (self._lacks_book or self._source.is_dated_by_book):
+            return {}
+        oldest_ms = self._clock.now().mono_ms - LAG_MS_MAX
+        return {pair: ms for pair, (_, ms) in self._quotes.items() if ms < oldest_ms}
 
     def want(self, wanted: StreamRequest, skew_s: int, *, is_needed: bool) -> None:
         """Record that an observation needs these pairs. Connect if `is_needed` or rounds are short.
@@ -294,7 +308,6 @@ class StreamClient:
         """Process messages while they are wanted. Raises `SourceError` if prices stop."""
         opened_ms = now_ms = self._clock.now().mono_ms
         self._newest_ms, self._last_message = opened_ms - LAG_MS_MAX - 1, b""
-        self._lead_ms = self._skew_ms
         while now_ms <= max(self._wanted_ms + SHORT_ROUND_MS, self._needed_until_ms):
             try:
                 async with asyncio.timeout(SILENCE_MS_MAX / 1_000):
@@ -342,8 +355,10 @@ class StreamClient:
             if apparent_ms < -self._skew_ms or quote.time_ms < self._dated_ms.get(pair, 0):
                 return
             # No message arrives before it is sent, so the fastest one bounds the clock's lead.
-            self._lead_ms = min(self._lead_ms, apparent_ms)
-            self._dated_ms[pair], self._lag_ms = quote.time_ms, apparent_ms - self._lead_ms
+            drifted_ms = self._lead_ms + (now.mono_ms - self._estimated_ms) * _DRIFT
+            self._lead_ms = max(0, min(drifted_ms, apparent_ms, self._skew_ms))
+            self._dated_ms[pair], self._estimated_ms = quote.time_ms, now.mono_ms
+            self._lag_ms = max(0, round(apparent_ms - self._lead_ms))
         if self._lag_ms <= LAG_MS_MAX:
             self._quotes[pair] = quote, now.mono_ms
             self._newest_ms = max(self._newest_ms, now.mono_ms - self._lag_ms)
@@ -353,7 +368,7 @@ class StreamClient:
 
         Without a book, only a sign of trading shows that the last trade is recent.
         """
-        if reading.bid_path or not self._source.bid_path:
+        if not self._lacks_book:
             return True
         before = self._traded.get(reading.pair, quote)
         self._traded[reading.pair] = quote

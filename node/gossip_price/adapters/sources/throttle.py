@@ -7,6 +7,7 @@ from collections import deque
 from datetime import UTC, datetime
 from fractions import Fraction
 from math import ceil
+from statistics import median_low
 from typing import Final
 
 from gossip_price.adapters.sources.schedule import Timing
@@ -22,7 +23,8 @@ PAUSE_S_MIN: Final = 10
 PAUSE_S_MAX: Final = 600
 #: A limit with a longer window is applied pro rata to this one, so a spent budget returns soon.
 WINDOW_S_MAX: Final = 60
-#: Requests take different times to arrive, so a window that spans rounds is extended by this much.
+#: Requests take different times to arrive, so a window is extended by this much unless that would
+#: cost a request that is due.
 _TRANSIT_MS: Final = 500
 #: Throttling shows that more clients share the address, so it halves the rate of requests, up to
 #: this factor. It never withholds a request that is needed for a current price.
@@ -43,7 +45,7 @@ class Throttle:
         if limit is not None:
             self._window_s = window_s = min(limit.window_s, WINDOW_S_MAX)
             self._allowed = max(1, limit.requests * window_s // limit.window_s // NODES_PER_ADDRESS)
-        self._window_ms = self._window_s * 1_000
+        self._margin_ms = 0
         #: When the most recent requests were or will be sent (monotonic), oldest first.
         self._sent_ms: deque[int] = deque(maxlen=self._allowed)
         #: The same for the extra requests among them, and how many of those a window may have.
@@ -62,19 +64,23 @@ class Throttle:
         return max(0, self._paused_until_ms - self._clock.now().mono_ms) / 1_000
 
     def get_latency_s(self) -> float:
-        """Return the median latency, or 0 if the only response also had to open the connection."""
-        ordered = sorted(self.latencies_ms)
-        return ordered[(len(ordered) - 1) // 2] / 1_000 if len(ordered) > 1 else 0
+        """Return the usual latency, or 0 if the only response also had to open the connection."""
+        if len(times_ms := self.latencies_ms) < 2:
+            return 0
+        # Two fast responses end a slow period, in which few requests are sent.
+        return min(median_low(times_ms), max(times_ms[-2], times_ms[-1])) / 1_000
 
     def compute_capacity(self, timing: Timing) -> Fraction | None:
         """Return how many requests an average round can have answered, or None without a limit."""
         if not self._allowed:
             return None
         windows = ceil((timing.deadline_s - self.get_latency_s()) / self._window_s)
+        # A longer window is shared by the rounds in it, including those at both of its ends.
+        rounds = self._window_s // timing.interval_s + (timing.interval_s != self._window_s)
         slowdown = self._get_slowdown()
         per_window = self._allowed // slowdown or Fraction(self._allowed, slowdown)
         return min(
-            Fraction(self._allowed * max(1, windows), self._count_rounds(timing)),
+            Fraction(self._allowed * max(1, windows), rounds),
             per_window * Fraction(timing.interval_s, self._window_s),
         )
 
@@ -83,19 +89,20 @@ class Throttle:
 
         Otherwise the retries in a brief outage could leave nothing for the rounds after it.
         """
-        rounds = self._count_rounds(timing)
-        self._window_ms, self._spare = self._window_s * 1_000, self._allowed
-        if rounds > 1 and (capacity := self.compute_capacity(timing)):
-            self._window_ms += _TRANSIT_MS
-            self._spare = max(1, self._allowed - ceil(min(capacity, Fraction(requests)) * rounds))
+        rounds = self._window_s // timing.interval_s + 1
+        needed = ceil(min(self.compute_capacity(timing) or 0, Fraction(requests)) * rounds)
+        is_shared = rounds > 1 and needed <= self._allowed
+        self._margin_ms = _TRANSIT_MS if is_shared else 0
+        self._spare = max(1, self._allowed - needed) if is_shared else self._allowed
 
     def get_delay_s(self, *, is_extra: bool) -> float:
         """Return the seconds until the budget allows a request. An extra one is not in its turn."""
         now_ms = from_ms = self._clock.now().mono_ms
+        window_ms = self._window_s * 1_000 + (_TRANSIT_MS if is_extra else self._margin_ms)
         if 0 < self._allowed <= len(self._sent_ms):
-            from_ms = max(from_ms, self._sent_ms[0] + self._window_ms)
+            from_ms = max(from_ms, self._sent_ms[0] + window_ms)
         if is_extra and 0 < self._spare <= len(self._extra_ms):
-            from_ms = max(from_ms, self._extra_ms[-self._spare] + self._window_ms)
+            from_ms = max(from_ms, self._extra_ms[-self._spare] + window_ms)
         return (from_ms - now_ms) / 1_000
 
     def reserve(self, delay_s: float, *, is_extra: bool) -> None:
@@ -132,10 +139,6 @@ class Throttle:
         detail = f"{error.detail}; requests are paused until {until:%Y-%m-%d %H:%M:%S} UTC"
         self.pause_error, self._paused_until_ms = SourceError(error.reason, detail), until_ms
         return self.pause_error
-
-    def _count_rounds(self, timing: Timing) -> int:
-        """Return how many rounds share one window's budget, counting those at both of its ends."""
-        return self._window_s // timing.interval_s + 1 if timing.interval_s < self._window_s else 1
 
     def _get_slowdown(self) -> int:
         now_ms = self._clock.now().mono_ms

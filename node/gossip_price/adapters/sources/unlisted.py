@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from gossip_price.pricing.quotes import QuoteResult, SourceError
 
-#: The longest time for which a pair is not requested, and the time for one that was never quoted.
+#: The longest time for which a pair is not requested.
 UNLISTED_MS: Final = 3_600_000
 #: The longest pause of requests for all markets. A source that rejects even those is overloaded or
 #: blocking this node.
@@ -33,10 +33,10 @@ class Unlisted:
         self._missing_ms: dict[str, int | None] = {}
         self._refused_ms: int | None = None
 
-    def expire(self, now_ms: int) -> None:
-        """Forget the errors of the pairs that are due for another request."""
-        self._until_ms = {pair: ms for pair, ms in self._until_ms.items() if now_ms < ms}
-        self.errors = {pair: one for pair, one in self.errors.items() if pair in self._until_ms}
+    def expire(self, pairs: Iterable[str], now_ms: int) -> dict[str, SourceError]:
+        """Forget and return the errors of those `pairs` that are due for another request."""
+        due = [pair for pair in self.errors.keys() & pairs if now_ms >= self._until_ms[pair]]
+        return {pair: self.errors.pop(pair) for pair in due}
 
     def update(self, results: Mapping[str, QuoteResult], now_ms: int) -> None:
         """Record which pairs a response or a stream has listed, and which it has not."""
@@ -45,10 +45,11 @@ class Unlisted:
                 self.errors.pop(pair, None)
                 self._missing_ms[pair] = self._refused_ms = None
             elif result.reason == "unlisted":
-                pause_ms: float = UNLISTED_MS
+                # A node that has just started cannot know what was quoted, so it asks twice.
+                pause_ms: float = UNLISTED_MS if pair in self._until_ms else 0
                 if pair in self._missing_ms:
                     since_ms = self._missing_ms[pair] = self._missing_ms[pair] or now_ms
-                    pause_ms = min(pause_ms, (now_ms - since_ms) * _BACKOFF)
+                    pause_ms = min(UNLISTED_MS, (now_ms - since_ms) * _BACKOFF)
                 self.errors[pair], self._until_ms[pair] = result, now_ms + pause_ms
 
     def pause_search(self, now_ms: int) -> None:

@@ -11,7 +11,7 @@ import pytest
 from gossip_price.adapters.sources.client import SourceClient
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.pricing.trace import trace
-from support.sources.preset_world import Member, World, make_ticker
+from support.sources.preset_world import Member, World, make_ticker, now_s
 from support.sources.wire_formats import VENUES
 
 COINS = ["ETH", *(f"C{number}" for number in range(20))]
@@ -110,6 +110,63 @@ def test_retries_leave_a_budget_for_the_rounds_after_an_outage():
     assert max(list_ages(run(world, ["kraken"], 1, 100), "kraken", from_s=25)) == 0
 
 
+@pytest.mark.parametrize(("name", "interval_s"), [("mexc", 10), ("htx", 1), ("htx", 5)])
+def test_retries_of_four_members_stay_within_the_limit(name, interval_s):
+    world = World(list_tickers, interval_s)
+    fail(world, "overloaded", 0, math.inf)
+    world.run([Member([name]) for _ in range(4)], ["ETH-USDT"], 15 * interval_s)
+    assert 0.5 < world.peaks[name] <= 1
+
+
+def test_lag_is_not_taken_for_a_wrong_clock_after_a_reconnection(monkeypatch):
+    monkeypatch.setattr("support.sources.preset_world.LAG_S", 7)
+    world = World(list_tickers, 5)
+    fail(world, "lagging", 30, math.inf)
+    assert max(list_ages(run(world, ["kraken"], 1, 150, may_stream=True), "kraken")) <= 1
+
+
+@pytest.mark.parametrize("name", [COINBASE, "bybit"])
+@pytest.mark.parametrize(("fault", "price"), [(None, 90), ("overloaded", 100.2)])
+def test_stream_of_trades_does_not_hide_a_falling_book(name, fault, price):
+    def list_quiet(_name, time_s):
+        ticker = make_ticker(100 + min(time_s, 20) / 100, min(time_s, 20))
+        return list_tickers(name, time_s) | {
+            "ETH": ticker._replace(bid=89, ask=90) if time_s > 22 else ticker
+        }
+
+    world = World(list_quiet, 5)
+    fail(world, fault, 22, math.inf)
+    member = run(world, [name, "bitstamp"], 2, 31, may_stream=True)
+    assert float(member.rounds[30].results[name, ETH].price) == price
+
+
+def test_one_slow_round_does_not_lower_the_capacity_for_long():
+    world = World(list_tickers, 60)
+    world.draw_latency_s = lambda: 4.2 if 120 <= now_s() < 130 else 0.1
+    member = run(world, [COINBASE], 10, 241)
+    assert [list_ages(member, COINBASE, one, 240) for one in PAIRS[:10]] == 10 * [[0]]
+
+
+@pytest.mark.parametrize(
+    ("name", "pairs", "interval_s", "poll_s", "age_s"),
+    [
+        ("bitfinex", 1, 5, 10, 5),
+        ("kraken", 1, 1, 5, 4),
+        (COINBASE, 6, 5, 30, 25),
+        ("bitfinex", 1, 1, 2, 8),
+    ],
+)
+def test_polled_quotes_are_no_older_than_the_poll_or_the_limit_requires(
+    name, pairs, interval_s, poll_s, age_s
+):
+    member = run(
+        World(list_tickers, interval_s), [{"name": name, "pollInterval": poll_s}], pairs, 240
+    )
+    assert max(max(list_ages(member, name, one, 130)) for one in PAIRS[:pairs]) == age_s
+    assert len(member.requests[name]) <= pairs * (240 // poll_s + 1)
+    assert bool(member.rounds[235].warnings) == (age_s > poll_s)
+
+
 def omit(from_s, until_s):
     def list_others(name, time_s):
         tickers = list_tickers(name, time_s)
@@ -125,6 +182,10 @@ def test_missing_market_returns_in_the_next_round(name):
     member = run(World(omit(29, 50), 15), [name, "bitstamp"], 2, 90)
     assert list_ages(member, name) == [0, math.inf, math.inf, 0, 0]
     assert max(list_ages(member, name, PAIRS[1])) == 0
+
+
+def test_market_that_is_missing_at_the_start_is_asked_for_again():
+    assert list_ages(run(World(omit(0, 3), 60), ["kraken"], 2, 61), "kraken") == [0]
 
 
 def test_missing_market_of_a_polled_source_returns_before_the_next_poll():

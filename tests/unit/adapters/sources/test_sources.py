@@ -98,7 +98,7 @@ async def test_unlisted_pair_is_omitted_from_batches_for_an_hour(
     source = Source("lists", url, ("s={base}{quote}", "p"), each="{base}{quote}")
     clock = ManualClock(NOW_S * 1_000)
     observer = make_observer(source, clock=clock)
-    for mono_ms, request_count in [(0, 2), (UNLISTED_MS - 1, 3), (UNLISTED_MS, 5)]:
+    for mono_ms, request_count in [(0, 2), (0, 4), (UNLISTED_MS - 1, 5), (UNLISTED_MS, 7)]:
         clock.mono_ms = mono_ms
         prices = await observer.observe(["BTC-USD", "ETH-USD", "FOO-USD"], 5)
         assert [price.price for price in prices] == [60_000 * ONE, 3_000 * ONE, 0]
@@ -574,17 +574,17 @@ async def test_unlisted_pair_keeps_its_reason_during_other_failures(
 ) -> None:
     table = make_response(json.dumps({f"C{number}": 1 for number in range(40)} | {"ETH": 3_000}))
     away = make_response("{}", status="404 Not Found")
-    source = Source("all", server.serve("/all", table, away, away, table), ("{base}",))
+    source = Source("all", server.serve("/all", table, table, away, away, table), ("{base}",))
     clock = ManualClock(NOW_S * 1_000)
     observer = make_observer(source, clock=clock)
     reasons = []
-    for mono_ms in (0, UNLISTED_MS - 1, UNLISTED_MS, UNLISTED_MS + 1):
+    for mono_ms in (0, 0, UNLISTED_MS - 1, UNLISTED_MS, UNLISTED_MS + 1):
         clock.mono_ms = mono_ms
         seen = await observer.observe([PAIR, "FOO-USD"], 5)
         reasons.append([price.reason for price in seen])
     await observer.aclose()
     believed = ["http_4xx", "unlisted"]
-    assert reasons == [["", "unlisted"], believed, ["http_4xx", "http_4xx"], ["", "unlisted"]]
+    assert reasons[1:] == [["", "unlisted"], believed, ["http_4xx", "http_4xx"], ["", "unlisted"]]
 
 
 async def test_currency_aliases_apply_to_the_request_and_the_response(

@@ -152,7 +152,7 @@ async def test_failed_request_does_not_discard_streamed_prices() -> None:
         assert await venue.observe() == [STREAMED, 0]
 
 
-@pytest.mark.parametrize(("listing", "requests"), [("", 3 + 1), ("?of={pairs}", 1 + 1)])
+@pytest.mark.parametrize(("listing", "requests"), [("", 3 + 1), ("?of={pairs}", 2 + 1)])
 async def test_unlisted_pair_is_requested_once_per_hour(listing: str, requests: int) -> None:
     pairs = ("ETH-USD", "NOPE-USD")
     async with open_venue() as venue:
@@ -480,7 +480,7 @@ async def test_spread_limit_of_a_pair_applies_to_its_stream() -> None:
         assert await venue.observe() == [REQUESTED, STREAMED]
 
 
-@pytest.mark.parametrize("lead_s", [-5, 0, 5])
+@pytest.mark.parametrize("lead_s", [0, 5])
 async def test_lag_of_one_market_is_told_from_a_wrong_clock(lead_s: int) -> None:
     async with open_venue() as venue:
         venue.start()
@@ -507,3 +507,12 @@ async def test_heartbeat_does_not_vouch_for_a_stream_that_is_behind(is_silent: b
                 await venue.send('{"channel": "heartbeat"}')
         await venue.send('{"channel": "heartbeat"}')
         assert await venue.observe() == [REQUESTED, REQUESTED]
+
+
+async def test_message_from_the_near_future_does_not_make_the_others_late() -> None:
+    async with open_venue() as venue:
+        venue.start()
+        await venue.connect()
+        await venue.tick("ETH-USD", age_s=-5)
+        await venue.tick("BTC-USD")
+        assert await venue.observe() == [STREAMED, STREAMED]

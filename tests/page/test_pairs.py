@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import re
 from urllib.parse import quote
 
 import pytest
@@ -166,3 +168,22 @@ async def test_skip_link_keeps_the_pair_of_a_fragment_link(
     await page.get_by_role("button", name="last day").click()
     await expect(page).to_have_url(node.url + "?pair=BTC-USD&range=1d")
     await expect_view(page, "BTC-USD", "1d", "")
+
+
+@pytest.mark.parametrize("node", [{"pairs": 200}], indirect=True)
+async def test_late_prices_keep_the_focused_row_in_view(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page, released = await open_page("about:blank"), asyncio.Event()
+
+    async def hold(route) -> None:
+        await released.wait()
+        await route.continue_()
+
+    await page.route("**/api/v1/pairs", hold)
+    await page.goto(f"{node.url}?pair={node.pairs[150]}")
+    await expect(page.locator(SELECTED)).to_be_in_viewport(ratio=1)
+    await page.get_by_label("Search pairs").press("ArrowDown")
+    released.set()
+    await expect(page.locator("#pairs tr:focus-within td").first).to_contain_text(re.compile(r"\d"))
+    await expect(page.locator(":focus")).to_be_in_viewport(ratio=1)

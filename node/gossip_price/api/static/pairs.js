@@ -86,7 +86,8 @@ export function drawPairs(state) {
   if (isNewPair || (isFirstData && view.pair !== "")) {
     drawn.pair = pair;
     if (!body.contains(document.activeElement)) active = pair;
-    reveal(listed.indexOf(pair), { isCentred: true });
+    // Prices that load late must not scroll away from the row that has the focus.
+    reveal(listed.indexOf(isNewPair ? pair : active), { isCentred: true });
   }
   if (!listed.includes(active)) active = listed[0] ?? null;
   drawRows(state);

@@ -368,10 +368,10 @@ class HttpPriceSource:
         observation: Observation,
     ) -> None:
         client, poller = self._clients[name], self._pollers.get(name)
-        misfit = poller and client.find_misfit(observation.timing, observation.rates)
-        if misfit and not misfit.is_slow:
-            poller = None  # the rate limit spaces the requests further than the polls would
         try:
+            misfit = poller and client.find_misfit(observation.timing, observation.rates)
+            if misfit and not misfit.is_slow:
+                poller = None  # the rate limit spaces the requests further than the polls would
             await (poller or client).query(pairs, results, observation)
         except Exception as error:  # noqa: BLE001  # a response must not cost the others' quotes
             # A library's message may include input such as a key.

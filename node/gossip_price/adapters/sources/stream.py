@@ -230,6 +230,7 @@ class StreamClient:
             if wanted == self._wanted:
                 return
             self._quotes.clear()
+            self._wanted = None
             self._task.cancel()
         # Two close calls do not imply short rounds: a node observes at startup, and a long round
         # may begin right afterwards.
@@ -244,6 +245,7 @@ class StreamClient:
     async def aclose(self) -> None:
         """Close the connection, if there is one."""
         if self._task is not None:
+            self._wanted = None
             self._task.cancel()
             await asyncio.wait([self._task])
 
@@ -258,7 +260,9 @@ class StreamClient:
                 # Log only the type, because a library's message may include input such as a proxy
                 # password.
                 self._pause(SourceError("request", type(errors.exceptions[0]).__name__), wanted)
-            if (now_ms := self._clock.now().mono_ms) >= self._needed_until_ms:
+            # A task group drops a cancellation that coincides with a failure.
+            now_ms = self._clock.now().mono_ms
+            if wanted is not self._wanted or now_ms >= self._needed_until_ms:
                 return
             await asyncio.sleep((self._paused_until_ms - now_ms) / 1_000)
 

@@ -208,12 +208,13 @@ def test_delisted_market_is_found_although_the_budget_is_spent():
 
 
 @pytest.mark.parametrize(("trend", "rounds"), [(-1, 6), (0, 6), (1, 11)])
-def test_only_a_rising_volume_keeps_an_unchanged_market_alive(trend, rounds):
+@pytest.mark.parametrize("name", ["kraken", "upbit"], ids=["with a book", "without"])
+def test_only_a_rising_volume_keeps_an_unchanged_market_alive(name, trend, rounds):
     def list_halted(_name, time_s):
         return {"ETH": make_ticker(100, time_s)._replace(volume=10_000 + trend * time_s)}
 
-    member = run(World(list_halted, 600), ["kraken"], 1, 7_200, 100)
-    assert list_ages(member, "kraken").count(0) == rounds
+    member = run(World(list_halted, 600), [name], 1, 7_200, 100)
+    assert list_ages(member, name).count(0) == rounds
 
 
 @pytest.mark.parametrize("wrong", [{"traded_s": 1e30}, {"last": 1e39}, {"last": 1e-39}])

@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Final
 
 HOUR_S: Final = 3_600
-STEP_S: Final = 10
 
 Trades = dict[str, dict[str, tuple[list[float], list[float]]]]
 """The times in seconds and the prices of the trades, by exchange and coin."""
@@ -62,19 +61,25 @@ def generate_trades(exchanges: int, *, is_calm: bool = False) -> Trades:
     return trades
 
 
+def list_trades(trades: Trades, venue: str, time_s: float) -> dict[str, tuple[float, float]]:
+    """Return the price and time of an exchange's last trade in each coin, or else of its first."""
+    last = {}
+    for coin, (times, prices) in trades[venue].items():
+        at = max(0, bisect(times, time_s) - 1)
+        last[coin] = prices[at], min(times[at], time_s)
+    return last
+
+
 def list_last(trades: Trades, venue: str, time_s: float) -> dict[str, float]:
-    """Return an exchange's last price of each coin that it has traded by then."""
-    found = (
-        (coin, prices, bisect(times, time_s)) for coin, (times, prices) in trades[venue].items()
-    )
-    return {coin: prices[count - 1] for coin, prices, count in found if count}
+    """Return an exchange's last price of each coin."""
+    return {coin: price for coin, (price, _) in list_trades(trades, venue, time_s).items()}
 
 
-def list_medians(trades: Trades, start_s: int) -> dict[str, list[float]]:
-    """Return the exchanges' median at the start of each round, for the coins in the first."""
+def list_medians(trades: Trades, start_s: int, step_s: int) -> dict[str, list[float]]:
+    """Return the exchanges' median of each coin at every step of an hour."""
     rounds = [
         [list_last(trades, venue, time_s) for venue in trades]
-        for time_s in range(start_s, start_s + HOUR_S, STEP_S)
+        for time_s in range(start_s, start_s + HOUR_S, step_s)
     ]
     return {
         coin: [statistics.median(one[coin] for one in last if coin in one) for last in rounds]

@@ -41,7 +41,7 @@ SCENARIOS: Final = (
     Scenario("one member lacks an exchange", lacking=((), (), (), (6,))),
     Scenario("two lack the same exchange", lacking=((), (), (6,), (6,))),
     Scenario("each lacks another exchange", lacking=((0,), (2,), (4,), (6,))),
-    Scenario("each has another five", lacking=((0, 4), (1, 5), (2, 6), (3, 4))),
+    Scenario("different sets of five", lacking=((0, 4), (1, 5), (2, 6), (3, 4))),
 )
 
 

@@ -113,7 +113,7 @@ class SourceClient:
         self._freshness.start_query(now_ms)
         missing = self._unlisted.expire(pairs, now_ms)
         can_search = self.source.is_narrowed(pairs) and not self.source.listing.needs_id
-        # A preset looks for these among all markets, so that they cannot fail the others' batch.
+        # A missing pair could fail the batch, so a preset looks for it among all markets instead.
         if is_recheck := bool(missing and can_search and self.source.limit and len(pairs) > 1):
             self._unlisted.update(missing, now_ms)
         self._busy_ms = {url: ms for url, ms in self._busy_ms.items() if now_ms - ms < BUSY_MS}

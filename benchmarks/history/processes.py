@@ -24,7 +24,7 @@ from gossip_price.localnet.supervisor import Child
 from gossip_price.localnet.tcp_ports import HOST, choose_ports
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.parsing.quantities import MIB
-from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.node_settings import make_price_variables
 from gossip_price.spec.parts import PricePart
 from support.localnet.live_network import find_free_ports, make_environment
 

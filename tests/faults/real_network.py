@@ -30,7 +30,8 @@ from gossip_price.localnet.tcp_ports import choose_ports
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.keys import parse_address
 from gossip_price.network.transports import TransportChoice, make_transport_variables
-from gossip_price.spec.parse import make_price_variables, make_resource, parse_network
+from gossip_price.spec.node_settings import make_price_variables
+from gossip_price.spec.parse import make_resource, parse_network
 from gossip_price.spec.parts import PricePart
 from support.localnet.live_network import ROOT, find_free_ports, make_environment
 

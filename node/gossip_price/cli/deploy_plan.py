@@ -6,9 +6,9 @@ import argparse
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from gossip_price.config.manifest import read_resource
 from gossip_price.evm.decimals import DECIMALS_MAX
 from gossip_price.evm.record import Deployed
-from gossip_price.localnet.overrides import read_resource
 from gossip_price.network.document import Document
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed, parse_pyth_feeds
 from gossip_price.pusher.status import list_names

@@ -49,7 +49,7 @@ def run(options: argparse.Namespace) -> int:
         if (path := getattr(options, "file", None)) is None:
             settings = load_settings(os.environ, options.config)
         else:
-            from gossip_price.localnet.host_manifest import HostManifest  # noqa: PLC0415  # saves memory without -f
+            from gossip_price.config.host_manifest import HostManifest  # noqa: PLC0415  # saves memory without -f
 
             manifest = HostManifest(path, os.environ)
             given = read_raw_settings(os.environ, options.config)

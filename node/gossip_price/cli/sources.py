@@ -31,6 +31,7 @@ from gossip_price.adapters.sources.schedule import Misfit, Timing
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.adapters.sources.stream import PAIRS_MAX
 from gossip_price.cli.shared_options import add_pairs_option
+from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import (
     SourceSettings,
@@ -39,7 +40,6 @@ from gossip_price.config.settings import (
     read_raw_settings,
 )
 from gossip_price.legacy.documents import find_price_bounds
-from gossip_price.localnet.host_manifest import HostManifest
 from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from gossip_price.cli.parsers import parse_duration_option
+from gossip_price.config.manifest import read_resource
 from gossip_price.localnet.feed_choice import FEEDS, make_feed_source
 from gossip_price.localnet.launch import COMMAND, INTERVAL_S, Launch, LaunchError, LaunchOptions
 from gossip_price.localnet.overrides import (
@@ -18,7 +19,6 @@ from gossip_price.localnet.overrides import (
     add_history_options,
     add_override_options,
     add_transport_option,
-    read_resource,
 )
 from gossip_price.parsing.database_url import DatabaseUrl
 from gossip_price.parsing.problems import ProblemsError

@@ -18,7 +18,7 @@ from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.network.pairs import are_all_real
 from gossip_price.proofs.types import SourcePrice
-from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.node_settings import make_price_variables
 from gossip_price.spec.parts import PricePart
 
 #: Timeout of the startup request that checks whether live prices are available.

@@ -58,10 +58,9 @@ from gossip_price.localnet.variables import PROXIES, describe_ignored, select_va
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.parsing.database_url import DatabaseUrlError
-from gossip_price.spec.history import make_evidence_variables, make_history_variables
-from gossip_price.spec.parse import make_price_variables, make_resource, review_sources
+from gossip_price.spec.node_settings import SERVING, STORAGE, make_price_variables, make_variables
+from gossip_price.spec.parse import make_resource, review_sources
 from gossip_price.spec.parts import PriceNetwork, PricePart
-from gossip_price.spec.serving import make_api_variables
 
 #: Default round length of a local network. A deployed network defaults to 10 minutes.
 INTERVAL_S: Final = 15
@@ -226,9 +225,7 @@ class Launch:
             prices={
                 **prices.variables,
                 **make_bounds_variables(bounds, even_if_empty=True),
-                **make_history_variables(wanted.spec.history),
-                **make_evidence_variables(wanted.spec.nodes.evidence_size),
-                **make_api_variables(wanted.spec.api),
+                **make_variables(wanted.spec, STORAGE + SERVING),
             },
             access=wanted.spec.access.mode.value,
             transport=wanted.spec.transport,

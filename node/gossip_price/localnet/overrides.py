@@ -10,37 +10,27 @@ import argparse
 import itertools
 import re
 import shlex
-import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import chain
 from pathlib import Path
 from typing import Any, Final, Self
 
 import msgspec
 from pydantic import ValidationError
 
+from gossip_price.config.manifest import compare_fields, print_warnings
 from gossip_price.localnet.modes import add_mode
-from gossip_price.network.document import MEMBER_PAIRS_MAX, MEMBERS_MAX, Document
-from gossip_price.network.pairs import format_pairs, make_sample_pairs
+from gossip_price.network.document import MEMBER_PAIRS_MAX, Document
+from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.network.transports import TransportChoice, TransportName
-from gossip_price.parsing.durations import format_duration
 from gossip_price.parsing.problems import Problem, collect_problems
-from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
     check_bands,
-    find_unpriced,
-    load_yaml,
-    make_source_problems,
     merge_overrides,
     parse_network,
-    review_sources,
 )
 from gossip_price.spec.parts import NetworkSpec, PriceNetwork
-from gossip_price.spec.pushers import warn_of_local_pushers
-from gossip_price.spec.serving import warn_of_local_replicas
-from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 #: The option that sets each PriceNetwork field.
 _OPTION_BY_FIELD: Final[Mapping[str, str]] = {
@@ -137,37 +127,6 @@ def add_transport_option(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def read_resource(path: Path) -> dict[str, Any]:
-    """Decode a PriceNetwork manifest without validating its fields.
-
-    Raises SpecError, with the file's path in the message.
-    """
-    try:
-        return load_yaml(read_text(path, limit=YAML_BYTES_MAX))
-    except SpecError as error:
-        problems = error.problems
-        raise SpecError(problem.within(str(path)) for problem in problems) from None
-    except UserFileError as error:
-        reason = error.reason
-    message = (
-        f"cannot be read ({reason}); pass a PriceNetwork manifest such as examples/network.yaml"
-    )
-    raise SpecError([Problem(f"-f {path}", None, message, is_sentence=True)])
-
-
-def assume_enough_nodes(resource: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a manifest for a network whose file lists the members, and which need not count them.
-
-    Its threshold would otherwise be checked against the default of four nodes.
-    """
-    match resource:
-        case {"spec": {"nodes": {"count": _}}}:
-            pass
-        case {"spec": {"consensus": {"minimumSigners": int(count)}}} if 0 < count <= MEMBERS_MAX:
-            return merge_overrides(resource, {"spec.nodes.count": count})
-    return resource
-
-
 @dataclass(frozen=True)
 class Overrides:
     """Command-line values that override fields of a PriceNetwork.
@@ -220,11 +179,10 @@ class Overrides:
             self._name(replace(problem, path=f"spec.{problem.path}")) for problem in problems
         )
 
-    def apply_to(self, resource: Mapping[str, Any], *, review: bool = True) -> PriceNetwork:
+    def apply_to(self, resource: Mapping[str, Any]) -> PriceNetwork:
         """Merge these overrides into the decoded manifest `resource` and validate the result.
 
-        Prints warnings to stderr, with those of `review_sources` if `review` is true. Raises
-        SpecError with every problem in the manifest and the options.
+        Prints warnings to stderr. Raises SpecError with every problem in the manifest and options.
         """
         given = dict(self.given)
         if "spec.pairs" in given:
@@ -233,7 +191,7 @@ class Overrides:
             network = parse_network(merge_overrides(resource, given))
         except SpecError as error:
             raise SpecError(map(self._name, error.problems)) from None
-        self._warn(network.spec, review=review)
+        print_warnings(network.spec, self._name)
         return network
 
     def find_differences(self, existing: Document) -> list[str]:
@@ -246,17 +204,10 @@ class Overrides:
         ).read()
         if problems := check_bands(wanted):
             raise SpecError(map(self._name, problems))
-        self._warn(wanted)
+        print_warnings(wanted, self._name)
         # No option names bands, so the existing ones stay.
         existing = msgspec.structs.replace(existing, pairs=existing.listed_pairs)
         return [text for path, text in compare_fields(wanted, existing) if path in self.given]
-
-    def _warn(self, spec: NetworkSpec, *, review: bool = True) -> None:
-        local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
-        weaknesses = chain(*review_sources(spec)) if review else ()
-        sources = (*find_unpriced(spec), *make_source_problems(weaknesses))
-        for warning in (*find_deprecations(spec), *sources, *local):
-            print(f"gossip-price: warning: {self._name(warning)}", file=sys.stderr)
 
     def _name(self, problem: Problem) -> Problem:
         """Attribute a problem to the option that set the field, or otherwise to the manifest."""
@@ -286,44 +237,6 @@ def explain_differences(directory: Path, differences: Sequence[str]) -> str:
         f"to create a new network, pass --data {shlex.quote(str(free))}; to keep using this one,"
         " omit the conflicting settings, or apply them first with `gossip-price network next`"
     )
-
-
-def compare_fields(wanted: NetworkSpec, existing: Document) -> Iterator[tuple[str, str]]:
-    """Yield the path and a description of each field that differs."""
-    count, consensus = wanted.nodes.count, wanted.consensus
-    for path, name, requested, actual in (
-        ("spec.nodes.count", "nodes", count, len(existing.members)),
-        (
-            "spec.price.interval",
-            "interval",
-            format_duration(wanted.price.interval),
-            format_duration(existing.interval),
-        ),
-        (
-            "spec.consensus.settle",
-            "settle",
-            format_duration(consensus.settle),
-            format_duration(existing.settle),
-        ),
-        (
-            "spec.consensus.minimumSigners",
-            "minimum signers",
-            consensus.compute_threshold(count),
-            existing.minimum_signers,
-        ),
-        (
-            "spec.price.maxDeviation",
-            "max deviation",
-            f"{wanted.price.max_deviation / 100:g}%",
-            f"{existing.max_deviation / 100:g}%",
-        ),
-        ("spec.pairs", "pairs", tuple(sorted(wanted.pairs)), existing.pairs),
-    ):
-        if requested != actual:
-            shown = [
-                format_pairs(one) if isinstance(one, tuple) else one for one in (requested, actual)
-            ]
-            yield path, f"{name}: {shown[0]} requested, but the existing network has {shown[1]}"
 
 
 def _keep_bounds(names: Sequence[str], resource: Mapping[str, Any]) -> list[object]:

@@ -21,21 +21,8 @@ from gossip_price.config.settings import (
 )
 from gossip_price.localnet.console import clean
 from gossip_price.parsing.problems import Problem
+from gossip_price.spec.node_settings import SERVING, STORAGE
 
-#: Passed to every node. They take precedence over the manifest.
-PASSED: Final = (
-    "GP_CORSORIGINS",
-    "GP_EVIDENCE_MAX_SIZE",
-    "GP_JOURNAL_MAX_SIZE",
-    "GP_MAXSTREAMS",
-    "GP_PYTH_FEEDS",
-    "GP_PYTH_GRID",
-    "GP_RATELIMIT",
-    "GP_SOURCE_CAFILE",
-    "GP_SOURCE_MAXAGE",
-    "GP_SOURCE_TIMEOUT",
-    "GP_TRUSTEDPROXIES",
-)
 #: Passed on only with the configured sources, because a proxy cannot reach a local feed.
 PROXIES: Final = ("GP_SOURCE_PROXY", "GP_SOURCE_PROXY_FILE")
 #: Passed on only with JSON output, because the readable summary is built from the `info` events.
@@ -71,6 +58,15 @@ REMEDIES: Final = {
         "up connects the nodes itself",
     ),
 }
+#: Passed to every node. They take precedence over the manifest.
+PASSED: Final = (
+    "GP_CORSORIGINS",
+    "GP_JOURNAL_MAX_SIZE",
+    "GP_SOURCE_CAFILE",
+    "GP_SOURCE_MAXAGE",
+    "GP_SOURCE_TIMEOUT",
+    *(one.variable for one in STORAGE + SERVING if one.variable not in REMEDIES),
+)
 
 
 def select_variables(environ: Mapping[str, str], *, json: bool) -> dict[str, str]:

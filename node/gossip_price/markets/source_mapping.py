@@ -49,7 +49,6 @@ _COMMON_FIELDS: Final = ("name", "exclude", "headers", "query", "max_age", "poll
 #: The fields that a preset and an on-chain source accept.
 _PRESET_FIELDS: Final = (*_COMMON_FIELDS, "aliases", "stale_after")
 _CHAIN_FIELDS: Final = (*_COMMON_FIELDS, "url", "chain", "quotes", "scale", "inverted", "simulated")
-_NEW_FIELDS: Final = ("maxAge", "pollInterval", "staleAfter", "scale", "inverted")
 #: `[coinbase, kraken]`, as copied from a manifest into GP_SOURCES.
 _NAME_LIST: Final = re.compile(r"\[([a-z0-9, -]+)\]")
 
@@ -488,19 +487,6 @@ def parse_sources(value: object) -> tuple[Source, ...]:
     if len(set(names)) < len(names):
         raise make_hidden_error("a unique name for each source")
     return sources
-
-
-def list_new_fields(source: Source) -> list[str]:
-    """Return the paths of the source's fields that are set and that version 0.1.0 rejects."""
-    mapping = format_source(source)
-    paths: list[str] = [name for name in _NEW_FIELDS if name in mapping]
-    for index, market in enumerate(mapping.get("chain", {}).get("markets", ())):
-        paths += (
-            f"chain.markets[{index}].call.{name}"
-            for name in ("result", "timeResult")
-            if name in market.get("call", ())
-        )
-    return paths
 
 
 def format_sources(sources: Sequence[Source]) -> str:

@@ -10,7 +10,6 @@ from gossip_price.parsing.durations import COMPACT_PATTERN
 from gossip_price.parsing.fields import Part
 from gossip_price.parsing.history_limits import (
     check_order,
-    format_age,
     parse_compact_after,
     parse_evidence_size,
     parse_retention,
@@ -49,16 +48,3 @@ class HistoryPart(Part):
     def _check_order(cls, retention: int | None, info: ValidationInfo) -> int | None:
         check_order(info.data.get("compact_after"), retention)
         return retention
-
-
-def make_history_variables(history: HistoryPart | None) -> dict[str, str]:
-    """Return the GP_* variables for the ages that are set. Adding a variable restarts the pods."""
-    if history is None:
-        return {}
-    ages = {"GP_COMPACT_AFTER": history.compact_after, "GP_RETENTION": history.retention}
-    return {name: format_age(age) for name, age in ages.items() if age is not None}
-
-
-def make_evidence_variables(size: int | None) -> dict[str, str]:
-    """Return a member's GP_* variable for `nodes.evidenceSize`, if that is set."""
-    return {} if size is None else {"GP_EVIDENCE_MAX_SIZE": str(size)}

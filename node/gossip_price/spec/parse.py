@@ -7,7 +7,6 @@ Kubernetes API. Operator-only fields such as `nodes.affinity` are passed through
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
@@ -26,10 +25,7 @@ from gossip_price.markets.price_bounds import (
     BOUNDS_BYTES_MAX,
     find_bounds_problems,
     format_bounds,
-    list_quote_limits,
 )
-from gossip_price.markets.price_policy import Weights
-from gossip_price.markets.source_mapping import format_sources, list_new_fields
 from gossip_price.markets.source_warnings import SourceWarnings, find_source_warnings
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
@@ -59,12 +55,11 @@ from gossip_price.spec.parts import (
     Mode,
     NetworkSpec,
     NodesPart,
-    PairSpec,
     PriceNetwork,
     PricePart,
 )
 from gossip_price.spec.pushers import find_pusher_problems
-from gossip_price.spec.serving import SECRET_NEEDS_MANAGED, list_api_settings
+from gossip_price.spec.serving import SECRET_NEEDS_MANAGED
 
 API_VERSION: Final = "gossip-price.io/v1alpha1"
 KIND: Final = "PriceNetwork"
@@ -107,21 +102,6 @@ def review_sources(spec: NetworkSpec) -> SourceWarnings:
 def make_source_problems(messages: Iterable[str]) -> list[Problem]:
     """Return messages about the sources with the path of their field."""
     return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
-
-
-def list_new_settings(spec: NetworkSpec) -> list[str]:
-    """Return the paths of the fields that are set and that a node of version 0.1.0 rejects."""
-    paths = [
-        f"spec.pairs[{index}].{name}"
-        for index, entry in enumerate(spec.pair_entries)
-        if isinstance(entry, PairSpec)
-        for name in list_quote_limits(entry.bounds)
-    ]
-    for index, source in enumerate(spec.price.sources):
-        paths += (f"spec.price.sources[{index}].{name}" for name in list_new_fields(source))
-    if spec.nodes.evidence_size is not None:
-        paths.append("spec.nodes.evidenceSize")
-    return [*paths, *list_api_settings(spec.api)]
 
 
 def _check_bounds(spec: NetworkSpec) -> list[Problem]:
@@ -268,28 +248,6 @@ def _find_contradictions(spec: Mapping[str, Any]) -> list[Problem]:
     if spec.get("documentRef") is not None:
         problems += _find_document_conflicts(spec)
     return problems
-
-
-def make_price_variables(price: PricePart) -> dict[str, str]:
-    """Return the GP_* variables that configure a node's price sources.
-
-    Except for GP_SOURCES and GP_MINSOURCES, variables with default values are omitted, because
-    adding a variable restarts the pods. Variables for Secrets and ConfigMaps are not included: the
-    caller mounts those as files and sets their paths.
-    """
-    variables = {
-        "GP_SOURCES": format_sources(price.sources),
-        "GP_MINSOURCES": str(price.min_sources),
-    }
-    if price.derived:
-        variables["GP_DERIVED"] = json.dumps(price.derived)
-    if price.weights is not Weights.EQUAL:
-        variables["GP_WEIGHTS"] = price.weights.value
-    if not price.streams:
-        variables["GP_STREAMS"] = "false"
-    if price.proxy is not None and price.proxy.url is not None:
-        variables["GP_SOURCE_PROXY"] = price.proxy.url
-    return variables
 
 
 def _find_quorum_problems(count: int, consensus: ConsensusPart) -> Iterable[Problem]:

@@ -105,25 +105,6 @@ class ReadReplicasPart(SpreadPart):
     )
 
 
-def make_api_variables(api: ApiPart | None) -> dict[str, str]:
-    """Return the GP_* variables for the fields that are set. Adding one restarts the pods."""
-    api = api or ApiPart()
-    values = {
-        "GP_TRUSTEDPROXIES": ",".join(api.trusted_proxies or ()),
-        "GP_RATELIMIT": api.rate_limit,
-        "GP_MAXSTREAMS": api.max_streams,
-        "GP_PYTH_FEEDS": ",".join(api.pyth_feeds or ()),
-        "GP_PYTH_GRID": api.pyth_grid,
-    }
-    return {name: str(value) for name, value in values.items() if value}
-
-
-def list_api_settings(api: ApiPart | None) -> list[str]:
-    """Return the paths of the fields that `make_api_variables` turns into variables."""
-    given = {} if api is None else api.model_dump(by_alias=True)
-    return [f"spec.api.{name}" for name, value in given.items() if value]
-
-
 def warn_of_local_replicas(replicas: ReadReplicasPart | None) -> list[Problem]:
     """Return the warning for a manifest with read replicas that is used outside Kubernetes."""
     message = "ignored: only the operator starts read replicas; see docs/listeners.md"

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from gossip_price.markets.source_syntax import Credential
-from gossip_price.spec.parts import PricePart
+from gossip_price.spec.parts import NetworkSpec, PricePart
 
 
 def list_secrets(price: PricePart) -> list[Credential]:
@@ -15,15 +15,16 @@ def list_secrets(price: PricePart) -> list[Credential]:
     return list(dict.fromkeys(value for _, value in given if value.place == "secret"))
 
 
-def point_to_files(price: PricePart, locate: Callable[[str], str]) -> PricePart:
-    """Return a copy of `price` whose sources read each Secret from the file `locate(name/key)`."""
+def point_to_files(spec: NetworkSpec, locate: Callable[[str], str]) -> NetworkSpec:
+    """Return a copy of `spec` whose sources read each Secret from the file `locate(name/key)`."""
 
     def point(given: Sequence[tuple[str, Credential]]) -> tuple[tuple[str, Credential], ...]:
         return tuple((name, files.get(credential, credential)) for name, credential in given)
 
+    price = spec.price
     files = {secret: Credential("file", locate(secret.name)) for secret in list_secrets(price)}
     sources = [
         replace(source, headers=point(source.headers), query=point(source.query))
         for source in price.sources
     ]
-    return price.model_copy(update={"sources": tuple(sources)})
+    return spec.model_copy(update={"price": price.model_copy(update={"sources": tuple(sources)})})

@@ -37,7 +37,8 @@ from gossip_price.network.overlap import get_quorum, is_adopted
 from gossip_price.network.pairs import format_pairs, label_pairs
 from gossip_price.network.planner import find_last_start, plan_next
 from gossip_price.network.protocols import compute_protocol
-from gossip_price.spec.parse import list_new_settings, make_document, make_network_file
+from gossip_price.spec.node_settings import find_versions
+from gossip_price.spec.parse import make_document, make_network_file
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model.conditions import (
     Cause,
@@ -248,7 +249,7 @@ def _find_pairs_wait(desired: Desired, observed: Observed, newest: Document) -> 
         for number, workload in observed.nodes.items()
         if number not in desired.lost and workload.template_hash != desired.templates.get(number)
     ]
-    if newest.pair_set >= {*desired.spec.pairs} or not (behind and list_new_settings(desired.spec)):
+    if newest.pair_set >= {*desired.spec.pairs} or not (behind and find_versions(desired.spec)):
         return None
     added = sorted({*label_pairs(desired.spec.pairs)} - {*label_pairs(newest.pairs)})
     message = (
@@ -548,7 +549,7 @@ def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
     """
     spec, current = desired.spec, file.epochs[-1].pairs
     is_swap = spec.document_ref is None and set(spec.pairs).isdisjoint(current)
-    if not (is_swap and list_new_settings(spec)):
+    if not (is_swap and find_versions(spec)):
         return None
     message = (
         "nodes are not updated, because the spec removes every current pair, and the new pairs can"

@@ -6,16 +6,15 @@ are checked only while such a setting or a band is present.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import zip_longest
 from typing import Final
 
 from gossip_price.network.document import NetworkFile
-from gossip_price.spec.parse import list_new_settings
+from gossip_price.spec.node_settings import SERVING, find_pusher_versions, find_versions
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price.spec.pods import PodPart
-from gossip_price.spec.serving import list_api_settings
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
 from gossip_price_operator.cluster.causes import classify
@@ -29,11 +28,7 @@ from gossip_price_operator.cluster.workloads import (
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import REPLICAS_FIELD, JobState, Manifest, Wait
 from gossip_price_operator.reconcile.context import Context
-from gossip_price_operator.resources.image_check import (
-    LATER_SETTINGS,
-    SETTINGS_VERSION,
-    make_image_check,
-)
+from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
 
 _FIELDS_NAMED_MAX: Final = 3
 
@@ -112,37 +107,29 @@ async def ensure_image_checks(ctx: Context) -> None:
 
 
 def _list_checks(ctx: Context) -> Iterator[_Check]:
-    inputs = ctx.inputs
-    if settings := list_new_settings(inputs.spec) + ["bands"] * ctx.has_bands:
-        yield _Check(
-            None,
-            inputs.spec.nodes,
-            inputs.node_image,
-            "spec.nodes.image",
-            *_select_newest(settings),
-        )
+    inputs, bands = ctx.inputs, {"bands": SETTINGS_VERSION}
+    if versions := find_versions(inputs.spec) | (bands if ctx.has_bands else {}):
+        newest = _select_newest(versions)
+        yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", *newest)
     if (replicas := inputs.spec.read_replicas) is not None:
         image = replicas.image or inputs.node_image
-        newest = _select_newest([REPLICAS_FIELD, *list_api_settings(inputs.spec.api)])
+        versions = {REPLICAS_FIELD: SETTINGS_VERSION} | find_versions(inputs.spec, SERVING)
+        newest = _select_newest(versions)
         yield _Check(REPLICAS_FIELD, replicas, image, f"{REPLICAS_FIELD}.image", *newest)
     for part in inputs.spec.pushers:
-        settings = ["largeMoveMaxFee"] * (part.large_move_max_fee is not None)
-        settings += ["handoversOnly"] * bool(part.handovers_only)
-        settings += ["retiredPairs"] * bool(part.retired_pairs)
+        versions = find_pusher_versions(part)
         # A pusher that names its pairs pushes no edges, whatever its version.
         if not part.pairs and (ctx.has_bands or inputs.spec.banded_pairs):
-            settings.append("bands")
-        if settings:
+            versions |= bands
+        if versions:
             image = part.image or inputs.defaults.node_image
-            yield _Check(part.name, part, image, "this pusher's image", *_select_newest(settings))
+            yield _Check(part.name, part, image, "this pusher's image", *_select_newest(versions))
 
 
-def _select_newest(settings: Sequence[str]) -> tuple[Sequence[str], str]:
+def _select_newest(versions: Mapping[str, str]) -> tuple[Sequence[str], str]:
     """Return the settings that need the newest version, and that version."""
-    for version, endings in LATER_SETTINGS.items():
-        if newer := [path for path in settings if path.endswith(endings)]:
-            return newer, version
-    return settings, SETTINGS_VERSION
+    newest = max(versions.values(), key=lambda version: [*map(int, version.split("."))])
+    return [path for path in versions if versions[path] == newest], newest
 
 
 def _is_too_old(job: Manifest) -> bool:

@@ -21,12 +21,8 @@ from gossip_price_operator.resources.pods import (
     merge,
 )
 
-#: The first version with `list_new_settings` and a pusher's fee limit for large moves.
+#: The first version with `--min-version`, bands and read replicas.
 SETTINGS_VERSION: Final = "0.2.0"
-#: Later versions, newest first, and how the paths of the settings that they added end.
-LATER_SETTINGS: Final = {
-    "0.3.0": ("].sources", "nodes.evidenceSize", "api.pythGrid", "handoversOnly", "retiredPairs")
-}
 #: The exit code of an older image, including one that lacks `--min-version`.
 _USAGE_ERROR: Final = 2
 

@@ -11,7 +11,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.spec.history import make_history_variables
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
@@ -38,7 +37,7 @@ def get_migration_name(inputs: Inputs) -> str:
     """Return the Job name, which changes with the image, the database and the pod settings."""
     database = inputs.database
     wanted = [inputs.node_image, database.secret_name, database.key, database.fingerprint]
-    if make_history_variables(inputs.spec.history):
+    if (history := inputs.spec.history) and (history.compact_after or history.retention):
         # These settings need the history tables. An image that was replaced under the same tag has
         # not been migrated to yet.
         wanted.append("history")

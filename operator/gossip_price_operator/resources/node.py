@@ -13,11 +13,9 @@ from typing import Final
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.network.transports import make_transport_variables
 from gossip_price.spec.ca import CaKind
-from gossip_price.spec.history import make_evidence_variables, make_history_variables
 from gossip_price.spec.keys import KeySecret
-from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.node_settings import PRICING, SERVING, STORAGE, make_variables
 from gossip_price.spec.parts import PricePart
-from gossip_price.spec.serving import make_api_variables
 from gossip_price.spec.source_secrets import list_secrets, point_to_files
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import HTTP_PORT, P2P_PORT, Inputs, Manifest
@@ -220,15 +218,13 @@ def _make_signer_env(entry: KeySecret | None) -> list[Manifest]:
 
 
 def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
-    price = inputs.spec.price
-    variables = make_price_variables(point_to_files(price, lambda name: f"{SOURCES_PATH}/{name}"))
-    variables |= make_bounds_variables(
-        inputs.spec.price_bounds, even_if_empty=inputs.has_format1_bounds
-    )
-    variables |= make_history_variables(inputs.spec.history)
-    variables |= make_evidence_variables(inputs.spec.nodes.evidence_size)
-    variables |= make_transport_variables(inputs.spec.transport, number)
-    variables |= make_api_variables(inputs.spec.api)
+    spec = point_to_files(inputs.spec, lambda name: f"{SOURCES_PATH}/{name}")
+    variables = make_variables(spec, PRICING)
+    if inputs.has_format1_bounds:
+        variables |= make_bounds_variables(spec.price_bounds, even_if_empty=True)
+    variables |= make_variables(spec, STORAGE)
+    variables |= make_transport_variables(spec.transport, number)
+    variables |= make_variables(spec, SERVING)
     return [
         *make_address_env(inputs),
         *_make_signer_env(inputs.spec.keys.get(number)),
@@ -236,7 +232,7 @@ def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
         {"name": "GP_JOURNAL_FILE", "value": get_journal_file(inputs.nodes[number])},
         {"name": "GP_DATABASEURL_FILE", "value": f"{DATABASE_PATH}/url"},
         *({"name": name, "value": escape(value)} for name, value in variables.items()),
-        *_make_proxy_and_ca_env(price),
+        *_make_proxy_and_ca_env(spec.price),
     ]
 
 

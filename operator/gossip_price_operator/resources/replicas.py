@@ -13,11 +13,8 @@ from typing import Final
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.source_mapping import format_sources
 from gossip_price.network.transports import make_transport_variables
-from gossip_price.spec.serving import (
-    READ_REPLICAS_MAX,
-    ReadReplicasPart,
-    make_api_variables,
-)
+from gossip_price.spec.node_settings import SERVING, make_variables
+from gossip_price.spec.serving import READ_REPLICAS_MAX, ReadReplicasPart
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import P2P_PORT, Database, Inputs, Manifest
 from gossip_price_operator.resources.database_secret import DATABASE_PATH, make_database_volume
@@ -159,7 +156,7 @@ def _make_env(inputs: Inputs) -> list[Manifest]:
         "GP_JOURNAL_MAX_SIZE": _JOURNAL_SIZE,
         "GP_DATABASEURL_FILE": f"{DATABASE_PATH}/url",
         **make_transport_variables(spec.transport, None),
-        **make_api_variables(spec.api),
+        **make_variables(spec, SERVING),
     }
     if spec.has_route and not spec.sets_trusted_proxies:
         variables["GP_TRUSTEDPROXIES"] = PRIVATE_RANGES

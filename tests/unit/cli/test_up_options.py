@@ -34,10 +34,8 @@ from gossip_price.markets.presets import PRESETS, make_coinbase_like
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.pairs import are_all_real, make_sample_pairs
 from gossip_price.parsing.problems import ProblemsError
-from gossip_price.spec.history import make_history_variables
-from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.node_settings import SERVING, STORAGE, make_price_variables, make_variables
 from gossip_price.spec.parts import PriceNetwork, PricePart
-from gossip_price.spec.serving import make_api_variables
 
 COMMAND = ("gossip-price",)
 LAYOUT = Layout(8080, (21_000, 21_001, 21_002, 21_003, 21_004), 21_005)
@@ -486,7 +484,7 @@ def test_api_limits_apply_and_read_replicas_are_ignored(
             return Launch(options)._load_or_create_network(directory)[1]
 
     for _ in ("new", "existing"):
-        assert make_api_variables(asyncio.run(load()).spec.api) == {"GP_RATELIMIT": "5"}
+        assert make_variables(asyncio.run(load()).spec, SERVING) == {"GP_RATELIMIT": "5"}
         assert "spec.readReplicas: ignored" in capsys.readouterr().err
 
 
@@ -498,7 +496,7 @@ def test_history_options_apply_to_an_existing_network(tmp_path: Path) -> None:
         with closing(DataDirectory.open(tmp_path)) as directory:
             return Launch(options)._load_or_create_network(directory)[1]
 
-    variables = make_history_variables(asyncio.run(load()).spec.history)
+    variables = make_variables(asyncio.run(load()).spec, STORAGE)
     assert variables == {"GP_COMPACT_AFTER": "6h", "GP_RETENTION": "30d"}
     with pytest.raises(ProblemsError, match="--retention: got '30', expected a duration with"):
         parse("--retention", "30")

@@ -17,7 +17,7 @@ from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.markets.source_mapping import parse_sources
 from gossip_price.markets.sources import Source
 from gossip_price.network.pairs import make_sample_pairs
-from gossip_price.spec.parse import make_price_variables
+from gossip_price.spec.node_settings import make_price_variables
 from gossip_price.spec.parts import PricePart
 from support.sources.canned_server import CannedServer, make_response
 

@@ -11,8 +11,9 @@ from gossip_price.adapters.keyfiles import KeyFileError, read_key, read_member, 
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.cli import run
 from gossip_price.cli.network import make_network
+from gossip_price.config.manifest import read_resource
 from gossip_price.crypto import get_address
-from gossip_price.localnet.overrides import Overrides, read_resource
+from gossip_price.localnet.overrides import Overrides
 from gossip_price.network.document import Peers
 from gossip_price.network.epochs import EpochChain, Role, find_role
 from gossip_price.network.keys import compute_peer_id, format_address, parse_address

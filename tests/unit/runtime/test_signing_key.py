@@ -19,7 +19,8 @@ from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.epochs import EpochChain
 from gossip_price.runtime import journal_wait
 from gossip_price.runtime.signing_key import open_signing_key
-from gossip_price.spec.parse import make_price_variables, make_resource, parse_network
+from gossip_price.spec.node_settings import make_price_variables
+from gossip_price.spec.parse import make_resource, parse_network
 from gossip_price.spec.parts import PricePart
 from support.signers.fake_web3signer import FakeWeb3Signer
 from support.signers.keystores import write_keystore

@@ -15,6 +15,7 @@ from gossip_price.cli.network.options import MEMBER_METAVAR, read_members, repor
 from gossip_price.cli.network.review import compute_fingerprint, list_risks
 from gossip_price.cli.parsers import add_command
 from gossip_price.cli.shared_options import add_data_option
+from gossip_price.config.manifest import read_resource
 from gossip_price.localnet.data_directory import (
     NETWORK_FILE,
     DataDirectory,
@@ -25,7 +26,6 @@ from gossip_price.localnet.overrides import (
     Overrides,
     add_override_options,
     find_differences,
-    read_resource,
 )
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.network.disagreement import find_deviation_warnings

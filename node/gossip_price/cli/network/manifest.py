@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from gossip_price.cli.network.changes import Change, Target, find_target
-from gossip_price.localnet.overrides import Overrides, assume_enough_nodes, read_resource
+from gossip_price.config.manifest import parse_shared, read_resource
 from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.pairs import format_pairs
 from gossip_price.spec.parts import NetworkSpec
@@ -36,7 +36,7 @@ def find_manifest_target(
 
 
 def _read_manifest(path: Path, newest: Document) -> NetworkSpec:
-    spec = Overrides(file=path).apply_to(assume_enough_nodes(read_resource(path))).spec
+    spec = parse_shared(read_resource(path), path)
     if spec.document_ref is not None:
         raise DocumentError(
             f"{path}: a manifest with documentRef has no pairs or timing; use options such as"

@@ -8,7 +8,8 @@ from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import SettingsError, load_source_settings
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import make_bounds_variables
-from gossip_price.spec.parse import SpecError, make_price_variables, make_resource, parse_network
+from gossip_price.spec.node_settings import make_price_variables
+from gossip_price.spec.parse import SpecError, make_resource, parse_network
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import ONE
 

@@ -19,7 +19,8 @@ from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.evm.calldata import encode_update
 from gossip_price.network.epochs import EpochChain
 from gossip_price.parsing.pyth_feeds import make_pyth_feed, parse_pyth_feeds
-from gossip_price.spec.serving import ApiPart, list_api_settings, make_api_variables
+from gossip_price.spec.node_settings import SERVING, find_versions, make_variables
+from gossip_price.spec.parts import NetworkSpec
 from support.api.api_node import ApiNode, connect
 from support.protocol.networks import make_network
 
@@ -357,9 +358,9 @@ def test_the_setting_and_the_spec_accept_the_same_feeds(feeds, cause):
     if cause:
         assert cause in str(raised.value)
         with pytest.raises(ValueError, match=cause):
-            ApiPart.model_validate({"pythFeeds": feeds.split(",")})
+            NetworkSpec.model_validate({"api": {"pythFeeds": feeds.split(",")}})
     else:
         assert "GP_PYTH_FEEDS" not in str(raised.value)
-        api = ApiPart.model_validate({"pythFeeds": feeds.split(",")})
-        assert make_api_variables(api) == {"GP_PYTH_FEEDS": feeds}
-        assert list_api_settings(api) == ["spec.api.pythFeeds"]
+        spec = NetworkSpec.model_validate({"api": {"pythFeeds": feeds.split(",")}})
+        assert make_variables(spec, SERVING) == {"GP_PYTH_FEEDS": feeds}
+        assert find_versions(spec) == {"spec.api.pythFeeds": "0.2.0"}

@@ -12,7 +12,8 @@ import pytest
 from gossip_price.config.settings import Settings, load_source_settings
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, parse_secret
-from gossip_price.spec.parse import SpecError, list_new_settings
+from gossip_price.spec.node_settings import find_versions
+from gossip_price.spec.parse import SpecError
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.kube import RefusedError
 from gossip_price_operator.model import names
@@ -330,7 +331,7 @@ def test_only_replicas_behind_a_route_trust_proxies_by_default(
     made = {(one["kind"], one["metadata"]["name"]): one for one in render_all(inputs)}
     assert read_env(made["Deployment", "eth-node-0"]).get("GP_TRUSTEDPROXIES") == on_nodes
     assert read_env(made["StatefulSet", NAME]).get("GP_TRUSTEDPROXIES") == on_replicas
-    assert list_new_settings(inputs.spec) == (["spec.api.trustedProxies"] if on_nodes else [])
+    assert list(find_versions(inputs.spec)) == (["spec.api.trustedProxies"] if on_nodes else [])
 
 
 @pytest.mark.parametrize("is_simulated", [False, True])

@@ -11,32 +11,26 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
+from gossip_price.config.manifest import compare_fields, parse_shared, read_resource
 from gossip_price.config.settings import Settings, SettingsError, parse_settings
-from gossip_price.localnet.overrides import (
-    Overrides,
-    assume_enough_nodes,
-    compare_fields,
-    read_resource,
-)
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.transports import TransportChoice, make_transport_variables
 from gossip_price.parsing.problems import Problem, show
-from gossip_price.spec.history import make_evidence_variables, make_history_variables
-from gossip_price.spec.parse import make_price_variables, make_source_problems
-from gossip_price.spec.serving import make_api_variables
+from gossip_price.spec.node_settings import PRICING, SERVING, SETTINGS, STORAGE, make_variables
+from gossip_price.spec.parse import make_source_problems
 from gossip_price.spec.source_secrets import list_secrets, point_to_files
 
 log = logging.getLogger(__name__)
 
 _PROXY: Final = frozenset({"GP_SOURCE_PROXY", "GP_SOURCE_PROXY_FILE"})
-#: The fields that are applied, compared with the epochs, or reported by `Overrides`.
+#: The fields that are applied, compared with the epochs, or reported by `print_warnings`.
 _HANDLED: Final = frozenset({
-    "spec.pairs", "spec.price", "spec.history", "spec.api", "spec.transport", "spec.access.mode",
-    "spec.nodes.evidenceSize", "spec.networkId", "spec.documentRef", "spec.consensus",
-    "spec.nodes.count", "spec.pushers", "spec.readReplicas",
+    "spec.price", "spec.history", "spec.api", "spec.transport", "spec.access.mode",
+    "spec.networkId", "spec.documentRef", "spec.consensus", "spec.nodes.count", "spec.pushers",
+    "spec.readReplicas", *(f"spec.{one.field}" for one in SETTINGS),
 })  # fmt: skip
 _PARTLY_HANDLED: Final = ("spec", "spec.nodes", "spec.access")
 
@@ -51,15 +45,13 @@ class HostManifest:
         self._path = path
         self._credentials = environ.get("CREDENTIALS_DIRECTORY")
         resource = read_resource(path)
-        self.spec = Overrides(file=path).apply_to(assume_enough_nodes(resource), review=False).spec
+        self.spec = parse_shared(resource, path, review=False)
         self._written = list(_list_paths(resource["spec"]))
         self._differences: list[str] = []
 
     def make_source_variables(self) -> dict[str, str]:
         """Return the variables of the sources and pair rules, except for the proxy and CA files."""
-        spec = self.spec
-        bounds = make_bounds_variables(spec.price_bounds)
-        return make_price_variables(point_to_files(spec.price, self._locate)) | bounds
+        return make_variables(point_to_files(self.spec, self._locate), PRICING)
 
     def find_source_files(self, given: Mapping[str, Any]) -> dict[str, str]:
         """Return the variables of the proxy and CA files that exist here and are not `given`."""
@@ -113,7 +105,7 @@ class HostManifest:
     def _make_variables(self, given: Mapping[str, Any]) -> dict[str, str]:
         spec = self.spec
         # A listener asks no source, but needs to know whether they are simulated.
-        variables = self.make_source_variables() | make_api_variables(spec.api)
+        variables = self.make_source_variables() | make_variables(spec, SERVING)
         variables |= make_transport_variables(spec.transport, None)
         if "spec.access.mode" in self._written:
             variables["GP_ACCESS"] = spec.access.mode.value
@@ -121,9 +113,7 @@ class HostManifest:
             return variables
         if spec.document_ref is None:
             variables |= make_bounds_variables(spec.price_bounds, even_if_empty=True)
-        variables |= make_history_variables(spec.history)
-        variables |= make_evidence_variables(spec.nodes.evidence_size)
-        return variables | self._make_file_variables()
+        return variables | make_variables(spec, STORAGE) | self._make_file_variables()
 
     def _make_file_variables(self) -> dict[str, str]:
         price, variables = self.spec.price, {}

@@ -12,8 +12,8 @@ import pytest
 
 from gossip_price.adapters.sources.credentials import read_credentials
 from gossip_price.cli import run
+from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.settings import SettingsError
-from gossip_price.localnet.host_manifest import HostManifest
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next

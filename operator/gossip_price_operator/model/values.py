@@ -387,6 +387,11 @@ class Observed:
     blockers: tuple[Blocker, ...] = ()
     image_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
 
+    def is_up(self, number: int) -> bool:
+        """Return whether a node's Deployment is ready and its status, if available, agrees."""
+        workload, health = self.nodes.get(number), self.health.get(number)
+        return workload is not None and workload.is_ready and (health is None or health.ready)
+
     def find_late(self, epoch: int) -> list[int]:
         """Return the responding nodes that do not report having loaded this epoch."""
         responses = sorted(self.health.items())

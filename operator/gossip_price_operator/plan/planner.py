@@ -17,8 +17,7 @@ needs no special handling. It enforces these sequences:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 import msgspec
@@ -39,23 +38,18 @@ from gossip_price.network.planner import find_last_start, plan_next
 from gossip_price.network.protocols import compute_protocol
 from gossip_price.spec.node_settings import find_versions
 from gossip_price.spec.parse import make_document, make_network_file
-from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model.conditions import (
-    Cause,
-    Problem,
     format_nodes,
     format_time,
-    join_node_problems,
-    shorten,
 )
-from gossip_price_operator.model.rotation import count_retired, list_member_nodes
-from gossip_price_operator.model.values import Inputs, JobState, Observed, Plan, Wait
+from gossip_price_operator.model.values import Inputs, Observed, Plan, Wait
+from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.protocol_gate import (
     find_band_wait,
     find_epoch_wait,
-    find_settings_wait,
     find_supplied_wait,
 )
+from gossip_price_operator.plan.rollout import RECHECK_S, plan_rollout
 
 #: Minimum time between creating an epoch and its start. Kubelets are prompted to deliver it within
 #: seconds; the remainder allows for retries and for operator failover.
@@ -64,40 +58,8 @@ LEAD_S: Final = 60
 _LATE_S: Final = 20
 #: Delivery has failed this long after an epoch's start. A kubelet syncs within two minutes.
 _LOST_S: Final = 300
-#: Requeue delay while waiting for a settlement, a proven round or the delivery of an epoch.
-_RECHECK_S: Final = 5
 #: Size limit of the network file. A ConfigMap holds 1 MiB, including names and labels.
 FILE_BYTES_MAX: Final = 1_000_000
-#: After this many intervals without a settled round, a rollout stops waiting for one.
-_IDLE_INTERVALS: Final = 3
-
-
-@dataclass(frozen=True)
-class Desired:
-    """The desired state of a network: its inputs and the values derived from them.
-
-    `templates` maps each desired node's number to its pod template hash. `bootstrap_addresses`
-    lists this network's own bootstraps. `network_id` (32 random bytes) is used only for the first
-    epoch. `supplied` is the file referenced by `documentRef`, if any. `lost` lists nodes whose keys
-    are lost; they remain members and are not updated.
-    """
-
-    inputs: Inputs
-    templates: Mapping[int, str]
-    bootstrap_addresses: tuple[str, ...]
-    network_id: bytes
-    supplied: NetworkFile | None = None
-    lost: frozenset[int] = frozenset()
-
-    @property
-    def spec(self) -> NetworkSpec:
-        """The resource's spec."""
-        return self.inputs.spec
-
-    @property
-    def numbers(self) -> range:
-        """The numbers of the desired nodes."""
-        return range(self.spec.nodes.count)
 
 
 def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
@@ -126,7 +88,7 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
         return Plan(None, keep=tuple(sorted(observed.nodes)), waits=epochs.waits)
     removal = _plan_removal(desired, observed, epochs.file, now)
     file = replace_peers(epochs.file, _make_peers(desired, observed, epochs.file, removal.remove))
-    rollout = _plan_rollout(desired, observed, file, now)
+    rollout = plan_rollout(desired, observed, file, now)
     delivery = _plan_delivery(desired, observed, file, now)
     keep = {*desired.numbers, *observed.nodes} - set(removal.remove)
     parts = (epochs, removal, rollout, delivery)
@@ -185,7 +147,7 @@ def _plan_next(
         number
         for number, member in enumerate(wanted)
         if member not in newest.members
-        and (identities[number].replaces or not _is_up(observed, number))
+        and (identities[number].replaces or not observed.is_up(number))
     ]
     waits: list[Wait] = []
     spec = desired.spec
@@ -301,7 +263,7 @@ def _wait_for_members(desired: Desired, observed: Observed, newest: Document, no
     Unready nodes are reported by the rollout instead.
     """
     message = f"the next epoch will be created once enough members have loaded epoch {newest.epoch}"
-    unresponsive = [n for n in desired.numbers if _is_up(observed, n) and n not in observed.health]
+    unresponsive = [n for n in desired.numbers if observed.is_up(n) and n not in observed.health]
     if not unresponsive or now < newest.start + _LOST_S:
         return Wait("EpochNotTakenUp", message)
     remedy = "remedy: allow the operator to reach the pods on port 8080"
@@ -328,7 +290,7 @@ def _plan_delivery(desired: Desired, observed: Observed, file: NetworkFile, now:
         return Plan(file, waits=(Wait("EpochNotRead", message),))
     is_near = now >= newest.start - _LATE_S
     waits = (Wait("EpochNotRead", message),) if is_near else ()
-    return Plan(file, remind=tuple(late), waits=waits, recheck_s=_RECHECK_S)
+    return Plan(file, remind=tuple(late), waits=waits, recheck_s=RECHECK_S)
 
 
 def _make_record_full_wait(file: NetworkFile) -> Wait:
@@ -460,7 +422,7 @@ def _plan_removal(desired: Desired, observed: Observed, file: NetworkFile, now: 
                     " signed a price without it and its last rounds have ended",
                 )
             )
-            recheck = _RECHECK_S
+            recheck = RECHECK_S
         else:
             remove.append(number)
     return Plan(file, remove=tuple(remove), waits=tuple(waits), recheck_s=recheck)
@@ -475,218 +437,3 @@ def _is_drained(observed: Observed, file: NetworkFile, last: Document, now: int)
     after = next(document for document in file.epochs if document.epoch == last.epoch + 1)
     settled_at = after.start + last.overtime + last.skew + last.settle_cap
     return observed.proven_epoch >= after.epoch and now >= settled_at
-
-
-# --- Rolling updates ---
-
-
-def _plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> Plan:
-    """Plan which node Deployments to apply now, and report why the others must wait."""
-    missing, outdated, steady = _group_nodes(desired, observed)
-    if (outdated or missing) and (held := observed.image_waits.get(None)):
-        # The settings are not omitted instead, because a source would then give a wrong price.
-        message = f"{format_nodes([*outdated, *missing])}: not created or updated; {held.message}"
-        return Plan(file, apply=tuple(steady), waits=(replace(held, message=message),))
-    if outdated and (
-        held := find_settings_wait(desired.inputs, observed) or _find_swap_wait(desired, file)
-    ):
-        return Plan(file, apply=(*missing, *steady), waits=(held,))
-    down = _list_unready(desired, observed, outdated)
-    update = _plan_update(desired, observed, file, sorted({*outdated} - {*down}), now)
-    waits = update.waits
-    if unready := _list_unready(desired, observed, desired.numbers):
-        waits = (_describe_unready(observed, unready), *waits)
-    return replace(update, apply=(*missing, *down, *steady, *update.apply), waits=waits)
-
-
-def _group_nodes(desired: Desired, observed: Observed) -> tuple[list[int], list[int], list[int]]:
-    """Return the missing, the outdated and the up-to-date nodes among those that have keys."""
-    missing: list[int] = []
-    outdated: list[int] = []
-    steady: list[int] = []
-    for number in sorted((desired.inputs.nodes.keys() & desired.numbers) - desired.lost):
-        if (workload := observed.nodes.get(number)) is None:
-            missing.append(number)
-        elif workload.is_drifted or workload.template_hash != desired.templates[number]:
-            outdated.append(number)
-        else:
-            steady.append(number)
-    return missing, outdated, steady
-
-
-def _list_unready(desired: Desired, observed: Observed, numbers: Iterable[int]) -> list[int]:
-    """Return those of the nodes that have an identity but are not up."""
-    return [n for n in numbers if n in desired.inputs.nodes and not _is_up(observed, n)]
-
-
-def _plan_update(
-    desired: Desired, observed: Observed, file: NetworkFile, up: Sequence[int], now: int
-) -> Plan:
-    """Plan which of the ready but outdated nodes in `up` to update now."""
-    if not up:
-        return Plan(file)
-    if held := _find_retiring_wait(desired, observed, file, up, now):
-        return Plan(file, waits=(held,))
-    unready = _list_unready(desired, observed, desired.numbers)
-    if format1 := tuple(number for number in up if observed.nodes[number].is_format1):
-        # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
-        apply = format1 if observed.migration is JobState.DONE else ()
-        message = f"{format_nodes(format1)}: upgrading from format 1 together, after the migration"
-        wait = Wait("RollingOut" if apply else "Migrating", message)
-    elif _find_gone(desired, observed, file, now).issuperset(unready):
-        chosen, wait = _choose_next(desired, observed, file, up, now)
-        apply = () if chosen is None else (chosen,)
-    else:
-        when = "will be updated one at a time once all other nodes are ready"
-        return Plan(file, waits=(Wait("RolloutWaiting", f"{format_nodes(up)}: {when}"),))
-    return Plan(file, apply=apply, waits=(wait,), recheck_s=_RECHECK_S)
-
-
-def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
-    """Return a wait if the spec replaces all pairs while the new ones wait for a rollout.
-
-    The old pairs would stay in the epoch, and updated nodes may misprice them or refuse to start.
-    """
-    spec, current = desired.spec, file.epochs[-1].pairs
-    is_swap = spec.document_ref is None and set(spec.pairs).isdisjoint(current)
-    if not (is_swap and find_versions(spec)):
-        return None
-    message = (
-        "nodes are not updated, because the spec removes every current pair, and the new pairs can"
-        f" be added only after the update; remedy: keep {current[0]} in spec.pairs, wait until the"
-        " network is Ready, and then remove it"
-    )
-    return Wait("PairsReplaced", message, is_stalled=True)
-
-
-def _find_retiring_wait(
-    desired: Desired, observed: Observed, file: NetworkFile, numbers: Sequence[int], now: int
-) -> Wait | None:
-    """Return a wait while the nodes still sign a removed pair that may need their old settings.
-
-    Without the pair's own list of sources, its last price could be that of a namesake. Without a
-    source's `scale` or `inverted`, it would be in another unit.
-    """
-    if desired.spec.document_ref is not None:
-        return None
-    nodes, live = [observed.nodes[n] for n in numbers], EpochChain(file.epochs).list_ahead(now)
-    signed = {pair for one in live for pair in one.pairs}
-    affected = {pair for node in nodes for pair in node.restricted_pairs}
-    # If the spec also adds a pair, waiting could apply the old scale to that one.
-    if any(node.rescales_prices for node in nodes) and live[0].pair_set >= {*desired.spec.pairs}:
-        affected = signed
-    if not (retiring := sorted((affected & signed) - {*desired.spec.pairs})):
-        return None
-    message = (
-        f"{format_nodes(numbers)}: will be updated once an epoch without {format_pairs(retiring)}"
-        " has started; to update them sooner, put those pairs back in spec.pairs"
-    )
-    return Wait("RolloutWaiting", message)
-
-
-def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> set[int]:
-    """Return the nodes that a rollout does not wait for because they may never recover.
-
-    Nodes with lost keys are always included. Nodes on an unreachable Kubernetes node are included
-    only if the quorum can tolerate one more unavailable member.
-    """
-    lost = {number for number, workload in observed.nodes.items() if workload.lost_machine}
-    gone = lost | desired.lost
-    return gone if EpochChain(file.epochs).count_spare(now) > len(gone) else set(desired.lost)
-
-
-def _choose_next(
-    desired: Desired, observed: Observed, file: NetworkFile, up: Sequence[int], now: int
-) -> tuple[int | None, Wait]:
-    """Choose the next of the ready but outdated nodes in `up` to update, or None to wait."""
-    gate = _find_migration_wait(desired, observed, up)
-    if gate is not None:
-        return None, gate
-    chain = EpochChain(file.epochs)
-    live = chain.list_ahead(now)
-    members = list_member_nodes(desired.inputs, live)
-    others = [number for number in up if number not in members]
-    gone = _find_gone(desired, observed, file, now)
-    unavailable = [
-        number
-        for number in {*observed.nodes, *gone}
-        if (number not in desired.numbers or number in gone)
-        and number in members
-        and not _is_up(observed, number)
-    ]
-    retired = count_retired(desired.inputs, live)
-    has_spare = chain.count_spare(now) > len(unavailable) + retired
-    # A replaced key is offline for minutes, so a second one must wait even if there is a spare.
-    allowed = others or [n for n in up if not (retired and desired.inputs.nodes[n].replaces)]
-    if not others and retired and not (allowed and has_spare):
-        message = f"{format_nodes(up)}: will be updated once the current key rotation is done"
-        return None, Wait("RotationWaiting", message)
-    first = allowed[0]
-    message = f"{format_nodes(up)}: updating one at a time, currently node {first}"
-    if others or has_spare:
-        return first, Wait("RollingOut", message)
-    effect = "each is updated right after a round settles and a round may be lost"
-    if desired.inputs.nodes[first].replaces:
-        effect = f"prices stop until an epoch with the new key of node {first} starts"
-    remedy = "increase spec.nodes.count by one"
-    if unavailable:
-        remedy = f"restore {format_nodes(unavailable)}"
-    elif desired.spec.document_ref is not None or len(live[-1].members) == 1:
-        remedy = "add members until they outnumber the quorum"
-    message = (
-        f"{format_nodes(up)}: the quorum needs all {live[-1].minimum_signers} available members, so"
-        f" {effect}; {remedy} to avoid this"
-    )
-    wait = Wait("RollingWithoutSpare", message)
-    return (first if _is_just_settled(observed, live[0], now) else None), wait
-
-
-def _is_just_settled(observed: Observed, document: Document, now: int) -> bool:
-    """Return whether a restart is safe now: the latest round settled or prices have stopped."""
-    rounds = [
-        health.settled_round
-        for health in observed.health.values()
-        if health.settled_round is not None
-    ]
-    interval = document.interval
-    newest = max(rounds, default=None)
-    if newest is None or newest < now - _IDLE_INTERVALS * interval - document.settle_cap:
-        return True
-    # Rounds overlap if settling outlasts the interval; then use the newest that must have settled.
-    lag = 0 if document.settle_cap < interval else document.settle_cap + interval
-    return newest >= document.get_round(now - lag)
-
-
-def _find_migration_wait(
-    desired: Desired, observed: Observed, numbers: Sequence[int]
-) -> Wait | None:
-    """Return a wait if ready nodes need a new image whose schema migration has not finished.
-
-    Unready nodes are not held back: they lose nothing, and retry until the schema is migrated.
-    """
-    image = desired.inputs.node_image
-    if all(observed.nodes[number].image == image for number in numbers):
-        return None
-    if observed.migration is JobState.DONE:
-        return None
-    return Wait("Migrating", f"waiting for the schema migration of {image} before updating nodes")
-
-
-def _is_up(observed: Observed, number: int) -> bool:
-    """Return whether a node's Deployment is ready and its status, if available, agrees."""
-    workload = observed.nodes.get(number)
-    health = observed.health.get(number)
-    return workload is not None and workload.is_ready and (health is None or health.ready)
-
-
-def _describe_unready(observed: Observed, numbers: Sequence[int]) -> Wait:
-    problems = {}
-    for number in numbers:
-        workload, health = observed.nodes.get(number), observed.health.get(number)
-        problem = None if workload is None else workload.problem
-        if problem is None and health is not None:
-            problem = "; ".join(health.problems.values())
-        cause = Cause.NONE if workload is None else workload.cause
-        problems[number] = Problem(shorten(problem or "not ready"), cause)
-    joined = join_node_problems(problems)
-    return Wait("NodesNotReady", joined.text, cause=joined.cause)

@@ -59,7 +59,8 @@ from gossip_price_operator.model.values import (
     Plan,
     Wait,
 )
-from gossip_price_operator.plan.planner import Desired, make_plan
+from gossip_price_operator.plan.desired import Desired
+from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.reconcile.backup_jobs import observe_backup
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.reconcile.database_access import ensure_database

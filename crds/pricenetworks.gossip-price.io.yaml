@@ -277,8 +277,9 @@ spec:
               documentRef:
                 type: object
                 description: ConfigMap with a network file that you maintain yourself, as when several
-                  organisations run the members. If set, the operator creates no epochs, and `pairs`,
-                  `consensus`, `price.interval` and `price.maxDeviation` must be omitted.
+                  organisations run the members. If set, the operator creates no epochs, and `pairs` only
+                  gives the rules of that file's pairs. `consensus`, `price.interval` and `price.maxDeviation`
+                  must be omitted.
                 properties:
                   name:
                     type: string
@@ -1781,8 +1782,9 @@ spec:
                       - whenUnsatisfiable
                   replicas:
                     type: integer
-                    description: Number of bootstrap nodes.
-                    minimum: 1
+                    description: Number of bootstrap nodes. It can be 0 if the network file in `documentRef`,
+                      or `access.peers.bootstrap`, names bootstrap peers that run elsewhere.
+                    minimum: 0
                     maximum: 9
                     default: 1
                 default:
@@ -4362,6 +4364,10 @@ spec:
                 set
             - rule: '!has(dyn(self).pairs) || self.nodes.count * size(dyn(self).pairs) <= 50000'
               message: pairs must have at most 50000 / nodes.count entries, to fit into one message
+            - rule: self.bootstrap.replicas > 0 || has(self.documentRef) || size(self.access.peers.bootstrap)
+                > 0
+              message: bootstrap.replicas must be at least 1 unless documentRef or access.peers.bootstrap
+                is set
             - rule: '!has(dyn(self).pairs) || [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16,
                 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38,
                 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60,
@@ -4380,8 +4386,6 @@ spec:
               message: publishEvidence cannot be combined with readReplicas, which have no evidence and
                 keep public traffic away from the members; remove it, and reach a member with kubectl
                 port-forward
-            - rule: '!has(self.documentRef) || !has(dyn(self).pairs)'
-              message: pairs cannot be combined with documentRef, whose network file defines it
             - rule: '!has(self.documentRef) || !has(dyn(self).price.interval)'
               message: price.interval cannot be combined with documentRef, whose network file defines
                 it

@@ -21,4 +21,11 @@ data:
     elseif conditions.Stalled.status == "True" or conditions.PricesFlowing.status == "False" then
       health.status = "Degraded"
     end
+    -- Ready stays True when data is lost or about to be, because prices are still signed.
+    for _, name in ipairs({"HistoryIntact", "ClaimsIntact"}) do
+      local intact = conditions[name]
+      if intact ~= nil and intact.status == "False" then
+        health = {status = "Degraded", message = intact.message}
+      end
+    end
     return health

@@ -86,6 +86,19 @@ async def test_operator_reads_status_of_running_node() -> None:
     assert Cause.NOT_MIGRATED in parse_health(await read(board)).store_cause
 
 
+@pytest.mark.parametrize("has_counts", [True, False], ids=["current", "protocol 1"])
+async def test_operator_learns_why_a_pair_that_the_network_prices_fails(has_counts) -> None:
+    seen = [SourcePrice(pair, 0, detail="timeout") for pair in DOCUMENT.pairs]
+    board = make_board(get_seen=lambda: [*seen, SourcePrice("SOL-USD", 1, sources=("kraken",))])
+    board.observe(Diagnostic(DiagnosticKind.SETTLED, round=ROUND, **AGREED | {"prices": (0, 1)}))
+    status = board.describe()
+    if not has_counts:
+        del status["sources"]["counted"]
+    health = parse_health(json.dumps(status).encode())
+    assert health.source_problem == "ETH-USD: timeout (and 1 more pairs)"
+    assert health.unpriced == ({"BTC-USD", "ETH-USD"} if has_counts else {"ETH-USD"})
+
+
 async def test_operator_reads_source_results_and_member_problems() -> None:
     wrong = {"member": ME.address, "problem": "is silent", "detail": "for 60 s"}
     health = parse_health(

@@ -171,10 +171,7 @@ async def test_examples_are_accepted_and_read_back_unchanged(api: Api, name: str
             {"access": {"extraEgress": [{"to": [{"ipBlock": {"cidr": "192.0.2.1"}}]}]}},
             "spec.access.extraEgress[0].to[0].ipBlock.cidr",
         ),
-        (
-            {"documentRef": {"name": "d"}, "pairs": ["ETH-USD"]},
-            "combined with documentRef",
-        ),
+        ({"bootstrap": {"replicas": 0}}, "must be at least 1 unless documentRef"),
         (
             {"documentRef": {"name": "d"}, "price": {"interval": "1m"}},
             "combined with documentRef",
@@ -220,6 +217,8 @@ async def test_invalid_spec_is_rejected_with_field_and_reason(
         {"nodes": {"count": 7}, "consensus": {"mode": "EveryNode", "minimumSigners": 3}},
         {"pairs": make_sample_pairs(12_500)},
         {"documentRef": {"name": "shared"}},
+        {"documentRef": {"name": "shared"}, "pairs": [{"name": "ETH-USD", "minPrice": 10}]},
+        {"documentRef": {"name": "shared"}, "bootstrap": {"replicas": 0}},
         {"price": {"interval": 15, "maxDeviation": 50}},
         {"price": {"interval": "1d"}, "consensus": {"settle": "30"}},
         {"postgres": {"external": {"secretName": "s"}}},

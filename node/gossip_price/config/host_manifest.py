@@ -16,11 +16,10 @@ from gossip_price.config.settings import Settings, SettingsError, parse_settings
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.pairs import format_pairs
 from gossip_price.network.transports import TransportChoice, make_transport_variables
 from gossip_price.parsing.problems import Problem, show
 from gossip_price.spec.node_settings import PRICING, SERVING, SETTINGS, STORAGE, make_variables
-from gossip_price.spec.parse import make_source_problems
+from gossip_price.spec.parse import describe_unlisted, make_source_problems
 from gossip_price.spec.source_secrets import list_secrets, point_to_files
 
 log = logging.getLogger(__name__)
@@ -152,14 +151,8 @@ class HostManifest:
 
     def _compare(self, chain: EpochChain, now_s: int) -> Iterator[str]:
         spec, newest = self.spec, chain.newest
-        if spec.document_ref is not None:
-            return  # such a manifest has no pairs or timing
-        priced = {pair for one in chain.list_ahead(now_s) for pair in one.listed_pairs}
-        if pairs := sorted(priced.difference(spec.listed_pairs)):
-            yield (
-                f"the network prices {format_pairs(pairs)}, which the manifest does not list, so no"
-                " per-pair limits apply; complete spec.pairs and restart the node"
-            )
+        if unlisted := describe_unlisted(spec, chain.list_ahead(now_s)):
+            yield f"{unlisted} and restart the node"
         for path, text in compare_fields(spec, newest):
             # As in `network next -f`, an omitted field asks for nothing.
             if path in self._written:

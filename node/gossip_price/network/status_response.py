@@ -116,7 +116,12 @@ class StatusSources(ResponseBody):
     priced: Annotated[
         Count | None, Meta(description="Number of pairs with a price. Null before the first query.")
     ]
-    problem: Annotated[str | None, Meta(description="Why the first pair without a price has none.")]
+    problem: Annotated[
+        str | None,
+        Meta(
+            description="Why a pair has no price: of several, the one last priced by the network."
+        ),
+    ]
     counted: SourceCounts = None
     available: SourcesAvailable = None
 

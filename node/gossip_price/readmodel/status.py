@@ -204,7 +204,7 @@ class StatusBoard:
             },
             prices=self._describe_prices(pairs),
             settled_round=self._prices.round,
-            sources=_describe_sources(self._get_seen(), is_available=self._me.address is not None),
+            sources=self._describe_sources(newest),
             database=StatusDatabase(
                 reachable=self._store_up, problem=self._store_problem, store_id=self._store_id
             ),
@@ -217,6 +217,29 @@ class StatusBoard:
         )
         values: dict[str, Any] = msgspec.to_builtins(status)
         return values
+
+    def _describe_sources(self, newest: Document) -> StatusSources:
+        """Count the priced pairs and each pair's sources, and explain one unpriced pair."""
+
+        def rank(one: SourcePrice) -> tuple[bool, int]:
+            # A pair that the other members still price shows what is wrong with this node.
+            found = self._prices.get(one.pair)
+            return one.pair in newest.pair_set, found[1].round if found else 0
+
+        seen = self._get_seen()
+        lacking = [one for one in seen if not one.price]
+        problem = None
+        if lacking:
+            more = f" (and {len(lacking) - 1} more pairs)" if len(lacking) > 1 else ""
+            shown = max(lacking, key=rank)
+            message = f"{shown.pair}: {shown.detail or shown.reason}"
+            problem = message[: PROBLEM_CHARS_MAX - len(more)] + more
+        return StatusSources(
+            priced=len(seen) - len(lacking) if seen else None,
+            problem=problem,
+            counted={one.pair: len(one.sources) for one in seen},
+            available=self._me.address is not None,
+        )
 
     def _find_duplicate(self) -> Iterator[Mapping[str, str]]:
         since_s = self._duplicate_seen_s
@@ -238,22 +261,6 @@ class StatusBoard:
             return "bootstrap"
         is_member = any(member.address == self._me.address for member in newest.members)
         return "member" if is_member else "listener"
-
-
-def _describe_sources(seen: Collection[SourcePrice], *, is_available: bool) -> StatusSources:
-    """Count the priced pairs and each pair's sources, and explain the first unpriced pair."""
-    lacking = [one for one in seen if not one.price]
-    problem = None
-    if lacking:
-        more = f" (and {len(lacking) - 1} more pairs)" if len(lacking) > 1 else ""
-        message = f"{lacking[0].pair}: {lacking[0].detail or lacking[0].reason}"
-        problem = message[: PROBLEM_CHARS_MAX - len(more)] + more
-    return StatusSources(
-        priced=len(seen) - len(lacking) if seen else None,
-        problem=problem,
-        counted={one.pair: len(one.sources) for one in seen},
-        available=is_available,
-    )
 
 
 def _name_epoch(document: Document) -> EpochName:

@@ -40,6 +40,7 @@ from gossip_price.network.document import (
     compute_skew,
 )
 from gossip_price.network.keys import parse_address
+from gossip_price.network.pairs import format_pairs
 from gossip_price.network.protocols import compute_protocol
 from gossip_price.parsing.fields import Part
 from gossip_price.parsing.go_settings import find_go_file
@@ -65,10 +66,12 @@ API_VERSION: Final = "gossip-price.io/v1alpha1"
 KIND: Final = "PriceNetwork"
 #: A proven price is stored after this many settle periods, even if signatures are still arriving.
 SETTLE_CAP_FACTOR: Final = 3
+NEEDS_BOOTSTRAP: Final = (
+    "bootstrap.replicas must be at least 1 unless documentRef or access.peers.bootstrap is set"
+)
 #: Fields that a supplied network file defines, and that are therefore rejected with documentRef. An
 #: empty tuple means the whole section.
 _DOCUMENT_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
-    "pairs": (),
     "price": ("interval", "maxDeviation"),
     "consensus": (),
 }
@@ -82,16 +85,27 @@ class SpecError(ProblemsError):
 
 def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     """Return a warning for each pair of a valid spec that all its sources exclude."""
-    pairs = spec.listed_pairs if spec.document_ref is None else ()
+    pairs = spec.listed_pairs if spec.names_pairs else ()
     sources = assign_pairs(spec.price.sources, spec.price_bounds)
     return make_source_problems(list_excluded(pairs, sources, spec.price.derived))
+
+
+def describe_unlisted(spec: NetworkSpec, epochs: Iterable[Document]) -> str | None:
+    """Return a warning if epochs that come from elsewhere have pairs that `spec.pairs` lacks."""
+    pairs = {pair for one in epochs for pair in one.listed_pairs}.difference(spec.listed_pairs)
+    if not (pairs and spec.names_pairs):
+        return None
+    return (
+        f"the network prices {format_pairs(sorted(pairs))}, which the manifest does not list, so no"
+        " per-pair limits apply; complete spec.pairs"
+    )
 
 
 def review_sources(spec: NetworkSpec) -> SourceWarnings:
     """Return the warnings about a valid spec's sources, without asking which pairs they list."""
     price, bounds = spec.price, spec.price_bounds
     return find_source_warnings(
-        spec.pairs if spec.document_ref is None else (),
+        spec.pairs if spec.names_pairs else (),
         assign_pairs(price.sources, bounds),
         resolve_derived(price.derived, price.sources),
         min_sources=price.min_sources,
@@ -150,12 +164,14 @@ def parse_network(raw: object) -> PriceNetwork:
         problems += collect_problems(error, PriceNetwork)
     else:
         spec = network.spec
-        # With documentRef the pairs are not known here, so the nodes check them.
-        pairs = spec.listed_pairs if spec.document_ref is None else ()
+        # The nodes check the pairs that only a supplied network file names.
+        pairs = spec.listed_pairs if spec.names_pairs else ()
         problems += _check_sources(pairs, spec)
         problems += find_pusher_problems(spec.pushers)
         if spec.backup is not None and spec.postgres.managed is None:
             problems.append(Problem("spec.backup", None, NEEDS_MANAGED, is_sentence=True))
+        if not (spec.bootstrap.replicas or spec.document_ref or spec.access.peers.bootstrap):
+            problems.append(Problem("spec", None, NEEDS_BOOTSTRAP, is_sentence=True))
         replicas = spec.read_replicas
         if replicas and replicas.database_secret_name and spec.postgres.managed is None:
             problems.append(Problem("spec", None, SECRET_NEEDS_MANAGED, is_sentence=True))

@@ -302,8 +302,10 @@ class NodesPart(SpreadPart):
 class BootstrapPart(SpreadPart):
     """The bootstrap nodes, which provide peer discovery and never sign."""
 
-    replicas: Annotated[StrictInt, Field(ge=1, le=9)] = Field(
-        default=1, description="Number of bootstrap nodes."
+    replicas: Annotated[StrictInt, Field(ge=0, le=9)] = Field(
+        default=1,
+        description="Number of bootstrap nodes. It can be 0 if the network file in `documentRef`,"
+        " or `access.peers.bootstrap`, names bootstrap peers that run elsewhere.",
     )
 
 
@@ -352,8 +354,9 @@ class NetworkSpec(Part):
     document_ref: DocumentRef | None = Field(
         default=None,
         description="ConfigMap with a network file that you maintain yourself, as when several"
-        " organisations run the members. If set, the operator creates no epochs, and `pairs`,"
-        " `consensus`, `price.interval` and `price.maxDeviation` must be omitted.",
+        " organisations run the members. If set, the operator creates no epochs, and `pairs` only"
+        " gives the rules of that file's pairs. `consensus`, `price.interval` and"
+        " `price.maxDeviation` must be omitted.",
     )
     price: PricePart = Field(
         default=PricePart(),
@@ -456,6 +459,11 @@ class NetworkSpec(Part):
     def listed_pairs(self) -> tuple[str, ...]:
         """The names in `pairs`, which exclude the edges of bands."""
         return tuple(entry if isinstance(entry, str) else entry.name for entry in self.pair_entries)
+
+    @property
+    def names_pairs(self) -> bool:
+        """Whether `listed_pairs` applies. With `documentRef`, an omitted `pairs` has no default."""
+        return self.document_ref is None or "pair_entries" in self.model_fields_set
 
     @property
     def banded_pairs(self) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.status_response import (
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
+    StatusSources,
     make_status_decoder,
 )
 from gossip_price_operator.cluster.causes import classify, classify_readiness, read_member_problem
@@ -56,6 +57,7 @@ _DECODER: Final = make_status_decoder(
         "settledRound",
         "sources.priced",
         "sources.problem",
+        "sources.counted",
         "database",
         "degraded.member",
         "degraded.problem",
@@ -70,6 +72,7 @@ _DECODER: Final = make_status_decoder(
         "prices": Meta(max_length=MEMBER_PAIRS_MAX),
         "prices.price": Meta(pattern=r"^[0-9]{1,11}(\.[0-9]{1,18})?$"),
         "sources.problem": _PROBLEM,
+        "sources.counted": Meta(max_length=MEMBER_PAIRS_MAX),
         "database.problem": _PROBLEM,
         "degraded": Meta(max_length=_DEGRADED_MAX),
         "disagreement.pairs": Meta(min_length=1, max_length=MEMBER_PAIRS_MAX),
@@ -113,10 +116,19 @@ def parse_health(raw: bytes) -> NodeHealth:
         store_problem=status.database.problem,
         store_cause=classify(status.database.problem),
         priced=status.sources.priced,
+        unpriced=_read_unpriced(status.sources),
         source_problem=status.sources.problem,
         source_cause=classify(shorten(status.sources.problem or "")),
         degraded=tuple(read_member_problem(one.member, one.problem) for one in status.degraded),
     )
+
+
+def _read_unpriced(sources: StatusSources) -> frozenset[str]:
+    if sources.problem is None:
+        return frozenset()
+    # The first releases have no counts, and name one pair at the start of the problem.
+    counted = sources.counted or {sources.problem.partition(":")[0]: 0}
+    return frozenset(pair for pair, count in counted.items() if not count)
 
 
 class HealthReader:

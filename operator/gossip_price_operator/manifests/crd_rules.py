@@ -21,6 +21,7 @@ from gossip_price.parsing.history_limits import (
 )
 from gossip_price.spec.ingress import EVIDENCE_NEEDS_MEMBERS
 from gossip_price.spec.metadata import KEY_PATTERN, RESERVED_PATTERN
+from gossip_price.spec.parse import NEEDS_BOOTSTRAP
 from gossip_price.spec.pod_values import BYTES_ALLOWED, BYTES_MIN
 from gossip_price.spec.postgres_parameters import FIXED
 from gossip_price_operator.manifests.crd_access import ACCESS_RULES, READER_SECRET_RULE
@@ -159,6 +160,11 @@ RULES: Final[Mapping[str, list[Schema]]] = {
             f"pairs must have at most {MEMBER_PAIRS_MAX} / nodes.count entries, to fit into one"
             " message",
         ),
+        _rule(
+            "self.bootstrap.replicas > 0 || has(self.documentRef) ||"
+            " size(self.access.peers.bootstrap) > 0",
+            NEEDS_BOOTSTRAP,
+        ),
         make_unique_rule("pairs"),
         MANAGED_RULE,
         READER_SECRET_RULE,
@@ -173,6 +179,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
                 f"{path} cannot be combined with documentRef, whose network file defines it",
             )
             for path in DOCUMENT_FIELDS
+            if path != "pairs"  # which also has their rules
         ),
     ],
     "price": [

@@ -50,6 +50,8 @@ REQUESTED_IMAGE: Final = f"{GROUP}/requested-image"
 NETWORK_ID: Final = f"{GROUP}/network-id"
 #: Marks an epoch record whose epochs were supplied through `documentRef`.
 SUPPLIED: Final = f"{GROUP}/supplied"
+#: Annotation on a PriceNetwork with the ID of a rollout that must continue whatever its results.
+FORCE_ROLLOUT: Final = f"{GROUP}/force-rollout"
 #: Pod annotation with the Unix time when the kubelet was last prompted to sync the network file.
 FILE_SYNC_REQUESTED: Final = f"{GROUP}/network-file-asked"
 #: Annotations with the public identity, on an identity Secret and on its node's Deployment.

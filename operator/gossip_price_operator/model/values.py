@@ -20,6 +20,8 @@ from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause
 
 Manifest = dict[str, Any]
+#: The names and values of a node's variables that affect prices.
+Pricing = tuple[tuple[str, str], ...]
 
 P2P_PORT: Final = 8000
 HTTP_PORT: Final = 8080
@@ -30,6 +32,8 @@ OWNER_KEY: Final = "owner-url"
 READER_KEY: Final = "reader-url"
 #: The reason why read replicas do not start without a read-only URL.
 READER_MISSING: Final = "ReaderMissing"
+#: The reason for the warning that a supplied epoch has a pair whose rules some nodes lack.
+RULES_PENDING: Final = "RulesPending"
 #: The key of the read replicas among the image checks. No pusher can have this name.
 REPLICAS_FIELD: Final = "spec.readReplicas"
 #: Default base URL of the alert runbooks. A release replaces it with its own.
@@ -252,10 +256,7 @@ class Workload:
     lost_machine: str | None = None
     #: The node signs format 1 reports, so it shares no quorum with nodes of later releases.
     is_format1: bool = False
-    #: The pairs that have their own list of sources in the node's settings.
-    restricted_pairs: frozenset[str] = frozenset()
-    #: A source in the node's settings has `scale` or `inverted`.
-    rescales_prices: bool = False
+    pricing: Pricing = ()
 
     @property
     def is_ready(self) -> bool:
@@ -306,9 +307,10 @@ class NodeHealth:
     newest epoch that the node has loaded, `proven_epoch` the newest with a proven round, and
     `settled_round` the newest settled round. `store_up` is whether the database is reachable, and
     `store_problem` explains a failure. `priced` counts the pairs that the last source poll priced,
-    and `source_problem` explains the rest. `cause`, `store_cause` and `source_cause` classify
-    `problems` and those two texts. `protocol` is the node's support level (see `protocols`).
-    `disagreement` lists the pairs whose observations were too far apart in its latest round.
+    `unpriced` names the rest, and `source_problem` explains one of them. `cause`, `store_cause` and
+    `source_cause` classify `problems` and those two texts. `protocol` is the node's support level
+    (see `protocols`). `disagreement` lists the pairs whose observations were too far apart in its
+    latest round.
     """
 
     ready: bool
@@ -324,6 +326,7 @@ class NodeHealth:
     store_problem: str | None = None
     store_cause: Cause = Cause.NONE
     priced: int | None = None
+    unpriced: frozenset[str] = frozenset()
     source_problem: str | None = None
     source_cause: Cause = Cause.NONE
     degraded: tuple[MemberProblem, ...] = ()

@@ -9,7 +9,7 @@ from gossip_price.network.document import (
     NetworkFile,
 )
 from gossip_price.spec.parts import NetworkSpec
-from gossip_price_operator.model.values import Inputs
+from gossip_price_operator.model.values import Inputs, Observed, Pricing
 
 
 @dataclass(frozen=True)
@@ -28,6 +28,14 @@ class Desired:
     network_id: bytes
     supplied: NetworkFile | None = None
     lost: frozenset[int] = frozenset()
+    pricing: Pricing = ()
+    #: The pairs that nodes still sign, but that are being removed together with their rules.
+    retiring: tuple[str, ...] = ()
+    #: The templates keep the rules of those pairs.
+    keeps_rules: bool = True
+    #: Identifies the templates, so that the user can force this rollout without forcing the next.
+    rollout_id: str = ""
+    is_forced: bool = False
 
     @property
     def spec(self) -> NetworkSpec:
@@ -38,3 +46,24 @@ class Desired:
     def numbers(self) -> range:
         """The numbers of the desired nodes."""
         return range(self.spec.nodes.count)
+
+    def list_pairs(self, recorded: NetworkFile) -> tuple[str, ...]:
+        """Return the pairs that the network is to price, without the edges of bands."""
+        if self.spec.document_ref is None:
+            return self.spec.listed_pairs
+        return (self.supplied or recorded).epochs[-1].listed_pairs
+
+
+def group_nodes(desired: Desired, observed: Observed) -> tuple[list[int], list[int], list[int]]:
+    """Return the missing, the outdated and the up-to-date nodes among those that have keys."""
+    missing: list[int] = []
+    outdated: list[int] = []
+    steady: list[int] = []
+    for number in sorted((desired.inputs.nodes.keys() & desired.numbers) - desired.lost):
+        if (workload := observed.nodes.get(number)) is None:
+            missing.append(number)
+        elif workload.is_drifted or workload.template_hash != desired.templates[number]:
+            outdated.append(number)
+        else:
+            steady.append(number)
+    return missing, outdated, steady

@@ -4,15 +4,16 @@ The planner is a pure function that runs on every reconciliation, so an operator
 needs no special handling. It enforces these sequences:
 
 - Scaling up: admit the new peer, create its node, wait until it is ready, and then add it to a new
-  epoch.
+  epoch. During a rollout, that also waits until an updated member has shown that it can price.
 - Scaling down: remove the member in a new epoch. Once that epoch has a proven round and earlier
   rounds have settled, stop admitting the peer and delete its node.
 - Rolling update: replace all unready nodes first, since they are already unavailable. Replace the
-  others one at a time, each only when all nodes are ready.
+  others one at a time, each only when all nodes are ready, and stop if an updated one loses a pair.
 - Key rotation: replace the node like any other, wait until it is ready with the new key, and then
   replace its member in new epochs. The next rotation waits until the old member has left.
 - Protocol upgrade or new band: update all pods, and then create the epoch that needs it.
-- Newer settings: confirm that the image supports them, update all nodes, and then add any pairs.
+- Newer settings: confirm that the image supports them, and then update the nodes.
+- Pairs: add one only when all nodes have its rules, and keep a removed one's until its last round.
 """
 
 from __future__ import annotations
@@ -33,23 +34,25 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.overlap import get_quorum, is_adopted
-from gossip_price.network.pairs import format_pairs, label_pairs
+from gossip_price.network.pairs import format_pairs
 from gossip_price.network.planner import find_last_start, plan_next
 from gossip_price.network.protocols import compute_protocol
-from gossip_price.spec.node_settings import find_versions
 from gossip_price.spec.parse import make_document, make_network_file
 from gossip_price_operator.model.conditions import (
     format_nodes,
     format_time,
 )
-from gossip_price_operator.model.values import Inputs, Observed, Plan, Wait
-from gossip_price_operator.plan.desired import Desired
+from gossip_price_operator.model.pair_rules import list_changed
+from gossip_price_operator.model.rotation import count_retired, list_member_nodes
+from gossip_price_operator.model.values import RULES_PENDING, Inputs, Observed, Plan, Wait
+from gossip_price_operator.plan.desired import Desired, group_nodes
 from gossip_price_operator.plan.protocol_gate import (
     find_band_wait,
     find_epoch_wait,
     find_supplied_wait,
 )
 from gossip_price_operator.plan.rollout import RECHECK_S, plan_rollout
+from gossip_price_operator.plan.trial import Trial, judge_rollout
 
 #: Minimum time between creating an epoch and its start. Kubelets are prompted to deliver it within
 #: seconds; the remainder allows for retries and for operator failover.
@@ -75,6 +78,7 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
             Wait(problem.reason, problem.message, is_stalled=True) for problem in observed.blockers
         )
         return Plan(observed.file, keep=tuple(sorted(observed.nodes)), waits=waits)
+    trial = judge_rollout(desired, observed, now)
     missing = [number for number in desired.numbers if number not in desired.inputs.nodes]
     if missing:
         # The next epoch's members are unknown, so existing nodes continue with the newest epoch.
@@ -83,12 +87,12 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
         )
         epochs = Plan(observed.file, waits=(wait,))
     else:
-        epochs = _plan_epochs(desired, observed, now)
+        epochs = _plan_epochs(desired, observed, trial, now)
     if epochs.file is None:
         return Plan(None, keep=tuple(sorted(observed.nodes)), waits=epochs.waits)
     removal = _plan_removal(desired, observed, epochs.file, now)
     file = replace_peers(epochs.file, _make_peers(desired, observed, epochs.file, removal.remove))
-    rollout = plan_rollout(desired, observed, file, now)
+    rollout = plan_rollout(desired, observed, file, trial, now)
     delivery = _plan_delivery(desired, observed, file, now)
     keep = {*desired.numbers, *observed.nodes} - set(removal.remove)
     parts = (epochs, removal, rollout, delivery)
@@ -115,46 +119,42 @@ def replace_peers(file: NetworkFile, peers: Peers) -> NetworkFile:
 # --- Epochs ---
 
 
-def _plan_epochs(desired: Desired, observed: Observed, now: int) -> Plan:
+def _plan_epochs(desired: Desired, observed: Observed, trial: Trial, now: int) -> Plan:
     """Return a plan whose network file includes the next epoch, if one is needed and allowed."""
     if desired.spec.document_ref is not None:
-        return _take_supplied(desired, observed)
+        return _take_supplied(desired, observed, now)
     if desired.inputs.has_supplied and desired.inputs.has_external_members(observed.file):
         message = (
             "spec.documentRef was removed, but the network has members that run elsewhere, which"
             " an epoch built from this spec would remove; remedy: restore spec.documentRef"
         )
         return Plan(observed.file, waits=(Wait("DocumentMissing", message, is_stalled=True),))
-    spec, identities = desired.spec, desired.inputs.nodes
-    # A new key becomes a member only once its node runs with it.
-    wanted_members = [identities[n].replaces or identities[n].member for n in desired.numbers]
     try:
         if observed.file is None:
-            file = make_network_file(spec, wanted_members, network_id=desired.network_id, start=now)
-            return Plan(file)
-        return _plan_next(desired, observed, observed.file, wanted_members, now)
+            members = _list_wanted_members(desired)
+            return Plan(
+                make_network_file(desired.spec, members, network_id=desired.network_id, start=now)
+            )
+        return _plan_next(desired, observed, observed.file, trial, now)
     except DocumentError as error:
         message = f"cannot build an epoch from the spec: {error}; remedy: correct the spec"
         return Plan(observed.file, waits=(Wait("EpochImpossible", message, is_stalled=True),))
 
 
+def _list_wanted_members(desired: Desired) -> Sequence[Member]:
+    """Return the desired nodes' members. A new key becomes one only once its node runs with it."""
+    identities = desired.inputs.nodes
+    return [identities[n].replaces or identities[n].member for n in desired.numbers]
+
+
 def _plan_next(
-    desired: Desired, observed: Observed, file: NetworkFile, wanted: Sequence[Member], now: int
+    desired: Desired, observed: Observed, file: NetworkFile, trial: Trial, now: int
 ) -> Plan:
     newest = file.epochs[-1]
-    identities = desired.inputs.nodes
-    late = [
-        number
-        for number, member in enumerate(wanted)
-        if member not in newest.members
-        and (identities[number].replaces or not observed.is_up(number))
-    ]
+    spec, identities, wanted = desired.spec, desired.inputs.nodes, _list_wanted_members(desired)
     waits: list[Wait] = []
-    spec = desired.spec
-    if late:
-        waits.append(
-            Wait("NewNodesNotReady", f"{format_nodes(late)}: will join an epoch once ready")
-        )
+    if held := _find_joining_wait(desired, observed, newest, wanted, trial):
+        waits.append(held)
         # Other changes do not wait for new nodes, and a replaced key stays until its successor
         # works. The spec's minimumSigners applies to the full node count, so the current threshold
         # stays until all of them have joined.
@@ -167,9 +167,14 @@ def _plan_next(
             consensus = spec.consensus.model_copy(update={"minimum_signers": kept})
             spec = spec.model_copy(update={"consensus": consensus})
     document = make_document(spec, wanted, network_id=_get_network_id(file), start=now)
-    if held := _find_pairs_wait(desired, observed, newest):
-        waits.append(held)
-        pairs = tuple(sorted(set(spec.pairs) & set(newest.pairs))) or newest.pairs
+    behind, pending = _find_pending_rules(desired, observed, newest, document)
+    if pending:
+        message = (
+            f"{format_pairs(pending)}: will be added once all nodes have restarted with the new"
+            f" settings; waiting for {format_nodes(behind)}"
+        )
+        waits.append(Wait("PairsPending", message))
+        pairs = tuple(sorted(document.pair_set - ({*pending} - newest.pair_set))) or newest.pairs
         document = msgspec.structs.replace(document, protocol=compute_protocol(pairs), pairs=pairs)
     if document.protocol > newest.protocol and (
         held := find_epoch_wait(desired.inputs, observed, document.protocol)
@@ -204,21 +209,38 @@ def _plan_next(
     return Plan(file, waits=tuple(waits))
 
 
-def _find_pairs_wait(desired: Desired, observed: Observed, newest: Document) -> Wait | None:
-    """Return a wait if a node could price an added pair without a setting such as `scale`."""
-    behind = [
-        number
-        for number, workload in observed.nodes.items()
-        if number not in desired.lost and workload.template_hash != desired.templates.get(number)
-    ]
-    if newest.pair_set >= {*desired.spec.pairs} or not (behind and find_versions(desired.spec)):
-        return None
-    added = sorted({*label_pairs(desired.spec.pairs)} - {*label_pairs(newest.pairs)})
-    message = (
-        f"{format_pairs(added)}: will be added once all nodes have restarted with the new"
-        f" settings; waiting for {format_nodes(behind)}"
+def _find_joining_wait(
+    desired: Desired, observed: Observed, newest: Document, wanted: Sequence[Member], trial: Trial
+) -> Wait | None:
+    """Return why the `wanted` members that `newest` lacks cannot join yet, or else None."""
+    identities = desired.inputs.nodes
+    joining = [number for number, member in enumerate(wanted) if member not in newest.members]
+    if late := [n for n in joining if identities[n].replaces or not observed.is_up(n)]:
+        return Wait("NewNodesNotReady", f"{format_nodes(late)}: will join an epoch once ready")
+    # A new node has the new settings, and raises the quorum. A new key merely fills a gap.
+    is_rotating = count_retired(desired.inputs, [newest]) or any(
+        identities[number].retired for number in joining
     )
-    return Wait("PairsPending", message)
+    if joining and trial.is_open and not is_rotating:
+        when = "once an updated member has shown that the new settings give prices"
+        return Wait("NewNodesNotReady", f"{format_nodes(joining)}: will join an epoch {when}")
+    return None
+
+
+def _find_pending_rules(
+    desired: Desired, observed: Observed, before: Document, after: Document
+) -> tuple[list[int], tuple[str, ...]]:
+    """Return the nodes that lack the rules of pairs or bands that `after` adds, and those pairs."""
+    added = {*after.listed_pairs} - before.pair_set | after.bands.keys() - before.bands.keys()
+    _, outdated, _ = group_nodes(desired, observed)
+    # A node that is leaving is never updated, and signs for as long as it is a member.
+    others = desired.inputs.nodes.keys() - list_member_nodes(desired.inputs, [before])
+    leaving = observed.nodes.keys() - desired.numbers - others - desired.lost
+    running = {n: one.pricing for n, one in observed.nodes.items() if n in leaving or n in outdated}
+    changed = {one: list_changed(one, desired.pricing, added) for one in {*running.values()}}
+    pairs = sorted({pair for found in changed.values() for pair in found})
+    behind = [number for number, pricing in running.items() if changed[pricing]]
+    return behind, add_edges(pairs, after.bands.keys() & pairs)
 
 
 def _is_adopted(desired: Desired, observed: Observed, file: NetworkFile) -> bool:
@@ -307,7 +329,7 @@ def _get_network_id(file: NetworkFile) -> bytes:
     return EpochChain(file.epochs).network_id
 
 
-def _take_supplied(desired: Desired, observed: Observed) -> Plan:
+def _take_supplied(desired: Desired, observed: Observed, now: int) -> Plan:
     """Plan to use the `documentRef` file, provided that it contains every existing epoch."""
     supplied, file = desired.supplied, observed.file
     reference = desired.spec.document_ref
@@ -331,7 +353,17 @@ def _take_supplied(desired: Desired, observed: Observed) -> Plan:
         return Plan(file, waits=(wait,))
     if held := find_supplied_wait(desired.inputs, observed, supplied):
         return Plan(file, waits=(held,))
-    return Plan(supplied)
+    active = EpochChain((file or supplied).epochs).get_current(now)
+    behind, pending = _find_pending_rules(desired, observed, active, supplied.epochs[-1])
+    if not pending:
+        return Plan(supplied)
+    # Other organisations follow the file whatever this node does, so the epoch is never withheld.
+    message = (
+        f"the network file adds {format_pairs(pending)}, but the rules for that have not reached"
+        f" {format_nodes(behind)}, and the epoch does not wait for them; make sure that the rollout"
+        f" finishes by {format_time(supplied.epochs[-1].start)}"
+    )
+    return Plan(supplied, waits=(Wait(RULES_PENDING, message),))
 
 
 def _continues(supplied: NetworkFile, file: NetworkFile) -> bool:

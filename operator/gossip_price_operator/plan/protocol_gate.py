@@ -37,7 +37,7 @@ def find_epoch_wait(inputs: Inputs, observed: Observed, protocol: int) -> Wait |
     # Bootstraps are not polled, so their image is the only evidence.
     images = _list_images(observed, observed.health)
     image = inputs.spec.bootstrap.image or inputs.defaults.node_image
-    if image not in images:
+    if inputs.spec.bootstrap.replicas and image not in images:
         message = (
             f"{held}, and the bootstrap image {image} is not known to support it; remedy: set"
             f" spec.bootstrap.image to {inputs.node_image}"

@@ -12,7 +12,6 @@ from gossip_price.network.document import (
 )
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.pairs import format_pairs
-from gossip_price.spec.node_settings import find_versions
 from gossip_price_operator.model.conditions import (
     Cause,
     Problem,
@@ -22,10 +21,11 @@ from gossip_price_operator.model.conditions import (
 )
 from gossip_price_operator.model.rotation import count_retired, list_member_nodes
 from gossip_price_operator.model.values import JobState, Observed, Plan, Wait
-from gossip_price_operator.plan.desired import Desired
+from gossip_price_operator.plan.desired import Desired, group_nodes
 from gossip_price_operator.plan.protocol_gate import (
     find_settings_wait,
 )
+from gossip_price_operator.plan.trial import Trial
 
 #: Requeue delay while waiting for a settlement, a proven round or the delivery of an epoch.
 RECHECK_S: Final = 5
@@ -33,38 +33,29 @@ RECHECK_S: Final = 5
 _IDLE_INTERVALS: Final = 3
 
 
-def plan_rollout(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> Plan:
+def plan_rollout(
+    desired: Desired, observed: Observed, file: NetworkFile, trial: Trial, now: int
+) -> Plan:
     """Plan which node Deployments to apply now, and report why the others must wait."""
-    missing, outdated, steady = _group_nodes(desired, observed)
+    missing, outdated, steady = group_nodes(desired, observed)
     if (outdated or missing) and (held := observed.image_waits.get(None)):
         # The settings are not omitted instead, because a source would then give a wrong price.
         message = f"{format_nodes([*outdated, *missing])}: not created or updated; {held.message}"
         return Plan(file, apply=tuple(steady), waits=(replace(held, message=message),))
-    if outdated and (
-        held := find_settings_wait(desired.inputs, observed) or _find_swap_wait(desired, file)
-    ):
+    if outdated and (held := find_settings_wait(desired.inputs, observed)):
         return Plan(file, apply=(*missing, *steady), waits=(held,))
-    down = _list_unready(desired, observed, outdated)
-    update = _plan_update(desired, observed, file, sorted({*outdated} - {*down}), now)
+    if trial.wait is not None:
+        # Unready nodes wait too. They may be merely starting, and would come back without prices.
+        down, recheck_s = [], None if trial.wait.is_stalled else RECHECK_S
+        update = Plan(file, waits=(trial.wait,), recheck_s=recheck_s)
+    else:
+        down = _list_unready(desired, observed, outdated)
+        up = [n for n in dict.fromkeys((*trial.lagging, *outdated)) if n not in down]
+        update = _plan_update(desired, observed, file, up, now, trial=trial)
     waits = update.waits
     if unready := _list_unready(desired, observed, desired.numbers):
         waits = (_describe_unready(observed, unready), *waits)
     return replace(update, apply=(*missing, *down, *steady, *update.apply), waits=waits)
-
-
-def _group_nodes(desired: Desired, observed: Observed) -> tuple[list[int], list[int], list[int]]:
-    """Return the missing, the outdated and the up-to-date nodes among those that have keys."""
-    missing: list[int] = []
-    outdated: list[int] = []
-    steady: list[int] = []
-    for number in sorted((desired.inputs.nodes.keys() & desired.numbers) - desired.lost):
-        if (workload := observed.nodes.get(number)) is None:
-            missing.append(number)
-        elif workload.is_drifted or workload.template_hash != desired.templates[number]:
-            outdated.append(number)
-        else:
-            steady.append(number)
-    return missing, outdated, steady
 
 
 def _list_unready(desired: Desired, observed: Observed, numbers: Iterable[int]) -> list[int]:
@@ -73,21 +64,31 @@ def _list_unready(desired: Desired, observed: Observed, numbers: Iterable[int]) 
 
 
 def _plan_update(
-    desired: Desired, observed: Observed, file: NetworkFile, up: Sequence[int], now: int
+    desired: Desired,
+    observed: Observed,
+    file: NetworkFile,
+    up: Sequence[int],
+    now: int,
+    *,
+    trial: Trial,
 ) -> Plan:
-    """Plan which of the ready but outdated nodes in `up` to update now."""
+    """Plan which of the ready but outdated nodes in `up`, the most urgent first, to update now."""
     if not up:
         return Plan(file)
-    if held := _find_retiring_wait(desired, observed, file, up, now):
-        return Plan(file, waits=(held,))
+    if held := _find_retiring_wait(desired, file, up, now):
+        if not (trial.lagging and desired.keeps_rules):
+            return Plan(file, waits=(held,))
+        up = trial.lagging
     unready = _list_unready(desired, observed, desired.numbers)
     if format1 := tuple(number for number in up if observed.nodes[number].is_format1):
         # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
         apply = format1 if observed.migration is JobState.DONE else ()
         message = f"{format_nodes(format1)}: upgrading from format 1 together, after the migration"
         wait = Wait("RollingOut" if apply else "Migrating", message)
+    elif apply := _choose_priceless(desired, observed, file, up, now, trial=trial):
+        wait = Wait("RollingOut", f"{format_nodes(apply)}: updating now, for lack of any price")
     elif _find_gone(desired, observed, file, now).issuperset(unready):
-        chosen, wait = _choose_next(desired, observed, file, up, now)
+        chosen, wait = _choose_next(desired, observed, file, up, now, trial=trial)
         apply = () if chosen is None else (chosen,)
     else:
         when = "will be updated one at a time once all other nodes are ready"
@@ -95,46 +96,51 @@ def _plan_update(
     return Plan(file, apply=apply, waits=(wait,), recheck_s=RECHECK_S)
 
 
-def _find_swap_wait(desired: Desired, file: NetworkFile) -> Wait | None:
-    """Return a wait if the spec replaces all pairs while the new ones wait for a rollout.
+def _find_retiring_wait(
+    desired: Desired, file: NetworkFile, numbers: Sequence[int], now: int
+) -> Wait | None:
+    """Return a wait while the nodes still sign a removed pair whose rules they would lose.
 
-    The old pairs would stay in the epoch, and updated nodes may misprice them or refuse to start.
+    Waiting for the next epoch saves the second restart that drops the kept rules. A supplied epoch
+    may be days ahead and need the new rules, so nodes do not wait for one if they can avoid it.
     """
-    spec, current = desired.spec, file.epochs[-1].pairs
-    is_swap = spec.document_ref is None and set(spec.pairs).isdisjoint(current)
-    if not (is_swap and find_versions(spec)):
+    if not desired.retiring:
+        return None
+    pairs, nodes = format_pairs(desired.retiring), format_nodes(numbers)
+    if now < file.epochs[-1].start and not (desired.spec.document_ref and desired.keeps_rules):
+        message = (
+            f"{nodes}: will be updated once an epoch without {pairs} has started; to update them"
+            " sooner, put those pairs back in spec.pairs"
+        )
+        return Wait("RolloutWaiting", message)
+    if desired.keeps_rules:
         return None
     message = (
-        "nodes are not updated, because the spec removes every current pair, and the new pairs can"
-        f" be added only after the update; remedy: keep {current[0]} in spec.pairs, wait until the"
+        f"{nodes}: not updated, because the rules of {pairs} and of their replacements are too many"
+        f" to hold together; remedy: keep {desired.retiring[0]} in spec.pairs, wait until the"
         " network is Ready, and then remove it"
     )
     return Wait("PairsReplaced", message, is_stalled=True)
 
 
-def _find_retiring_wait(
-    desired: Desired, observed: Observed, file: NetworkFile, numbers: Sequence[int], now: int
-) -> Wait | None:
-    """Return a wait while the nodes still sign a removed pair that may need their old settings.
-
-    Without the pair's own list of sources, its last price could be that of a namesake. Without a
-    source's `scale` or `inverted`, it would be in another unit.
-    """
-    if desired.spec.document_ref is not None:
-        return None
-    nodes, live = [observed.nodes[n] for n in numbers], EpochChain(file.epochs).list_ahead(now)
-    signed = {pair for one in live for pair in one.pairs}
-    affected = {pair for node in nodes for pair in node.restricted_pairs}
-    # If the spec also adds a pair, waiting could apply the old scale to that one.
-    if any(node.rescales_prices for node in nodes) and live[0].pair_set >= {*desired.spec.pairs}:
-        affected = signed
-    if not (retiring := sorted((affected & signed) - {*desired.spec.pairs})):
-        return None
-    message = (
-        f"{format_nodes(numbers)}: will be updated once an epoch without {format_pairs(retiring)}"
-        " has started; to update them sooner, put those pairs back in spec.pairs"
+def _choose_priceless(
+    desired: Desired,
+    observed: Observed,
+    file: NetworkFile,
+    up: Sequence[int],
+    now: int,
+    *,
+    trial: Trial,
+) -> tuple[int, ...]:
+    """Return the members to update together, which have no prices while an updated one has."""
+    live = EpochChain(file.epochs).list_ahead(now)
+    is_rotating = count_retired(desired.inputs, live) or any(
+        one.replaces for one in desired.inputs.nodes.values()
     )
-    return Wait("RolloutWaiting", message)
+    chosen = tuple(number for number in up if number in trial.priceless)
+    if is_rotating or not trial.has_prices or _find_migration_wait(desired, observed, chosen):
+        return ()
+    return chosen
 
 
 def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> set[int]:
@@ -149,7 +155,13 @@ def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int
 
 
 def _choose_next(
-    desired: Desired, observed: Observed, file: NetworkFile, up: Sequence[int], now: int
+    desired: Desired,
+    observed: Observed,
+    file: NetworkFile,
+    up: Sequence[int],
+    now: int,
+    *,
+    trial: Trial,
 ) -> tuple[int | None, Wait]:
     """Choose the next of the ready but outdated nodes in `up` to update, or None to wait."""
     gate = _find_migration_wait(desired, observed, up)
@@ -158,7 +170,7 @@ def _choose_next(
     chain = EpochChain(file.epochs)
     live = chain.list_ahead(now)
     members = list_member_nodes(desired.inputs, live)
-    others = [number for number in up if number not in members]
+    others = [] if trial.lagging else [number for number in up if number not in members]
     gone = _find_gone(desired, observed, file, now)
     unavailable = [
         number
@@ -176,7 +188,8 @@ def _choose_next(
         return None, Wait("RotationWaiting", message)
     first = allowed[0]
     message = f"{format_nodes(up)}: updating one at a time, currently node {first}"
-    if others or has_spare:
+    is_free = first in trial.priceless and not desired.inputs.nodes[first].replaces
+    if others or has_spare or is_free:
         return first, Wait("RollingOut", message)
     effect = "each is updated right after a round settles and a round may be lost"
     if desired.inputs.nodes[first].replaces:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
 from gossip_price.legacy.documents import list_format1
-from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.document import DocumentError, NetworkFile
+from gossip_price.spec.node_settings import SETTINGS
 from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
@@ -34,6 +33,7 @@ from gossip_price_operator.model.values import (
     JobState,
     Manifest,
     Observed,
+    Pricing,
     Workload,
 )
 from gossip_price_operator.reconcile.context import Context
@@ -80,23 +80,13 @@ def _is_format1(deployment: Manifest, file: NetworkFile | None) -> bool:
     return bool(list_format1(file)) and names.ADDRESS not in annotations
 
 
-def _read_variable(deployment: Manifest, name: str) -> str:
+def read_pricing(deployment: Manifest) -> Pricing:
+    """Return the variables of a node's Deployment that affect prices."""
     containers = deployment["spec"]["template"]["spec"]["containers"]
     variables = (one for container in containers for one in container.get("env") or ())
-    return next((one.get("value", "") for one in variables if one["name"] == name), "")
-
-
-def _read_restricted_pairs(deployment: Manifest) -> frozenset[str]:
-    if "sources" in (text := _read_variable(deployment, "GP_PRICE_BOUNDS")):
-        with suppress(ValueError):  # another client has changed it
-            bounds = parse_bounds(text)
-            return frozenset(pair for pair in bounds if bounds[pair].sources)
-    return frozenset()
-
-
-def _rescales_prices(deployment: Manifest) -> bool:
-    sources = _read_variable(deployment, "GP_SOURCES")
-    return '"scale":' in sources or '"inverted":' in sources  # rendered only if they are set
+    given = {one["name"]: one.get("value", "") for one in variables}
+    wanted = (one.variable for one in SETTINGS if one.affects_prices)
+    return tuple((name, given[name]) for name in wanted if name in given)
 
 
 def find_outdated_image(
@@ -130,8 +120,7 @@ def observe(ctx: Context) -> Observed:
             number: replace(
                 read_workload(live, pods.get(number, ())),
                 is_format1=_is_format1(live, ctx.file),
-                restricted_pairs=_read_restricted_pairs(live),
-                rescales_prices=_rescales_prices(live),
+                pricing=read_pricing(live),
             )
             for number, live in list_nodes(gathered)
         },

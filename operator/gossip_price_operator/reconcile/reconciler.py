@@ -59,11 +59,12 @@ from gossip_price_operator.model.values import (
     Plan,
     Wait,
 )
-from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.planner import make_plan
 from gossip_price_operator.reconcile.backup_jobs import observe_backup
+from gossip_price_operator.reconcile.bootstrap_peers import check_bootstrap_peers
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.reconcile.database_access import ensure_database
+from gossip_price_operator.reconcile.desired_state import make_desired
 from gossip_price_operator.reconcile.first_dump import ensure_first_dump
 from gossip_price_operator.reconcile.history import (
     fetch_terminating,
@@ -101,7 +102,6 @@ from gossip_price_operator.reconcile.replicas import (
 from gossip_price_operator.reconcile.routes import Routes, fetch_backends
 from gossip_price_operator.reconcile.work_queue import Slot
 from gossip_price_operator.resources import render
-from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
 from gossip_price_operator.resources.expose import find_multiaddresses
 from gossip_price_operator.resources.metadata import get_template_hash, inherit
 from gossip_price_operator.resources.migration import get_migration_name, make_migration
@@ -112,11 +112,10 @@ from gossip_price_operator.resources.network_file import (
     read_network_file,
 )
 from gossip_price_operator.resources.network_policy import keep_old_egress
-from gossip_price_operator.resources.node import make_node
 from gossip_price_operator.resources.postgres import make_managed_database
 from gossip_price_operator.resources.replicas import list_replica_pods
 from gossip_price_operator.status.backup import read_backup_times
-from gossip_price_operator.status.events import make_consumer_events, make_events
+from gossip_price_operator.status.events import make_consumer_events, make_events, make_rule_events
 from gossip_price_operator.status.history import CLAIMS_INTACT, HISTORY_INTACT, is_false
 from gossip_price_operator.status.pusher import PUSHERS_READY
 from gossip_price_operator.status.replica import REPLICAS_READY
@@ -207,20 +206,10 @@ class Reconciler:
         backends = await fetch_backends(self._kube, ctx.inputs)
         ctx.inputs = replace(ctx.inputs, addresses=addresses, backends=backends)
         # Compute the desired state and the next safe step towards it.
-        deployments = {number: make_node(ctx.inputs, number) for number in ctx.inputs.nodes}
-        desired = Desired(
-            inputs=ctx.inputs,
-            templates={
-                number: get_template_hash(deployments[number]) or ""
-                for number in range(network.spec.nodes.count)
-                if number in deployments
-            },
-            bootstrap_addresses=make_bootstrap_addresses(ctx.inputs),
-            network_id=ctx.network_id,
-            supplied=await self._read_supplied(ctx),
-            lost=ctx.lost,
-        )
-        ctx.has_bands = has_bands(network.spec, (ctx.file, desired.supplied), int(self._wall_s()))
+        supplied = await self._read_supplied(ctx)
+        check_bootstrap_peers(ctx, supplied)
+        desired, deployments = make_desired(ctx, supplied, int(self._wall_s()))
+        ctx.has_bands = has_bands(network.spec, (ctx.file, supplied), int(self._wall_s()))
         ctx.image_waits = find_image_waits(ctx)
         observed = find_drift(ctx, observe(ctx), deployments)
         plan = make_plan(desired, observed, int(self._wall_s()))
@@ -228,7 +217,8 @@ class Reconciler:
             # Warn before the epoch is recorded, so that a crash cannot lose the warning.
             now = int(self._wall_s())
             events = make_consumer_events(resource, network.spec, ctx.file, plan.file, now)
-            await self._create_events(events, network.spec, logging.WARNING)
+            warnings = make_rule_events(resource, network.spec, ctx.file, plan, now)
+            await self._create_events([*events, *warnings], network.spec, logging.WARNING)
         if ctx.may_write and plan.file is not None:
             # Remember the network file's content from before this reconciliation's writes.
             mounted = ctx.gathered.get(k.CONFIG_MAP, names.network_file(ctx.inputs.name))

@@ -50,7 +50,8 @@ def _render(
     # Network policies, service accounts and mounted objects must exist before any pod starts.
     yield from make_network_policies(inputs, file)
     yield make_service_account(inputs, names.nodes(inputs.name), names.NODE)
-    yield make_service_account(inputs, names.bootstrap(inputs.name), names.BOOTSTRAP)
+    if spec.bootstrap.replicas:
+        yield make_service_account(inputs, names.bootstrap(inputs.name), names.BOOTSTRAP)
     existing = {secret.secret_name for secret in spec.keys.existing}
     for number, identity in sorted(inputs.nodes.items()):
         if identity.secret_name not in existing:
@@ -66,9 +67,10 @@ def _render(
         yield make_postgres(inputs, spec.postgres.managed)
     yield from make_backup(inputs)
     yield from make_exposing_services(inputs, deployments)
-    yield make_bootstrap_service(inputs)
-    yield make_single_budget(inputs, names.bootstrap(inputs.name), names.BOOTSTRAP)
-    yield make_bootstrap(inputs)
+    if spec.bootstrap.replicas:
+        yield make_bootstrap_service(inputs)
+        yield make_single_budget(inputs, names.bootstrap(inputs.name), names.BOOTSTRAP)
+        yield make_bootstrap(inputs)
     yield make_nodes_service(inputs)
     yield make_nodes_budget(inputs, file, now)
     for number, deployment in sorted(deployments.items()):

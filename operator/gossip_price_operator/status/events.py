@@ -14,10 +14,12 @@ from typing import Any, Final
 
 from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import NetworkFile
+from gossip_price.network.epochs import EpochChain
 from gossip_price.spec.consumer_impact import describe_impact
 from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
+    describe_unlisted,
     find_unpriced,
     make_source_problems,
     parse_network,
@@ -26,7 +28,7 @@ from gossip_price.spec.parse import (
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import format_time
-from gossip_price_operator.model.values import Manifest
+from gossip_price_operator.model.values import RULES_PENDING, Manifest, Plan
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
 from gossip_price_operator.status.history import DATA_CONDITIONS
@@ -111,6 +113,24 @@ def make_consumer_events(
             yield _make_event(
                 resource, _EventData(reason, message, since, format_time(now), is_warning)
             )
+
+
+def make_rule_events(
+    resource: Manifest, spec: NetworkSpec, recorded: NetworkFile, plan: Plan, now: int
+) -> Iterator[Manifest]:
+    """Yield the Events about supplied pairs that lack their rules, after a new spec or epoch."""
+    epochs, generation = (plan.file or recorded).epochs, resource["metadata"]["generation"]
+    observed = (resource.get("status") or {}).get("observedGeneration")
+    if spec.document_ref is None or (observed == generation and epochs == recorded.epochs):
+        return
+    warnings = {wait.reason: wait.message for wait in plan.waits if wait.reason == RULES_PENDING}
+    if unlisted := describe_unlisted(spec, EpochChain(epochs).list_ahead(now)):
+        warnings["PairsUnlisted"] = unlisted
+    for reason, message in warnings.items():
+        since = f"{generation} {epochs[-1].epoch}"
+        yield _make_event(
+            resource, _EventData(reason, message, since, format_time(now), is_warning=True)
+        )
 
 
 def _find_events(

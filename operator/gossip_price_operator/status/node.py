@@ -43,6 +43,8 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
     """Return BootstrapReady."""
     condition = make_condition_factory("BootstrapReady")
     workload, wanted = observed.bootstrap, spec.bootstrap.replicas
+    if not wanted:
+        return condition(Truth.TRUE, "NotNeeded", "the spec asks for no bootstrap node")
     if workload is None:
         return condition(Truth.FALSE, "Creating", "the bootstrap nodes are being created")
     if workload.is_ready and workload.replicas == wanted:

@@ -287,8 +287,8 @@ def _quote(name: str, truth: Truth, *groups: Sequence[Condition | Wait]) -> Cond
 
 
 def _format_first(entries: Sequence[Condition | Wait]) -> str:
-    """Return the first message in full, followed by only the reasons of the others."""
-    others = dict.fromkeys(one.reason for one in entries[1:])
+    """Return the first message, and the reasons of further waits, which no other condition has."""
+    others = dict.fromkeys(one.reason for one in entries[1:] if isinstance(one, Wait))
     return entries[0].message + (f" (and {', '.join(others)})" if others else "")
 
 

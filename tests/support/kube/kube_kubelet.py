@@ -106,7 +106,7 @@ class Kubelet:
         self.silent: set[str] = set()
         self.is_market_open = True
         self.isolated: set[str] = set()
-        self.seen = [SourcePrice("ETH-USD", 2_000 * 10**18)]
+        self.seen = [SourcePrice("ETH-USD", 2_000 * 10**18, sources=("coinbase",))]
         self.degraded: list[dict[str, str]] = []
         self.pusher_status: Object = {"problems": [], "warnings": []}
         self.is_paused = False

@@ -27,7 +27,9 @@ from gossip_price_operator.model.values import (
     Replicas,
     Workload,
 )
-from gossip_price_operator.plan.planner import Desired, make_plan
+from gossip_price_operator.plan.desired import Desired
+from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.reconcile.observing import read_pricing
 from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.node import make_node
@@ -35,6 +37,7 @@ from gossip_price_operator.resources.node import make_node
 NETWORK_ID = bytes(range(32))
 START = 1_800_000_000
 PLAIN = Capabilities()
+PRICING = (("GP_SOURCES", '[{"name": "coinbase"}]'), ("GP_MINSOURCES", "1"))
 DEFAULTS = Defaults(node_image="ghcr.io/gossip-price/node:0.1.0")
 
 
@@ -104,6 +107,7 @@ def make_desired(inputs: Inputs, supplied: NetworkFile | None = None) -> Desired
         bootstrap_addresses=make_bootstrap_addresses(inputs),
         network_id=NETWORK_ID,
         supplied=supplied,
+        pricing=read_pricing(make_node(inputs, 0)),
     )
 
 
@@ -117,7 +121,7 @@ def make_file(inputs: Inputs, start: int = START) -> NetworkFile:
 
 
 def make_ready(template: str | None, image: str = DEFAULTS.node_image) -> Workload:
-    return Workload(template_hash=template, image=image, updated=1, ready=1)
+    return Workload(template_hash=template, image=image, updated=1, ready=1, pricing=PRICING)
 
 
 def make_health(now: int, interval: int = 600, **changes: Any) -> NodeHealth:
@@ -148,7 +152,10 @@ def observe_running(desired: Desired, now: int = START + 100, **changes: Any) ->
     """Return the observed state of a healthy network that matches `desired`."""
     interval = desired.spec.price.interval
     observed = Observed(
-        nodes={number: make_ready(template) for number, template in desired.templates.items()},
+        nodes={
+            number: replace(make_ready(template), pricing=desired.pricing)
+            for number, template in desired.templates.items()
+        },
         bootstrap=Workload("b", replicas=desired.spec.bootstrap.replicas, updated=9, ready=9),
         postgres=make_ready("p"),
         migration=JobState.DONE,

@@ -169,6 +169,8 @@ def test_each_difference_from_the_epochs_is_reported_once(caplog: pytest.LogCapt
     read(pairs=["BTC-USD"]).review(after, second.start)
     read(documentRef={"name": "shared"}).review(after, second.start)
     assert take_warnings(caplog) == []
+    read(documentRef={"name": "shared"}, pairs=["ETH-USD"]).review(after, second.start)
+    assert take_warnings(caplog) == [without_rules, pairs]
 
 
 @pytest.mark.parametrize(

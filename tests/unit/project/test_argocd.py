@@ -10,8 +10,10 @@ import pytest
 import yaml
 from lupa.lua51 import LuaRuntime
 
+from gossip_price_operator.model.history import Claim, Location
 from gossip_price_operator.model.values import Blocker, Observed, Workload
 from gossip_price_operator.plan.planner import make_plan
+from gossip_price_operator.status.history import Losses
 from gossip_price_operator.status.summary import View, compute_status
 from support.kube.operator_cases import (
     START,
@@ -37,10 +39,17 @@ def run_health_check(status: dict[str, Any] | None, *, paused: bool = False) -> 
     return found.status, found.message
 
 
-def make_status(observed: Observed, generation: int = 1) -> dict[str, Any]:
+def make_status(observed: Observed, generation: int = 1, **data: Any) -> dict[str, Any]:
     plan = make_plan(DESIRED, observed, NOW)
     view = View(
-        "eth", generation, START, DESIRED.spec, observed, plan, identities=DESIRED.inputs.nodes
+        "eth",
+        generation,
+        START,
+        DESIRED.spec,
+        observed,
+        plan,
+        identities=DESIRED.inputs.nodes,
+        **data,
     )
     return compute_status(view, NOW)
 
@@ -57,6 +66,21 @@ def make_status(observed: Observed, generation: int = 1) -> dict[str, Any]:
 def test_health_follows_conditions(observed: Observed, health: str) -> None:
     status = make_status(observed)
     assert run_health_check(status) == (health, status["conditions"][0]["message"])
+
+
+@pytest.mark.parametrize("paused", [False, True])
+@pytest.mark.parametrize(
+    ("data", "text"),
+    [
+        ({"losses": Losses(database=Location(store="0x01"))}, "was lost or replaced"),
+        ({"terminating": [Claim("eth-postgres", "uid", "pv-1")]}, "will be deleted with its data"),
+    ],
+)
+def test_loss_of_data_is_degraded(data, text, paused) -> None:
+    status = make_status(RUNNING, **data)
+    assert status["conditions"][0]["status"] == "True"
+    health, message = run_health_check(status, paused=paused)
+    assert (health, text in message) == ("Degraded", True)
 
 
 def test_unreconciled_generation_is_progressing() -> None:

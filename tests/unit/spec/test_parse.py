@@ -198,8 +198,12 @@ def test_status_and_server_metadata_are_ignored() -> None:
         ({"deletionPolicy": "Keep"}, "spec.deletionPolicy: got 'Keep', .*'Retain' or 'Delete'"),
         ({"paused": "yes"}, "spec.paused: got 'yes', expected a valid boolean"),
         (
-            {"documentRef": {"name": "shared"}, "pairs": ["ETH-USD"]},
-            "spec.pairs: must not be set with documentRef",
+            {"documentRef": {"name": "shared"}, "pairs": [{"name": "ETH-USD", "sources": ["x"]}]},
+            "spec.pairs: ETH-USD names the source 'x', which is not configured",
+        ),
+        (
+            {"bootstrap": {"replicas": 0}},
+            "bootstrap.replicas must be at least 1 unless documentRef",
         ),
         (
             {"documentRef": {"name": "shared"}, "price": {"interval": "1m"}},

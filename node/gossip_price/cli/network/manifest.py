@@ -39,7 +39,7 @@ def _read_manifest(path: Path, newest: Document) -> NetworkSpec:
     spec = parse_shared(read_resource(path), path)
     if spec.document_ref is not None:
         raise DocumentError(
-            f"{path}: a manifest with documentRef has no pairs or timing; use options such as"
+            f"{path}: a manifest with documentRef does not define the epochs; use options such as"
             " --add-pair instead of -f"
         )
     if spec.network_id not in (None, newest.network_id):

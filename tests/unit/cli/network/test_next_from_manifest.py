@@ -83,7 +83,7 @@ def test_removal_needs_an_explicit_option(adopt, capsys, pairs, removed, remaini
         ({"pairs": [ETH, "BTC-USD", "S-USD"]}, [], "needs protocol 2"),
         ({"price": {"interval": "soon"}}, [], "spec.price.interval"),
         ({"networkId": "0x" + "ab" * 32}, [], "use the two files of one network"),
-        ({"documentRef": {"name": "shared"}}, [], "documentRef has no pairs"),
+        ({"documentRef": {"name": "shared"}}, [], "documentRef does not define"),
         ({}, ["--remove-band=ETH-USD"], "-f cannot be combined with --remove-band"),
     ],
 )

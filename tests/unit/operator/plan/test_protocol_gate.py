@@ -87,7 +87,11 @@ def test_other_changes_do_not_wait() -> None:
 def test_unresponsive_node_is_judged_by_its_image(workload: Workload, expected: object) -> None:
     observed = observe(4)
     health = {n: observed.health[n] for n in range(3)}
-    observed = replace(observed, nodes={**observed.nodes, 3: workload}, health=health)
+    observed = replace(
+        observed,
+        nodes={**observed.nodes, 3: replace(workload, pricing=BEFORE.pricing)},
+        health=health,
+    )
     assert get_newest(plan_for(PAIRS, observed)) == expected
 
 

@@ -227,7 +227,7 @@ def test_added_pair_waits_until_every_node_has_the_settings() -> None:
     assert plan_pairs(PLAIN, SCALED | BOTH, 3) == (held, ["PairsPending", "RollingOut"])
     assert plan_pairs(PLAIN, SCALED | BOTH, 4)[0] == added
     assert plan_pairs(PLAIN | {"nodes": {"count": 5}}, SCALED | BOTH, 4)[0] == held
-    assert plan_pairs({}, PLAIN | BOTH)[0] == added
+    assert plan_pairs({}, PLAIN | BOTH)[0] == held
 
 
 def test_added_pair_does_not_wait_for_a_node_whose_keys_are_lost() -> None:
@@ -241,12 +241,6 @@ def test_added_pair_does_not_wait_for_a_node_whose_keys_are_lost() -> None:
 def test_removed_pair_does_not_wait() -> None:
     after = SCALED | {"pairs": ["ETH-USD", "SOL-USD"]}
     assert plan_pairs(PLAIN | BOTH, after)[0] == ("ETH-USD",)
-
-
-def test_replacing_all_pairs_with_a_setting_needs_two_steps() -> None:
-    other = {"pairs": ["BTC-USD"]}
-    assert plan_pairs(PLAIN, SCALED | other) == (("ETH-USD",), ["PairsPending", "PairsReplaced"])
-    assert plan_pairs(SCALED, SCALED | other) == (("BTC-USD",), ["EpochStarting"])
 
 
 @pytest.mark.parametrize(("before", "after"), [(OLD, OLD), (NEW, OLD), (OLD, NEW)])

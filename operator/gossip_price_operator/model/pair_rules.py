@@ -1,0 +1,159 @@
+"""Compare the rules by which nodes price a pair, and keep those of a pair that is being removed.
+
+A pair reaches all nodes at once, in an epoch, but its rules reach them one by one, in a rollout. A
+node that has the pair without its rules can sign another token's price, or one in another unit.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from gossip_price.markets.coverage import assign_pairs, resolve_derived
+from gossip_price.markets.price_bounds import (
+    BOUNDED_PAIRS_MAX,
+    BOUNDS_BYTES_MAX,
+    find_bounds_problems,
+    format_bounds,
+    parse_bounds,
+)
+from gossip_price.markets.source_mapping import (
+    DERIVED_MAX,
+    EXCLUSIONS_MAX,
+    format_source,
+    parse_sources,
+)
+from gossip_price.spec.parts import NetworkSpec, PairSpec
+from gossip_price_operator.model.values import Pricing
+
+#: A source's fields that have entries for individual pairs or symbols.
+_BY_PAIR: Final = dict.fromkeys(("aliases", "exclude", "quotes", "chain"))
+
+
+class _Quote(NamedTuple):
+    """A source's fields for all pairs, and its market, contract and conversion rate for one."""
+
+    common: Mapping[str, object]
+    market: str
+    contract: object
+    rate: str | None
+
+
+class _Rules:
+    """A node's parsed `Pricing`. Raises ValueError or TypeError if it is malformed."""
+
+    def __init__(self, pricing: Pricing) -> None:
+        variables = dict(pricing)
+        self.bounds = parse_bounds(variables.pop("GP_PRICE_BOUNDS", "{}"))
+        sources = assign_pairs(parse_sources(variables.pop("GP_SOURCES", "")), self.bounds)
+        self.derived = resolve_derived(dict(json.loads(variables.pop("GP_DERIVED", "{}"))), sources)
+        #: The variables that apply to all pairs alike.
+        self.general = variables
+        self._sources = {one.name: (one, format_source(one) | _BY_PAIR) for one in sources}
+
+    def list_inputs(self, pairs: Iterable[str], *, rates: bool = True) -> set[str]:
+        """Return the pairs with all their components and, if `rates`, their conversion rates."""
+        found: set[str] = set()
+        pending = list(pairs)
+        while pending:
+            if (pair := pending.pop()) not in found:
+                found.add(pair)
+                pending += self.derived.get(pair, ())
+                pending += (
+                    one.rate for one in self.find_quotes(pair).values() if rates and one.rate
+                )
+        return found
+
+    def find_quotes(self, pair: str) -> dict[str, _Quote]:
+        """Return how each source that is asked for the pair finds its quote, by source name."""
+        quotes = {}
+        for name, (source, common) in self._sources.items():
+            if pair not in self.derived and not source.find_exclusion(pair):
+                market, chain = source.find_market(pair).fill_element("{pair}"), source.chain
+                contract = chain and (chain.id, chain.max_block_age, chain.find_market(market))
+                quotes[name] = _Quote(common, market, contract, source.find_rate(pair))
+        return quotes
+
+    def describe(self, pair: str) -> object:
+        """Return everything that decides the pair's price."""
+        return self.general, {
+            one: (self.bounds.get(one), self.derived.get(one), self.find_quotes(one))
+            for one in self.list_inputs([pair])
+        }
+
+
+def _parse(pricing: Pricing) -> _Rules | None:
+    try:
+        return _Rules(pricing)
+    except (ValueError, TypeError):  # of format 1, or changed by another client
+        return None
+
+
+def list_changed(running: Pricing, wanted: Pricing, pairs: Collection[str]) -> list[str]:
+    """Return those of the pairs whose rules differ, or cannot be compared."""
+    if not pairs or running == wanted:
+        return []
+    old, new = _parse(running), _parse(wanted)
+    return [
+        pair for pair in pairs if not (old and new and old.describe(pair) == new.describe(pair))
+    ]
+
+
+def keep_rules(
+    spec: NetworkSpec,
+    running: Pricing,
+    wanted: Pricing,
+    *,
+    removed: Collection[str],
+    staying: Collection[str],
+) -> NetworkSpec | None:
+    """Return the spec for nodes that still sign the `removed` pairs, or None if it is too large.
+
+    Those pairs keep their limits and formulas. A source that would quote them differently than
+    before excludes them, so they can lose their last prices but never get a wrong one. The result
+    stays the same once `running` is itself the result.
+    """
+    old, new = _parse(running), _parse(wanted)
+    if old is None or new is None:
+        return spec
+    inputs, price = old.list_inputs(removed, rates=False), spec.price
+    own = inputs - new.list_inputs(staying)  # the others are needed with their new rules
+    derived = {pair: parts for pair, parts in price.derived.items() if pair not in own}
+    derived |= {pair: tuple(old.derived[pair]) for pair in sorted(own & old.derived.keys())}
+    entries = list(spec.pair_entries)
+    excluded: dict[str, list[str]] = {source.name: [] for source in price.sources}
+    for pair in sorted(inputs - {*staying} - new.bounds.keys()):
+        same = _list_same_sources(old, new, pair)
+        if bounds := old.bounds.get(pair):
+            if any(find_bounds_problems({pair: bounds}, price.sources, price.min_sources, derived)):
+                bounds, same = bounds.price_only, []
+            entries.append(PairSpec.model_construct(name=pair, **bounds._asdict()))
+        if pair in own and pair not in derived:
+            for name in excluded.keys() - same:
+                excluded[name].append(pair)
+    sources = tuple(
+        replace(one, exclude=tuple(dict.fromkeys((*one.exclude, *excluded[one.name]))))
+        for one in price.sources
+    )
+    price = price.model_copy(update={"sources": sources, "derived": derived})
+    kept = spec.model_copy(update={"price": price, "pair_entries": tuple(entries)})
+    fits = (
+        all(len(one.exclude) <= EXCLUSIONS_MAX for one in sources)
+        and len(derived) <= DERIVED_MAX
+        and len(kept.price_bounds) <= BOUNDED_PAIRS_MAX
+        and len(format_bounds(kept.price_bounds)) <= BOUNDS_BYTES_MAX
+    )
+    return kept if fits else None
+
+
+def _list_same_sources(old: _Rules, new: _Rules, pair: str) -> list[str]:
+    """Return the sources whose quotes of the pair mean and count the same under both rules."""
+    after = new.find_quotes(pair)
+    return [
+        name
+        for name, quote in old.find_quotes(pair).items()
+        if (old.general, quote) == (new.general, after.get(name))
+        and (not quote.rate or old.describe(quote.rate) == new.describe(quote.rate))
+    ]

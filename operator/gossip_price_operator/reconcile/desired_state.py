@@ -1,0 +1,62 @@
+"""Render the nodes' Deployments, and derive from them the state that the planner aims for."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from gossip_price.network.document import NetworkFile
+from gossip_price.network.epochs import EpochChain
+from gossip_price_operator.model import names
+from gossip_price_operator.model.pair_rules import keep_rules, list_changed
+from gossip_price_operator.model.values import Inputs, Manifest
+from gossip_price_operator.plan.desired import Desired
+from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.reconcile.observing import list_nodes, read_pricing
+from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
+from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
+from gossip_price_operator.resources.node import make_node
+
+
+def make_desired(
+    ctx: Context, supplied: NetworkFile | None, now: int
+) -> tuple[Desired, dict[int, Manifest]]:
+    """Return the desired state and each node's Deployment, given the file in `documentRef`."""
+    inputs = ctx.inputs
+    deployments = _make_nodes(inputs)
+    desired = Desired(
+        inputs=inputs,
+        templates={},
+        bootstrap_addresses=make_bootstrap_addresses(inputs),
+        network_id=ctx.network_id,
+        supplied=supplied,
+        lost=ctx.lost,
+        pricing=next(map(read_pricing, deployments.values()), ()),
+    )
+    live = {n: one for n, one in list_nodes(ctx.gathered) if n not in ctx.lost}
+    # A rollout reaches the highest number last, so that node has the rules of the current prices.
+    last = max(live.keys() & desired.numbers, default=None)
+    if ctx.file is not None and last is not None:
+        running, staying = read_pricing(live[last]), desired.list_pairs(ctx.file)
+        ahead = EpochChain(ctx.file.epochs).list_ahead(now)
+        removed = {pair for one in ahead for pair in one.listed_pairs}.difference(staying)
+        if inputs.spec.names_pairs:  # with documentRef, the spec may still have the pair's rules
+            removed.difference_update(inputs.spec.listed_pairs)
+        if retiring := list_changed(running, desired.pricing, sorted(removed)):
+            spec = keep_rules(
+                inputs.spec, running, desired.pricing, removed=retiring, staying=staying
+            )
+            desired = replace(desired, retiring=tuple(retiring), keeps_rules=spec is not None)
+            network = inputs.network.model_copy(update={"spec": spec or inputs.spec})
+            deployments = _make_nodes(replace(inputs, network=network))
+    numbers = sorted(deployments.keys() & desired.numbers)
+    templates = {number: get_template_hash(deployments[number]) or "" for number in numbers}
+    rollout_id = compute_hash([*templates.values()], length=8)
+    forced = (ctx.resource["metadata"].get("annotations") or {}).get(names.FORCE_ROLLOUT)
+    desired = replace(
+        desired, templates=templates, rollout_id=rollout_id, is_forced=forced == rollout_id
+    )
+    return desired, deployments
+
+
+def _make_nodes(inputs: Inputs) -> dict[int, Manifest]:
+    return {number: make_node(inputs, number) for number in inputs.nodes}

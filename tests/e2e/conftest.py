@@ -40,6 +40,7 @@ _ORDER: Final = (
     "test_joining",
     "test_survival",
     "test_new_image",
+    "test_bad_edit",
     "test_transport",
     "test_keys",
     "test_replicas",

@@ -30,10 +30,9 @@ class Federation:
         self.networks = [Network(cluster, name) for name in NAMES]
 
     def start(self) -> None:
-        """Apply both PriceNetworks, each configured with the other's bootstrap node.
+        """Apply both PriceNetworks. The second has no bootstrap node, and uses the first one's.
 
-        The first is applied twice, because a bootstrap address is known only after the operator
-        creates its identity. Does not wait for readiness.
+        Does not wait for readiness.
         """
         for number, network in enumerate(self.networks):
             network.make_namespace()
@@ -41,7 +40,6 @@ class Federation:
         north, south = self.networks
         north.apply(make_member_network())
         south.apply(make_member_network(_find_bootstrap(north)))
-        north.apply(make_member_network(_find_bootstrap(south)))
 
     def stop(self) -> None:
         """Delete both namespaces without waiting."""
@@ -74,17 +72,18 @@ class Federation:
 def make_member_network(*bootstraps: str) -> Object:
     """Return one organisation's PriceNetwork.
 
-    `bootstraps` lists the other's bootstrap addresses.
+    `bootstraps` lists the other's bootstrap addresses, which replace a bootstrap node of its own.
     """
     resource = make_network(
         documentRef={"name": "document"},
+        pairs=[{"name": "ETH-USD", "minPrice": 10}],
         nodes={"count": _EACH},
+        bootstrap={"replicas": 0 if bootstraps else 1},
         keys={"existing": [{"node": n, "secretName": f"keys-{n}"} for n in range(_EACH)]},
         access={"peers": {"bootstrap": list(bootstraps)}},
     )
     # The epoch document defines these fields.
-    for field in ("pairs", "consensus"):
-        del resource["spec"][field]
+    del resource["spec"]["consensus"]
     del resource["spec"]["price"]["interval"]
     return resource
 

@@ -38,8 +38,9 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
         found = await api.find("configmaps", "acme-network")
         shared = json.loads((acme.directory / "network.json").read_text())
         file = json.loads(found["data"]["network.json"]) if found else {}
-        return file.get("epochs") == shared["epochs"] and set(file["peers"]["bootstrap"]) > set(
-            shared["peers"]["bootstrap"]
+        return (
+            file.get("epochs") == shared["epochs"]
+            and file["peers"]["bootstrap"] == shared["peers"]["bootstrap"]
         )
 
     edits = {EXCHANGES_IN_SPEC: SOURCE, "minSources: 2": "minSources: 1"}
@@ -55,6 +56,7 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
     exposed = {
         one["metadata"]["name"]: one for one in services if one["spec"]["type"] == "LoadBalancer"
     }
+    assert list(exposed) == ["acme-node-0"]
     assert [port["port"] for port in exposed["acme-node-0"]["spec"]["ports"]] == [8000]
     for number, name in enumerate(exposed):
         status = {"loadBalancer": {"ingress": [{"ip": f"127.0.1.{number + 1}"}]}}

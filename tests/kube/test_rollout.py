@@ -57,6 +57,26 @@ async def test_stuck_rollout_pauses_and_resumes_after_fix(
     assert find_most_down(kubelet) <= 1
 
 
+async def test_edit_that_breaks_a_pair_stops_at_one_member_until_it_is_forced(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
+) -> None:
+    await api.create("pricenetworks", make_network())
+    await wait_ready(cluster, api)
+    kubelet.started.clear()
+    kubelet.breaking_text = "99999"
+    pairs = [{"name": "ETH-USD", "minPrice": 99999}]
+    await api.change("pricenetworks", "eth", {"spec": {"pairs": pairs}})
+    message = (await wait_condition(api, "Stalled", "True", "RolloutStopped"))["message"]
+    assert message.startswith("node 0 cannot price ETH-USD (ETH-USD: the settings are wrong)")
+    assert kubelet.started == ["eth-node-0"]
+    await cluster.kubectl(*message.rpartition("continue with kubectl ")[2].split())
+
+    async def is_rolled_out() -> bool:
+        return len(kubelet.started) == 4
+
+    await eventually("every node is updated", is_rolled_out)
+
+
 async def test_newer_setting_waits_for_an_image_that_supports_it(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

@@ -6,10 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
-from gossip_price.network.document import (
-    Document,
-    NetworkFile,
-)
+from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model.conditions import (
@@ -22,9 +19,7 @@ from gossip_price_operator.model.conditions import (
 from gossip_price_operator.model.rotation import count_retired, list_member_nodes
 from gossip_price_operator.model.values import JobState, Observed, Plan, Wait
 from gossip_price_operator.plan.desired import Desired, group_nodes
-from gossip_price_operator.plan.protocol_gate import (
-    find_settings_wait,
-)
+from gossip_price_operator.plan.protocol_gate import find_settings_wait
 from gossip_price_operator.plan.trial import Trial
 
 #: Requeue delay while waiting for a settlement, a proven round or the delivery of an epoch.
@@ -86,7 +81,7 @@ def _plan_update(
         message = f"{format_nodes(format1)}: upgrading from format 1 together, after the migration"
         wait = Wait("RollingOut" if apply else "Migrating", message)
     elif apply := _choose_priceless(desired, observed, file, up, now, trial=trial):
-        wait = Wait("RollingOut", f"{format_nodes(apply)}: updating now, for lack of any price")
+        wait = Wait("RollingOut", f"{format_nodes(apply)}: no prices, so updating immediately")
     elif _find_gone(desired, observed, file, now).issuperset(unready):
         chosen, wait = _choose_next(desired, observed, file, up, now, trial=trial)
         apply = () if chosen is None else (chosen,)

@@ -55,13 +55,14 @@ class FakeNode:
         self.name = name
         self.problems: dict[str, str] = {}
         self.steps = 0
+        self.seen: list[SourcePrice] | None = None
         self.board = StatusBoard(
             Self(False, self.identity.peer_id, self.identity.address, advertise_protocol("test")),
             get_chain=lambda: kubelet.chains[network],
             get_peers=lambda: kubelet.list_peers(self),
             find_problems=lambda: self.problems,
             wall_s=lambda: int(time.time()),
-            get_seen=lambda: kubelet.seen,
+            get_seen=lambda: self.seen or kubelet.seen,
             find_degraded=lambda: kubelet.degraded,
         )
         store = kubelet.stores.get(network, bytes(32))
@@ -93,6 +94,7 @@ class Kubelet:
     - `is_market_open`: whether rounds produce prices.
     - `isolated`: Deployment names of nodes without peers.
     - `seen`: the prices that sources return.
+    - `breaking_text`: a node whose pod template contains this text gets no prices.
     - `degraded`: the member problems that nodes report.
     - `pusher_status`: the response of every pusher to `/status`.
     """
@@ -107,6 +109,7 @@ class Kubelet:
         self.is_market_open = True
         self.isolated: set[str] = set()
         self.seen = [SourcePrice("ETH-USD", 2_000 * 10**18, sources=("coinbase",))]
+        self.breaking_text: str | None = None
         self.degraded: list[dict[str, str]] = []
         self.pusher_status: Object = {"problems": [], "warnings": []}
         self.is_paused = False
@@ -240,6 +243,9 @@ class Kubelet:
         volumes = {volume["name"]: volume for volume in template["spec"]["volumes"]}
         secret = await self.api.get("secrets", volumes["keys"]["secret"]["secretName"])
         node = FakeNode(self, name, network, secret)
+        if self.breaking_text and self.breaking_text in str(template):
+            detail = "the settings are wrong"
+            node.seen = [SourcePrice(one.pair, 0, detail=detail) for one in self.seen]
         if self.start_steps:
             node.problems["start"] = "the node is starting"
         if name not in self.silent:

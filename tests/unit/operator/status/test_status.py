@@ -81,6 +81,13 @@ def test_running_network_is_ready_and_reports_its_fields() -> None:
     assert price["time"] == "2027-01-15T08:00:02Z"
 
 
+def test_summary_does_not_list_the_reasons_of_other_conditions() -> None:
+    starting = Workload("x")
+    status = make_status(observe_running(DESIRED, postgres=starting, bootstrap=starting))
+    assert get_state(status, "BootstrapReady") == ("False", "NotReady")
+    assert find(status, "Ready")["message"] == find(status, "PostgresReady")["message"]
+
+
 def test_status_of_unchanged_network_is_stable_over_time() -> None:
     observed = observe_running(DESIRED)
     first = make_status(observed)

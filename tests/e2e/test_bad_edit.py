@@ -56,9 +56,7 @@ def test_edit_that_breaks_one_of_three_pairs_and_its_revert_lose_no_price(networ
     check_no_round_lost(network, "rounds during a bad edit and its revert", first, last)
     prices = [one for one in network.database.read() if first <= one.round <= last]
     assert len(prices) == len(PAIRS) * len({one.round for one in prices})
-    measured.report(
-        "prices during a bad edit and its revert", f"{len(prices)} of {len(PAIRS)} pairs"
-    )
+    measured.report("prices during a bad edit and its revert", f"{len(prices)} stored")
 
 
 @pytest.mark.parametrize("network", ["24h"], indirect=True)

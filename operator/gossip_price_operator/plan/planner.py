@@ -221,8 +221,8 @@ def _find_joining_wait(
     is_rotating = count_retired(desired.inputs, [newest]) or any(
         identities[number].retired for number in joining
     )
-    if joining and trial.is_open and not is_rotating:
-        when = "once an updated member has shown that the new settings give prices"
+    if joining and trial.holds_joining and not is_rotating:
+        when = "once updated, and once a member has shown that the new settings give prices"
         return Wait("NewNodesNotReady", f"{format_nodes(joining)}: will join an epoch {when}")
     return None
 

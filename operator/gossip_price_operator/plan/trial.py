@@ -25,8 +25,8 @@ class Trial:
 
     #: Why no further node may be updated.
     wait: Wait | None = None
-    #: Outdated members have prices to lose, and the new settings have not been shown to keep them.
-    is_open: bool = False
+    #: A node that joins now may have settings that lose prices, so it must not raise the quorum.
+    holds_joining: bool = False
     #: An updated member has prices.
     has_prices: bool = False
     #: The outdated members that lack prices which others have, the worst first.
@@ -66,9 +66,11 @@ def judge_rollout(desired: Desired, observed: Observed, now: int) -> Trial:
             f" {format_nodes(silent)}; to continue without one, run {_format_override(desired)}"
         )
         wait = Wait("RollingOut", message)
+    wait = None if is_waived else wait
+    is_untried = (any(old.values()) and not new) or not members.issuperset(outdated)
     return Trial(
-        wait=None if is_waived else wait,
-        is_open=not is_waived and (wait is not None or (any(old.values()) and not new)),
+        wait=wait,
+        holds_joining=not desired.is_forced and (wait is not None or is_untried),
         has_prices=any(results[n].priced for n in new),
         lagging=tuple(sorted(filter(lag.get, lag), key=lambda n: -lag[n])),
         priceless=tuple(n for n in old if not results[n].priced),

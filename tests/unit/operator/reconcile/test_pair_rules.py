@@ -9,7 +9,7 @@ import pytest
 from gossip_price.network.planner import plan_next
 from gossip_price.spec.parse import make_document, make_network_file
 from gossip_price_operator.cluster import kube as k
-from gossip_price_operator.model.pair_rules import list_changed
+from gossip_price_operator.model.pair_rules import keep_rules, list_changed
 from gossip_price_operator.resources.network_file import FILE_KEY
 from support.kube.operator_cases import NETWORK_ID, START, make_desired, make_identity, make_inputs
 from support.kube.pricing_cluster import PricingCluster, make_source, make_spec, start
@@ -130,6 +130,11 @@ async def test_replaced_pair_is_not_priced_by_a_source_of_its_successor():
 
     cluster = await start(make_fixed(ETH))
     cluster.edit(make_fixed("BTC-USD"), nodes={"count": 3})
+    await cluster.run(1)
+    # The removed node needs a proven round before it is deleted, which ETH-USD no longer gives.
+    cluster.now_s = cluster.chain.newest.start
+    await cluster.run(6)
+    assert (cluster.chain.newest.pairs, len(cluster.server.find(k.DEPLOYMENT))) == (("BTC-USD",), 4)
     await cluster.complete()
     assert cluster.prices == {ETH: {2000}, "BTC-USD": {60_000}}
 
@@ -194,6 +199,32 @@ def test_rules_of_a_pair_are_all_that_decides_its_price(running, wanted, is_chan
     assert list_changed(running, wanted, ["TOK-USD"]) == ["TOK-USD"] * is_changed
 
 
+CONVERTED = make_source(quotes={"USD": "USDT"})
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "excluded"),
+    [
+        ({}, {}, [False, False]),
+        ({"minSources": 2}, {}, [True, True]),
+        ({}, {"sources": [CONVERTED, make_source("b", aliases={"USDT": "UST"})]}, [True, False]),
+        ({}, {"sources": [CONVERTED, make_source("c")]}, [True, True]),
+        ({"minSources": 2}, {"derived": {"TOK-USD": ["TOK-ETH", ETH]}}, [False, False]),
+    ],
+    ids=["same", "fewer sources", "rate", "new source", "component of its successor"],
+)
+def test_removed_pair_is_excluded_where_its_quote_would_change(before, after, excluded):
+    def make(pair, price):
+        spec = make_spec([pair], CONVERTED, make_source("b"))
+        return make_desired(make_inputs(spec | {"price": spec["price"] | price}))
+
+    running, wanted = make(ETH, before), make("TOK-USD", after)
+    kept = keep_rules(
+        wanted.spec, running.pricing, wanted.pricing, removed=[ETH], staying=["TOK-USD"]
+    )
+    assert [ETH in source.exclude for source in kept.price.sources] == excluded
+
+
 # --- With documentRef ---
 
 
@@ -245,6 +276,14 @@ async def test_supplied_swap_gets_the_new_rules_in_time_and_keeps_the_old_ones(k
     await cluster.run(30, 200)
     assert cluster.prices == {"OLD-USD": was, "TOK-USD": right}
     assert not any("OLD" in str(one) for one in read_settings(cluster))
+
+
+async def test_pair_that_the_spec_still_lists_follows_it_while_it_leaves_the_epochs():
+    cluster = await start_member(make_spec([ETH, "OLD-USD"]), [ETH, "OLD-USD"])
+    supply(cluster, [ETH])
+    cluster.edit(make_spec([ETH, "OLD-USD"], make_source("b")))
+    await cluster.run(6)
+    assert (len(cluster.restarts), cluster.lost) == (4, set())
 
 
 @pytest.mark.parametrize(("spec", "count"), [(PLAIN, 1), ({"price": PLAIN["price"]}, 0)])

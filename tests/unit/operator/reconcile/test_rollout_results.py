@@ -151,6 +151,8 @@ async def test_new_node_with_bad_settings_does_not_raise_the_quorum():
     await cluster.run(10, 200)
     assert (cluster.restarts, len(cluster.chain.newest.members)) == ([[0]], 4)
     cluster.edit(GOOD)
+    await cluster.run(1)
+    assert len(cluster.chain.newest.members) == 4, "node 4 still has the bad settings"
     await cluster.complete()
     assert (cluster.restarts, cluster.lost) == ([[0], [0], [4]], set())
     assert cluster.list_members() == {0, 1, 2, 3, 4}
@@ -168,7 +170,8 @@ async def test_override_applies_to_one_rollout():
 
 
 async def test_correction_starts_with_the_member_that_got_the_bad_edit():
-    cluster = await start(GOOD)
+    # The bad edit repairs ETH-USD, so the other members also lack a price.
+    cluster = await start(make_spec(PAIRS, make_source(aliases={"ETH": "ETG"})))
     cluster.down = {"eth-node-2"}
     cluster.settle()
     cluster.edit(NO_SOL)
@@ -177,7 +180,7 @@ async def test_correction_starts_with_the_member_that_got_the_bad_edit():
     assert (await cluster.run()).is_stalled
     cluster.edit(CORRECTED)
     assert (await cluster.run()).is_ready
-    assert (cluster.restarts, cluster.lost) == ([[2], [2], [0], [1], [3]], set())
+    assert (cluster.restarts, cluster.lost) == ([[2], [2], [0], [1], [3]], {"ETH-USD"})
 
 
 async def test_correction_does_not_wait_for_a_pair_to_retire():

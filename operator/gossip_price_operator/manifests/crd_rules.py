@@ -179,7 +179,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
                 f"{path} cannot be combined with documentRef, whose network file defines it",
             )
             for path in DOCUMENT_FIELDS
-            if path != "pairs"  # which also has their rules
+            if path != "pairs"  # allowed, because it also gives the pairs' rules
         ),
     ],
     "price": [

@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from gossip_price.network.document import (
-    NetworkFile,
-)
+from gossip_price.network.document import NetworkFile
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model.values import Inputs, Observed, Pricing
 
@@ -28,6 +26,7 @@ class Desired:
     network_id: bytes
     supplied: NetworkFile | None = None
     lost: frozenset[int] = frozenset()
+    #: The rules that the spec asks for, without those kept for `retiring` pairs.
     pricing: Pricing = ()
     #: The pairs that nodes still sign, but that are being removed together with their rules.
     retiring: tuple[str, ...] = ()

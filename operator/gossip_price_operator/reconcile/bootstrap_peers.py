@@ -13,9 +13,9 @@ from gossip_price_operator.reconcile.context import Context
 def check_bootstrap_peers(ctx: Context, supplied: NetworkFile | None) -> None:
     """Stall a network that has neither bootstrap nodes nor other organisations' bootstrap peers."""
     spec = ctx.inputs.spec
-    if spec.bootstrap.replicas:
-        return
     file = (supplied or ctx.file) if spec.document_ref else None
+    if spec.bootstrap.replicas or (spec.document_ref and file is None):
+        return  # the planner reports a missing file
     addresses = (*spec.access.peers.bootstrap, *(file.peers.bootstrap if file else ()))
     # The Secrets outlive the bootstrap nodes, whose addresses a shared file may still have.
     secrets = (one["metadata"].get("annotations") or {} for one in ctx.gathered.find(k.SECRET))

@@ -208,14 +208,14 @@ class Reconciler:
         # Compute the desired state and the next safe step towards it.
         supplied = await self._read_supplied(ctx)
         check_bootstrap_peers(ctx, supplied)
-        desired, deployments = make_desired(ctx, supplied, int(self._wall_s()))
-        ctx.has_bands = has_bands(network.spec, (ctx.file, supplied), int(self._wall_s()))
+        now = int(self._wall_s())  # the templates and the plan must agree on the active epoch
+        desired, deployments = make_desired(ctx, supplied, now)
+        ctx.has_bands = has_bands(network.spec, (ctx.file, supplied), now)
         ctx.image_waits = find_image_waits(ctx)
         observed = find_drift(ctx, observe(ctx), deployments)
-        plan = make_plan(desired, observed, int(self._wall_s()))
+        plan = make_plan(desired, observed, now)
         if ctx.file is not None and plan.file is not None:
             # Warn before the epoch is recorded, so that a crash cannot lose the warning.
-            now = int(self._wall_s())
             events = make_consumer_events(resource, network.spec, ctx.file, plan.file, now)
             warnings = make_rule_events(resource, network.spec, ctx.file, plan, now)
             await self._create_events([*events, *warnings], network.spec, logging.WARNING)

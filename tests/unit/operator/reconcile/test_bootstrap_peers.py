@@ -56,6 +56,13 @@ async def test_member_without_other_bootstrap_peers_stalls(bootstraps):
     assert (await cluster.reconcile(2)).is_ready
 
 
+async def test_missing_network_file_is_not_reported_as_missing_peers():
+    cluster = make_member(0, THEIRS)
+    del cluster.server.objects[k.CONFIG_MAP, "shared"]
+    await cluster.reconcile(2)
+    assert cluster.conditions["Stalled"]["reason"] == "DocumentMissing"
+
+
 async def test_bootstrap_node_is_deleted_only_if_the_file_names_another():
     cluster = make_member(1)
     await cluster.start()

@@ -95,7 +95,8 @@ class DatagramTransport:
         self._directory = directory
         self._index = index
         self._peers = peers
-        self._token = 0
+        # A late response to this node's former process must not match a new request.
+        self._token = time.monotonic_ns()
         self._rng = random.Random()  # noqa: S311  # only simulates loss
         self._waiting: dict[int, asyncio.Future[bytes]] = {}
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
@@ -133,11 +134,13 @@ class DatagramTransport:
         try:
             async with asyncio.timeout(deadline_s):
                 response: bytes = await future
-                return response
         except TimeoutError:
             raise RequestError("timeout", "no response") from None
         finally:
             self._waiting.pop(token, None)
+        if not response:
+            raise RequestError("refused", "the peer declined the request")
+        return response
 
     def admit(self, peers: frozenset[str]) -> None:
         """Do nothing, because this transport has no connection gating."""

@@ -151,10 +151,9 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch, p
 
         start_all(members, postgres_url)
         signed = members.wait_for(0, path, is_undisturbed)["round"]
-        assert (
-            'distance_ratio{source="gamma"} 0.0'
-            in members.http.get(f"{members.urls[0]}/metrics").text
-        )
+        # Distances are sampled in only some rounds, and later than the evidence is written.
+        distance = 'distance_ratio{source="gamma"} 0.0'
+        members.wait_for(0, "/metrics", lambda text: distance in text, parse=str)
         members.kill(2, 3)
         since = time.time()
         lost = members.wait_for(

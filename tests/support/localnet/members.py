@@ -71,12 +71,12 @@ class Members:
                 command, env=environment, stdout=log, stderr=log
             )
 
-    def wait_for(self, index, path, condition=bool):
-        """Return a member's JSON response as soon as it meets the condition."""
+    def wait_for(self, index, path, condition=bool, parse=json.loads):
+        """Return a member's parsed response as soon as it meets the condition."""
         end, found = time.monotonic() + DEADLINE_S, None
         while time.monotonic() < end:
             with suppress(httpx.HTTPError):
-                found = self.http.get(self.urls[index] + path).raise_for_status().json()
+                found = parse(self.http.get(self.urls[index] + path).raise_for_status().text)
                 if condition(found):
                     return found
             time.sleep(0.2)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
@@ -28,6 +28,16 @@ RECHECK_S: Final = 5
 _IDLE_INTERVALS: Final = 3
 
 
+class _Rollout(NamedTuple):
+    """The facts from which the next nodes to update are chosen."""
+
+    desired: Desired
+    observed: Observed
+    file: NetworkFile
+    trial: Trial
+    now: int
+
+
 def plan_rollout(
     desired: Desired, observed: Observed, file: NetworkFile, trial: Trial, now: int
 ) -> Plan:
@@ -46,7 +56,7 @@ def plan_rollout(
     else:
         down = _list_unready(desired, observed, outdated)
         up = [n for n in dict.fromkeys((*trial.lagging, *outdated)) if n not in down]
-        update = _plan_update(desired, observed, file, up, now, trial=trial)
+        update = _plan_update(_Rollout(desired, observed, file, trial, now), up)
     waits = update.waits
     if unready := _list_unready(desired, observed, desired.numbers):
         waits = (_describe_unready(observed, unready), *waits)
@@ -58,16 +68,9 @@ def _list_unready(desired: Desired, observed: Observed, numbers: Iterable[int]) 
     return [n for n in numbers if n in desired.inputs.nodes and not observed.is_up(n)]
 
 
-def _plan_update(
-    desired: Desired,
-    observed: Observed,
-    file: NetworkFile,
-    up: Sequence[int],
-    now: int,
-    *,
-    trial: Trial,
-) -> Plan:
+def _plan_update(rollout: _Rollout, up: Sequence[int]) -> Plan:
     """Plan which of the ready but outdated nodes in `up`, the most urgent first, to update now."""
+    desired, observed, file, trial, now = rollout
     if not up:
         return Plan(file)
     if held := _find_retiring_wait(desired, file, up, now):
@@ -80,10 +83,10 @@ def _plan_update(
         apply = format1 if observed.migration is JobState.DONE else ()
         message = f"{format_nodes(format1)}: upgrading from format 1 together, after the migration"
         wait = Wait("RollingOut" if apply else "Migrating", message)
-    elif apply := _choose_priceless(desired, observed, file, up, now, trial=trial):
+    elif apply := _choose_priceless(rollout, up):
         wait = Wait("RollingOut", f"{format_nodes(apply)}: no prices, so updating immediately")
     elif _find_gone(desired, observed, file, now).issuperset(unready):
-        chosen, wait = _choose_next(desired, observed, file, up, now, trial=trial)
+        chosen, wait = _choose_next(rollout, up)
         apply = () if chosen is None else (chosen,)
     else:
         when = "will be updated one at a time once all other nodes are ready"
@@ -118,16 +121,9 @@ def _find_retiring_wait(
     return Wait("PairsReplaced", message, is_stalled=True)
 
 
-def _choose_priceless(
-    desired: Desired,
-    observed: Observed,
-    file: NetworkFile,
-    up: Sequence[int],
-    now: int,
-    *,
-    trial: Trial,
-) -> tuple[int, ...]:
+def _choose_priceless(rollout: _Rollout, up: Sequence[int]) -> tuple[int, ...]:
     """Return the members to update together, which have no prices while an updated one has."""
+    desired, observed, file, trial, now = rollout
     live = EpochChain(file.epochs).list_ahead(now)
     is_rotating = count_retired(desired.inputs, live) or any(
         one.replaces for one in desired.inputs.nodes.values()
@@ -149,16 +145,9 @@ def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int
     return gone if EpochChain(file.epochs).count_spare(now) > len(gone) else set(desired.lost)
 
 
-def _choose_next(
-    desired: Desired,
-    observed: Observed,
-    file: NetworkFile,
-    up: Sequence[int],
-    now: int,
-    *,
-    trial: Trial,
-) -> tuple[int | None, Wait]:
+def _choose_next(rollout: _Rollout, up: Sequence[int]) -> tuple[int | None, Wait]:
     """Choose the next of the ready but outdated nodes in `up` to update, or None to wait."""
+    desired, observed, file, trial, now = rollout
     gate = _find_migration_wait(desired, observed, up)
     if gate is not None:
         return None, gate

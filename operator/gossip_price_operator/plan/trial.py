@@ -51,9 +51,9 @@ def judge_rollout(desired: Desired, observed: Observed, now: int) -> Trial:
 
     support = _count(priced)
     lag = {n: sum(support[pair] for pair in pairs - old[n]) for n in old}
-    # Most members already price with the wanted settings what an outdated one lacks: a revert.
-    proven = {pair for pair, count in _count(new).items() if 2 * count > len(members)}
-    is_waived = desired.is_forced or any(proven - one for one in old.values())
+    # After a revert, most members have the wanted settings, and price what an outdated one cannot.
+    working = {pair for pair, count in _count(new).items() if 2 * count > len(members)}
+    is_waived = desired.is_forced or any(working - one for one in old.values())
     at_risk = {*_count(old)}
     if not old and any(n in outdated for n in ready):
         at_risk = pairs  # a missed status response must not release the rollout

@@ -287,7 +287,10 @@ def _quote(name: str, truth: Truth, *groups: Sequence[Condition | Wait]) -> Cond
 
 
 def _format_first(entries: Sequence[Condition | Wait]) -> str:
-    """Return the first message, and the reasons of further waits, which no other condition has."""
+    """Return the first message, followed by the reasons of any further waits.
+
+    Further conditions are left out, because the status already lists each of them.
+    """
     others = dict.fromkeys(one.reason for one in entries[1:] if isinstance(one, Wait))
     return entries[0].message + (f" (and {', '.join(others)})" if others else "")
 

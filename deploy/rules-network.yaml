@@ -267,6 +267,22 @@ groups:
         end }}'
       description: Fix the host's time synchronisation. Beyond the allowed skew, the node can miss rounds.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceClockOff.md
+  - alert: GossipPriceNetworkFileOutdated
+    expr: (gossip_price_network_file_outdated == 1) * on (job, instance) group_left (member) (gossip_price_member_deaf
+      unless gossip_price_member_present) ^ 0 or ignoring (member) gossip_price_network_file_outdated
+      == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceNetworkFileOutdated",alertstate="firing"})
+      and on (job, instance) ALERTS{alertname="GossipPriceNodeAbsent"} or NaN * max without (alertname,
+      alertstate, severity, network_job) (ALERTS{alertname="GossipPriceNetworkFileOutdated",alertstate="firing"})
+      and on (job) ALERTS{alertname="GossipPriceNodesAbsent"}
+    for: 2m
+    labels:
+      severity: critical
+      network_job: '{{ $labels.job }}'
+    annotations:
+      summary: The network file of {{ $labels.instance }} is behind the network or on another branch.
+      description: The node cannot sign once that epoch starts. Run gossip-price status, and read the
+        runbook before you delete a journal or create an epoch.
+      runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNetworkFileOutdated.md
   - alert: GossipPriceNodeNotReady
     expr: (gossip_price_problem{problem!="signer"} == 1) * on (job, instance) group_left (member) (gossip_price_member_deaf
       unless gossip_price_member_present) ^ 0 or ignoring (member) gossip_price_problem{problem!="signer"}

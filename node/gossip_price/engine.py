@@ -57,6 +57,7 @@ Outward = (
     | ev.Publish
     | ev.Write
     | ev.KeepHandover
+    | ev.ReadHandovers
     | ev.AuditStatement
     | ev.SendRequest
     | ev.SendResponse
@@ -333,6 +334,8 @@ class Engine:
                     self._start(self._write(effect))
                 case ev.KeepHandover():
                     self._start(self._keep_handover(effect))
+                case ev.ReadHandovers():
+                    self._start(self._read_handovers(effect))
                 case ev.ReadDigests() | ev.ReadRows() | ev.ReadPacked() | ev.Correct():
                     self._start(self._audit(effect))
                 case ev.Fetch():
@@ -396,6 +399,12 @@ class Engine:
         """Store a handover, ignoring failures. The state machine retries after a reconnect."""
         with suppress(StoreUnavailableError, StoreRefusedError):
             await self._store.keep_handover(effect.epoch, effect.signatures)
+
+    async def _read_handovers(self, effect: ev.ReadHandovers) -> None:
+        found = None
+        with suppress(StoreUnavailableError, StoreRefusedError):
+            found = await self._store.read_handovers(effect.epochs)
+        self.offer(ev.HandoversRead(effect.epochs[-1], found))
 
     async def _audit(self, effect: ev.AuditStatement) -> None:
         """Execute an audit statement and queue its result.

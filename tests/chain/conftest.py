@@ -12,6 +12,9 @@ import pytest
 from chain.client import Anvil
 from chain.programs import start_anvil
 from chain.pull_feed import Deployment
+from integration.conftest import postgres_server
+
+__all__ = ["postgres_server"]
 
 
 @pytest.fixture(scope="session")

@@ -36,6 +36,7 @@ class User:
     def __init__(self, anvil, capsys) -> None:
         self.anvil, self.capsys = anvil, capsys
         self.networks, self.served, self.signers = [FIRST], [ETH, BTC], 3
+        self.newest_in_file = None
 
     def respond(self, request: httpx.Request) -> httpx.Response:
         epochs = {one.document: () for one in self.networks}
@@ -46,6 +47,8 @@ class User:
             for pair, id_, decimals in self.served
         ]
         routes = {"/api/v1/epochs": make_epochs(epochs), "/hermes/v2/price_feeds": feeds}
+        if self.newest_in_file:
+            routes["/api/v1/status"] = {"epoch": {"number": self.newest_in_file}}
         body = httpx.ByteStream(json.dumps(routes.get(request.url.path)).encode())
         return httpx.Response(200 if request.url.path in routes else 404, stream=body)
 
@@ -297,3 +300,19 @@ def test_contracts_of_version_2_can_be_checked(user, anvil, keeps_history) -> No
     assert user.deploy("--contract", network) == 0
     assert "omit --contract to deploy version 3" in user.errors
     assert user.check() == 0
+
+
+@pytest.mark.parametrize("rival_index", [None, 10**9], ids=["restored", "forked"])
+def test_check_fails_if_the_members_lack_the_contracts_epoch(user, rival_index) -> None:
+    second = FIRST.follow(start_index=1)
+    user.networks.append(second)
+    assert user.deploy() == 0
+    check = ("check-deployment", "--record", "record.json", "--network", "network.json")
+    assert user.run(*check) == 0
+    user.newest_in_file = 1  # The node has the second epoch only in its database.
+    assert user.run(*check) == 1
+    user.newest_in_file = None
+    user.networks[1:] = [FIRST.follow(start_index=rival_index)] if rival_index else []
+    user.signers = 2
+    assert user.run(*check) == 1
+    assert "which the network file of http://node lacks" in user.output

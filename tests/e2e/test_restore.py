@@ -46,6 +46,7 @@ def test_network_is_restored_into_another_namespace(
     guide = Guide(tmp_path, original.cluster.kubeconfig, original.namespace, original.name)
     guide.run("Back up", shows="wrote prices.zip.* is readable")
     assert "is this network" in run_command(target, "restore", archive, code=1)
+    (tmp_path / "prices.yaml").write_text(original.kubectl("get", "pn", original.name, "-o=yaml"))
     print(f"$ kubectl delete namespace {original.namespace}")
     print(original.cluster.kubectl("delete", "namespace", original.namespace))
     started, stopped_at = time.monotonic(), time.time()

@@ -14,13 +14,15 @@ import uvicorn
 from PIL import Image
 
 from compat.format1.recorded import EPOCH_2, STORED_ROWS, restore_database
+from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.adapters.postgres.compaction import compact_batch
 from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.cli import export as command
+from gossip_price.cli import run
 from gossip_price.cli.export import node as node_reader
 from gossip_price.cli.output_file import open_output
 from gossip_price.cli.verify import stored as stored_rows
-from gossip_price.network.document import INTEGER_MAX
+from gossip_price.network.document import INTEGER_MAX, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
 from gossip_price.proofs.packed import pack_report
@@ -250,3 +252,9 @@ async def test_example_prints_candles_and_draws_a_plot(node, tmp_path):
     assert output.count(b"2950.6046") == 8  # two candles
     with Image.open(image) as plot:
         assert len(plot.getcolors(1 << 16)) > 2
+
+
+async def test_network_file_is_updated_from_a_node(node, tmp_path):
+    write_network(path := tmp_path / "network.json", NetworkFile((FIRST.document,)))
+    assert await asyncio.to_thread(run, ["network", "update", str(path), "--url", node.url]) == 0
+    assert read_network(path).epochs == tuple(EPOCHS)

@@ -555,3 +555,19 @@ async def _poll(sql: asyncpg.Connection, query: str, *values: Any) -> None:
 
 async def _read_state_change(sql: asyncpg.Connection) -> Any:
     return await sql.fetchval(f"SELECT state_change {_STORE_SESSIONS}")
+
+
+async def test_reads_only_the_successors_that_the_network_file_lacks(
+    postgres_url: str, sql: asyncpg.Connection, open_store: Open
+) -> None:
+    store, events = await open_store(postgres_url)
+    await events.next()
+    first, second = NETWORK.document, NETWORK.follow(start_index=4).document
+    signatures = tuple((address, bytes(65)) for address in first.addresses[:3])
+    store.set_epochs([first, second])
+    assert await store.read_handovers([first.hash]) == ()
+    await store.keep_handover(first.hash, signatures)
+    assert await store.read_handovers([first.hash]) == ((second, signatures),)
+    assert await store.read_handovers([first.hash, second.hash]) == ()
+    await sql.execute("UPDATE epochs SET document = '{}' WHERE epoch = 2")
+    assert await store.read_handovers([first.hash]) == ()

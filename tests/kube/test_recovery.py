@@ -40,6 +40,7 @@ from support.kube.kube_kubelet import Kubelet, stop_task
 from support.kube.kube_networks import make_network, wait_condition, wait_ready
 from support.kube.kube_operator import Operator
 from support.kube.operator_cases import make_inputs
+from support.localnet.guide import Organisation, read_block
 from support.recovery.saved_network import list_objects, save
 
 Command = Callable[..., Awaitable[str]]
@@ -353,3 +354,65 @@ async def test_admission_accepts_only_schedules_that_a_cron_job_accepts(api: Api
             path = f"/apis/batch/v1/namespaces/{api.namespace}/cronjobs?dryRun=All"
             response = await api.client.post(path, json=cron_job)
             assert response.status_code == 201, response.text
+
+
+async def test_archive_from_before_a_change_creates_no_rival_epoch(
+    cluster: Cluster,
+    api: Api,
+    kubelet: Kubelet,
+    operator: Operator,
+    command: Command,
+    tmp_path: Path,
+) -> None:
+    async def wait_for_epoch_2() -> str:
+        async def read() -> str | None:
+            text = (await api.get("configmaps", "eth-epochs"))["data"]["network.json"]
+            return text if len(json.loads(text)["epochs"]) == 2 else None
+
+        return await eventually("epoch 2 is recorded", read)
+
+    scope, archive, file = f"--namespace={api.namespace}", tmp_path / "eth.zip", tmp_path / "file"
+    await api.create("pricenetworks", make_network(deletionPolicy="Delete"))
+    network_id = (await wait_ready(cluster, api))["status"]["networkId"]
+    await command("backup", "eth", "--no-database", "--output", archive, scope)
+    in_git = make_network(
+        deletionPolicy="Delete", pairs=["BTC-USD", "ETH-USD"], networkId=network_id
+    )
+    await api.change("pricenetworks", "eth", {"spec": in_git["spec"]})
+    file.write_text(await wait_for_epoch_2())
+    await delete_network(api)
+
+    await api.create("pricenetworks", in_git)
+    assert "differs from epoch 1 in pairs" in await command("restore", archive, scope, code=1)
+    assert await api.list_names("secrets") | await api.list_names("configmaps") == set()
+    # The network is ready only when epoch 2 starts, which need not be waited for.
+    output = await command("restore", archive, scope, "--epochs", file, "--timeout=1s", code=1)
+    assert "restored epoch 2" in output
+    await wait_condition(api, "Reconciling", "True", "EpochStarting")
+    assert json.loads(await wait_for_epoch_2())["epochs"] == json.loads(file.read_text())["epochs"]
+    assert [one.epoch for one in kubelet.published.values()] == [1, 2]
+
+
+async def test_runbook_replaces_the_recorded_file(
+    cluster: Cluster,
+    api: Api,
+    kubelet: Kubelet,
+    operator: Operator,
+    command: Command,
+    tmp_path: Path,
+) -> None:
+    await api.create("pricenetworks", make_network())
+    await wait_ready(cluster, api)
+    path = tmp_path / "agreed.json"
+    path.write_text((await api.get("configmaps", "eth-epochs"))["data"]["network.json"])
+    await command("network", "next", path, "--add-pair=BTC-USD", "--lead=1h", "--proven")
+    user, edits = Organisation("user", tmp_path), {"NAMESPACE": api.namespace, "NAME": "eth"}
+    (user.directory / path.name).write_text(path.read_text())
+    page, heading = "runbooks/GossipPriceNetworkFileOutdated.md", "Replace the file on Kubernetes"
+    await asyncio.to_thread(user.run, read_block(page, heading, 0, edits))
+    await api.change("pricenetworks", "eth", {"spec": {"pairs": ["BTC-USD", "ETH-USD"]}})
+    await asyncio.to_thread(user.run, read_block(page, heading, 1, edits))
+    await wait_condition(api, "Reconciling", "True", "EpochStarting")
+    for name in ("eth-epochs", "eth-network"):
+        text = (await api.get("configmaps", name))["data"]["network.json"]
+        assert json.loads(text)["epochs"] == json.loads(path.read_text())["epochs"]

@@ -802,3 +802,18 @@ async def test_member_that_cannot_sign_is_no_spare(node: FakeNode, open_page: Op
     await expect(page.get_by_text("Only the required 3 members can sign.")).to_be_visible()
     await expect(page.get_by_text("Its signer is failing.")).to_be_visible()
     await expect(page.locator(".state", has_text="cannot sign")).to_have_count(1)
+
+
+async def test_outdated_node_names_the_cause_and_blames_nobody(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    summary = "members 1, 2 and 3 moved on to an epoch that this node does not know"
+    node.network_file = {"summary": summary, "problem": "this node's <b>file</b> is outdated"}
+    for index in (1, 2, 3):
+        node.silent[index], node.adoption[index] = 90_000, "ahead"
+        node.elsewhere.add(index)
+    page = await open_page(node.url)
+    await expect(page.get_by_text("This node's <b>file</b> is outdated.")).to_be_visible()
+    await expect(page.get_by_text("Members 1, 2 and 3 moved on")).to_be_visible()
+    await expect(page.locator(".state", has_text="other epoch")).to_have_count(3)
+    await expect(page.get_by_text(re.compile("Quorum lost|is silent"))).to_have_count(0)

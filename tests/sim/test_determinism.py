@@ -16,8 +16,8 @@ from gossip_price.simulator.run import run_plan
 #: History hashes, identical on every host and Python version. Update them only after an intended
 #: change to the protocol or the simulator. `gossip-price simulate --seed N` prints them.
 _GOLDEN: Final = {
-    2: "f2330712c15fe39b21865de701b0ee7b",
-    20: "6c6f197c6abaf3ff93f22c50e46a818f",
+    2: "6a601e57e71c1cc8df02b469562f4fa5",
+    20: "50ae22cc5a90078a9ef3d2f251194823",
 }
 
 _PROGRAM = """

@@ -6,7 +6,7 @@ import argparse
 import asyncio
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from typing import Annotated, Final
@@ -14,7 +14,7 @@ from typing import Annotated, Final
 import msgspec
 
 from gossip_price.adapters.http_body import BODY_BYTES_MAX
-from gossip_price.adapters.node_api import NodeApi
+from gossip_price.adapters.node_api import NodeApi, NodeError
 from gossip_price.adapters.node_transport import make_client
 from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.cli.chain_options import (
@@ -43,13 +43,17 @@ from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.price_json import read_epochs
 from gossip_price.legacy.trust import Epochs
 from gossip_price.network.document import PAIR_PATTERN, Document
-from gossip_price.network.epochs import EpochChain
+from gossip_price.network.epochs import RUNBOOK, EpochChain
 from gossip_price.network.keys import format_address
+from gossip_price.network.status_response import make_status_decoder
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
 from gossip_price.pusher.node_source import NODE_ERRORS
 from gossip_price.pusher.status import list_names
 
 _TIMEOUT_S: Final = 10
+_STATUS: Final = make_status_decoder(("epoch.number",))
+#: The epochs in the network file of each node.
+_Files = dict[str, list[Document]]
 
 
 class _Attributes(msgspec.Struct):
@@ -80,7 +84,7 @@ def run(options: argparse.Namespace) -> int:
         record = options.record and use_record(options)
         check_contract(options.contract)
         check_nodes(options.nodes)
-        chain, served = _read_network(options)
+        chain, served, files = _read_network(options)
         with closing(open_chain(options)) as provider:
             rpc = Rpc(provider)
             if options.chain_id not in (None, chain_id := rpc.read_chain_id()):
@@ -92,7 +96,7 @@ def run(options: argparse.Namespace) -> int:
             newest = trace_epochs(rpc, network, chain.documents)
             active = chain.get_current(int(time.time()))
             _describe(rpc, network, feeds, newest, active)
-            faults = [*_compare_epochs(newest, active), *_compare_feeds(feeds, served)]
+            faults = [*_compare_epochs(newest, active, files), *_compare_feeds(feeds, served)]
     except MismatchError as error:
         faults = [f"{error}; do not rely on this deployment"]
     except (OSError, ValueError, RpcError, UncheckableError) as error:
@@ -111,15 +115,15 @@ def run(options: argparse.Namespace) -> int:
     return FAILED if faults else SUCCESS
 
 
-def _read_network(options: argparse.Namespace) -> tuple[EpochChain, set[PythFeed]]:
-    """Return the trusted epochs, and the feeds that the nodes serve."""
+def _read_network(options: argparse.Namespace) -> tuple[EpochChain, set[PythFeed], _Files]:
+    """Return the trusted epochs, the feeds that the nodes serve, and each node's epochs."""
     trust = read_trust(options)
     if trust.hashes is None:
         raise ValueError(
             "nothing to check the signers against; pass --trust HASH with a hash from the members,"
             " or --network FILE"
         )
-    epochs, served = asyncio.run(_ask_nodes(options.nodes))
+    epochs, served, files = asyncio.run(_ask_nodes(options.nodes))
     book = trust.open_book(epochs)
     require_trust(book, trust.hashes, "--url or --epochs")
     if not (trusted := sorted(book.list_trusted(), key=lambda one: one.epoch)):
@@ -132,18 +136,21 @@ def _read_network(options: argparse.Namespace) -> tuple[EpochChain, set[PythFeed
         # A later epoch that cannot be trusted may still have retired the contract's keys.
         if document.epoch > trusted[-1].epoch and document.start <= time.time():
             book.find(document.hash)
-    return EpochChain(trusted), served
+    return EpochChain(trusted), served, files
 
 
-async def _ask_nodes(urls: Sequence[str]) -> tuple[Epochs, set[PythFeed]]:
+async def _ask_nodes(urls: Sequence[str]) -> tuple[Epochs, set[PythFeed], _Files]:
     epochs: Epochs = {}
+    files: _Files = {}
     served = set()
     async with make_client() as client:
         for url in urls:
             node = NodeApi(url, partial(client.send, stream=True), _TIMEOUT_S, BODY_BYTES_MAX)
             try:
                 body, _ = await node.request("epochs", {})
-                collect_epochs(epochs, dict(read_epochs(body).items()))
+                found = read_epochs(body)
+                collect_epochs(epochs, dict(found.items()))
+                files[node.origin] = await _select_own(node, found)
                 if not any(isinstance(one, Document) and one.bands for one in epochs):
                     continue
                 body, _ = await node.request("/hermes/v2/price_feeds", {})
@@ -152,7 +159,19 @@ async def _ask_nodes(urls: Sequence[str]) -> tuple[Epochs, set[PythFeed]]:
                     served.add(PythFeed(pair, read_hex(feed.id, 32), decimals))
             except (*NODE_ERRORS, msgspec.MsgspecError) as error:
                 raise OSError(f"--url {node.origin}: {node.describe(error)}") from None
-    return epochs, served
+    return epochs, served, files
+
+
+async def _select_own(node: NodeApi, found: Collection[Document]) -> list[Document]:
+    """Omit the later epochs that a node serves from its database but lacks in its file."""
+    try:
+        body, _ = await node.request("status", {})
+    except NodeError as error:
+        if error.status not in (403, 404):
+            raise
+        return list(found)  # A proxy may publish only the prices and the epochs.
+    newest = _STATUS.decode(body).epoch.number
+    return [one for one in found if one.epoch <= newest]
 
 
 def _identify_all(rpc: Rpc, address: str, record: Record | None) -> list[Deployed]:
@@ -203,7 +222,14 @@ def _describe(
             print(f"  {one.pair}: ID {one.id}, {one.decimals} decimals{state}")
 
 
-def _compare_epochs(newest: Document, active: Document) -> Iterator[str]:
+def _compare_epochs(newest: Document, active: Document, files: _Files) -> Iterator[str]:
+    for origin, epochs in files.items():
+        # A file may omit old epochs, and the contract is then reported as outdated below.
+        if newest not in epochs and any(one.epoch <= newest.epoch for one in epochs):
+            yield (
+                f"the contract trusts epoch {newest.epoch} (0x{newest.hash.hex()}), which the"
+                f" network file of {origin} lacks; follow {RUNBOOK}"
+            )
     if newest.epoch < active.epoch:
         yield (
             f"epoch {active.epoch} is active, but the contract still trusts epoch {newest.epoch};"

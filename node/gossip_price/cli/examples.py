@@ -22,6 +22,7 @@ EXAMPLES: Final = {
     "network new": "--data demo --pairs ETH-USD,BTC-USD --interval 1m",
     "network next": "data/network.json --add-pair SOL-USD --dry-run",
     "network show": "data/network.json --json",
+    "network update": "network.json --url http://127.0.0.1:8080",
     "migrate": "--database postgresql://prices_owner@localhost/prices",
     "compact": "--database postgresql://prices_owner@localhost/prices --compact-after 6h",
     "backup": "eth-usd --namespace prices --output eth-usd.zip",

@@ -27,7 +27,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=Path,
         metavar="FILE",
         help="PriceNetwork manifest with the price sources, per-pair limits, history and API"
-        " settings; --config and GP_* environment variables override it (default: none)",
+        " settings; --config and GP_* environment variables override it. Changed sources and limits"
+        " apply when the next epoch starts (default: none)",
     )
     parser.add_argument(
         "--config",
@@ -68,7 +69,11 @@ def run(options: argparse.Namespace) -> int:
     else:
         from gossip_price.runtime.member import run_member  # noqa: PLC0415  # see above
 
-        run_process = partial(run_member, review=manifest.review) if manifest else run_member
+        run_process = run_member
+        if manifest:
+            from gossip_price.runtime.manifest_watch import ManifestWatch  # noqa: PLC0415  # see above
+
+            run_process = partial(run_member, manifest=ManifestWatch(manifest, given))
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
     if manifest:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
 from pathlib import Path
 
+from gossip_price.adapters.network_file import REMEDY, read_network
 from gossip_price.cli.cluster_options import (
     add_cluster_options,
     make_kubectl,
@@ -12,7 +14,12 @@ from gossip_price.cli.cluster_options import (
     run_reporting,
     say,
 )
+from gossip_price.cli.verify.result import UncheckableError
+from gossip_price.cli.verify.trust import read_saved_epochs
+from gossip_price.network.document import Document, DocumentError
+from gossip_price.proofs.succession import extend_epochs, list_successors
 from gossip_price.recovery.backup_files import BackupFiles, read_backup_files
+from gossip_price.recovery.epochs import add_epochs, find_fork
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.objects import Contents, format_missing
 from gossip_price.recovery.restoring import Restore
@@ -59,6 +66,19 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="confirm that the network from which the backup was taken no longer runs; needed if"
         " the command cannot check that, as in another cluster",
     )
+    parser.add_argument(
+        "--epochs",
+        type=Path,
+        metavar="FILE",
+        help="add the epochs that were created after the backup, from the current network file or"
+        " a saved response of /api/v1/epochs (default: none)",
+    )
+    parser.add_argument(
+        "--no-missing-epochs",
+        action="store_true",
+        help="confirm that the network had no later epoch than the restored ones; needed if the"
+        " manifest or the existing PriceNetwork would create an epoch",
+    )
     add_cluster_options(parser, "the one that the backup came from")
     parser.epilog = (
         "Requires kubectl and a running operator. Existing objects are never overwritten, and an"
@@ -81,7 +101,9 @@ def _restore(options: argparse.Namespace) -> None:
             " existing network, pass --database-only and --name"
         )
     network_id = None if contents is None else _describe(files, contents)
+    epochs = _read_epochs(options, contents)
     if options.check and contents is not None:
+        _check_offline(add_epochs(contents, epochs) if epochs else contents)
         if missing := contents.list_missing():
             say(f"warning: the backup lacks {format_missing(missing)}")
         print(f"the backup of network {network_id} is readable")
@@ -89,7 +111,16 @@ def _restore(options: argparse.Namespace) -> None:
     kubectl = make_kubectl(options, "" if contents is None else contents.origin)
     kubectl = kubectl.within(kubectl.namespace or kubectl.find_default_namespace())
     name = options.name if contents is None else contents.name
-    restore = Restore(kubectl, name, say, options.timeout, options.original_stopped)
+    restore = Restore(
+        kubectl,
+        name,
+        say,
+        options.timeout,
+        options.original_stopped,
+        epochs,
+        is_complete=options.no_missing_epochs,
+        has_manifest=contents is not None and contents.network != files.archived,
+    )
     if contents is None or options.database_only:
         if files.dump is None:
             raise RecoveryError("the files contain no database dump")
@@ -100,6 +131,37 @@ def _restore(options: argparse.Namespace) -> None:
         dump = None if options.no_database else files.dump
         network_id = restore.restore_network(contents, dump, allow_missing=options.allow_missing)
     print(f"{kubectl.namespace}/{name} is ready with network ID {network_id}")
+
+
+def _read_epochs(options: argparse.Namespace, contents: Contents | None) -> Sequence[Document]:
+    """Return all epochs of the network according to --epochs, or none without that option."""
+    if options.epochs is None:
+        return ()
+    if contents is None or options.database_only:
+        raise RecoveryError("--epochs: --database-only restores no epochs; omit one of the options")
+    try:
+        return read_network(options.epochs).epochs
+    except (DocumentError, OSError) as error:
+        as_network_file = str(error).removesuffix(f"; {REMEDY}")
+    try:
+        found = read_saved_epochs(str(options.epochs))
+        epochs = extend_epochs(contents.read_file().epochs, found)
+    except UncheckableError as error:
+        raise RecoveryError(f"{error}; nor is it a network file ({as_network_file})") from None
+    except DocumentError as error:
+        raise RecoveryError(f"--epochs: {error}") from None
+    if list_successors(epochs[-1], found):
+        raise RecoveryError(
+            f"--epochs: epoch {epochs[-1].epoch + 1} has no handover from a quorum; pass the"
+            " network file, or a later response"
+        )
+    return epochs
+
+
+def _check_offline(contents: Contents) -> None:
+    newest = contents.read_file().epochs[-1]
+    if fork := find_fork(contents.network, newest, contents.objects, "the spec"):
+        say(f"warning: {fork}")
 
 
 def _describe(files: BackupFiles, contents: Contents) -> str:

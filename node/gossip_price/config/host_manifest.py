@@ -21,6 +21,7 @@ from gossip_price.parsing.problems import Problem, show
 from gossip_price.spec.node_settings import PRICING, SERVING, SETTINGS, STORAGE, make_variables
 from gossip_price.spec.parse import describe_unlisted, make_source_problems
 from gossip_price.spec.source_secrets import list_secrets, point_to_files
+from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text, require_regular
 
 log = logging.getLogger(__name__)
 
@@ -41,12 +42,26 @@ class HostManifest:
     """
 
     def __init__(self, path: Path, environ: Mapping[str, str]) -> None:
-        self._path = path
+        self._path, self._environ = path, environ
         self._credentials = environ.get("CREDENTIALS_DIRECTORY")
         resource = read_resource(path)
         self.spec = parse_shared(resource, path, review=False)
         self._written = list(_list_paths(resource["spec"]))
         self._differences: list[str] = []
+        is_copy = self._credentials and path.is_relative_to(self._credentials)
+        #: Whether reading the path again shows the user's edits.
+        self.is_live = path.is_file() and not is_copy
+
+    def read_text(self) -> str | None:
+        """Return what the file holds now, or None if it cannot be read."""
+        try:
+            return read_text(self._path, limit=YAML_BYTES_MAX, check=require_regular)
+        except UserFileError:
+            return None
+
+    def reread(self) -> HostManifest:
+        """Return the manifest as it is now. Raises SpecError."""
+        return HostManifest(self._path, self._environ)
 
     def make_source_variables(self) -> dict[str, str]:
         """Return the variables of the sources and pair rules, except for the proxy and CA files."""
@@ -62,7 +77,7 @@ class HostManifest:
 
         Raises SettingsError.
         """
-        variables = self._make_variables(given)
+        variables = self.make_variables(given)
         variables = {name: variables[name] for name in variables.keys() - _list_set(given)}
         if _is_signer(given) and "GP_SOURCES" in variables:
             self._require_secrets()
@@ -76,18 +91,18 @@ class HostManifest:
 
     def log_unused(self, given: Mapping[str, Any]) -> None:
         """Warn of the parts of the manifest that have no effect, and of default sources."""
-        if names := sorted(self._make_variables(given).keys() & _list_set(given)):
+        if names := sorted(self.make_variables(given).keys() & _list_set(given)):
             detail = f"the environment or --config overrides {', '.join(names)}"
-            self._warn("manifest_overridden", detail)
+            self.warn("manifest_overridden", detail)
         if fields := ", ".join(self._list_ignored()):
-            self._warn("manifest_ignored", f"a node on a host does not apply {fields}")
+            self.warn("manifest_ignored", f"a node on a host does not apply {fields}")
         has_sources = "spec.price.sources" in self._written or "GP_SOURCES" in given
         if _is_signer(given) and not has_sources:
             detail = (
                 f"no price source is configured, so only {self.spec.price.sources[0].name} is"
                 " queried; set spec.price.sources"
             )
-            self._warn("manifest_without_sources", detail)
+            self.warn("manifest_without_sources", detail)
 
     def review(self, chain: EpochChain, now_s: int) -> None:
         """Warn of each new difference from the epochs. Raises DocumentError for another network."""
@@ -99,9 +114,10 @@ class HostManifest:
         known, self._differences = self._differences, list(self._compare(chain, now_s))
         for detail in self._differences:
             if detail not in known:
-                self._warn("manifest_differs", detail)
+                self.warn("manifest_differs", detail)
 
-    def _make_variables(self, given: Mapping[str, Any]) -> dict[str, str]:
+    def make_variables(self, given: Mapping[str, Any]) -> dict[str, str]:
+        """Return the manifest's variables for a node with the raw settings `given`."""
         spec = self.spec
         # A listener asks no source, but needs to know whether they are simulated.
         variables = self.make_source_variables() | make_variables(spec, SERVING)
@@ -134,7 +150,7 @@ class HostManifest:
     def _require_secrets(self) -> None:
         messages = [
             f"cannot read the Secret {one.name} from {self._locate(one.name)}; save its value as"
-            f" secrets/{one.name} next to the manifest"
+            f" secrets/{one.name} next to the manifest, and restart the node"
             for one in list_secrets(self.spec.price)
             if not os.access(self._locate(one.name), os.R_OK)
         ]
@@ -152,13 +168,14 @@ class HostManifest:
     def _compare(self, chain: EpochChain, now_s: int) -> Iterator[str]:
         spec, newest = self.spec, chain.newest
         if unlisted := describe_unlisted(spec, chain.list_ahead(now_s)):
-            yield f"{unlisted} and restart the node"
+            yield unlisted if self.is_live else f"{unlisted} and restart the node"
         for path, text in compare_fields(spec, newest):
             # As in `network next -f`, an omitted field asks for nothing.
             if path in self._written:
                 yield f"{text}; the node follows the network file"
 
-    def _warn(self, event: str, detail: str) -> None:
+    def warn(self, event: str, detail: str) -> None:
+        """Log a warning about this manifest."""
         log.warning(event, extra={"path": str(self._path), "detail": detail})
 
 

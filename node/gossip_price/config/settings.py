@@ -50,6 +50,7 @@ from gossip_price.network.document import DAY_S, MEMBERS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError, parse_address
 from gossip_price.network.multiaddrs import check_dial, check_full, check_listen
+from gossip_price.network.status_response import HASH_PATTERN
 from gossip_price.network.transports import TransportName
 from gossip_price.parsing import api_limits
 from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError
@@ -183,6 +184,14 @@ def _parse_signer_address(value: object) -> bytes:
         return parse_address(str(value).strip())
     except KeyFormatError:  # its message would quote a misplaced private key
         raise make_hidden_error(f"expected {ADDRESS_FORM}", is_sentence=True) from None
+
+
+def _parse_epoch_hash(value: object) -> bytes:
+    if isinstance(value, int) and not isinstance(value, bool):  # YAML reads 0x… as a number
+        value = f"{value:#066x}"
+    if re.fullmatch(HASH_PATTERN, text := str(value).strip().lower()) is None:
+        raise ValueError("an epoch's hash: 0x and 64 hex digits")
+    return bytes.fromhex(text[2:])
 
 
 def _parse_proxy(value: object) -> SecretStr:
@@ -445,6 +454,12 @@ class Settings(SourceSettings):
         description="Size limit of the evidence: the record of past quotes that `gossip-price"
         " explain` shows. At least `64Ki`, or `0` to keep none and delete the file. Evidence never"
         " takes more than 7% of the journal's volume.",
+    )
+    force_handover: Annotated[bytes, BeforeValidator(_parse_epoch_hash)] | None = Field(
+        default=None,
+        alias="GP_FORCE_HANDOVER",
+        description="Hash of an epoch whose handover this member signs without consulting its"
+        " database. If a quorum has already signed another one, this forks the network.",
     )
     http_addr: Annotated[HostPort, BeforeValidator(_parse_host_port)] = Field(
         default=HostPort("0.0.0.0", 8080),  # noqa: S104  # probes come from outside the pod

@@ -28,7 +28,9 @@ Stateful components, from the top layer down. No component depends on its caller
     repair         schedules requests for reports and signatures that gossip lost
     catchup        schedules requests for reports missed during a longer outage
     heartbeats     tracks other members' heartbeats, and schedules and builds this node's
+    adoption       compares the members' network files with this node's
     handovers      collects an epoch's signatures for its successor
+    handover_guard keeps this member from signing a rival of a stored handover
     votes          knows this node's votes, and the rounds in which it cannot know them
     outbox         batches outgoing gossip messages
     signing        requests signatures, and schedules the requests to a remote signer

@@ -5,7 +5,7 @@ includes the signature in its heartbeats. A quorum of signatures lets a verifier
 epoch trust the next. An epoch starts even without a handover, so that a network can recover from
 losing its quorum; consumers then need the new epoch hash (HAND-1 to HAND-3).
 
-    new epoch        →  request this node's signature
+    new epoch        →  request this node's signature, once `handover_guard` allows it
     own signature    →  journal it and include it in heartbeats
     peer heartbeat   →  journal each new signature
     quorum reached   →  store the handover in the database and emit HANDED_OVER
@@ -17,6 +17,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from gossip_price.core import events as ev
+from gossip_price.core.handover_guard import HandoverGuard
 from gossip_price.core.limits import HANDOVERS_MAX
 from gossip_price.core.signing import Signing
 from gossip_price.core.step import StepEffects
@@ -41,8 +42,14 @@ class Handovers:
     """Collects handover signatures between the known epochs. `me` is this node's address."""
 
     def __init__(
-        self, me: bytes, restored: ev.RestoredState, effects: StepEffects, signing: Signing
+        self,
+        me: bytes,
+        restored: ev.RestoredState,
+        effects: StepEffects,
+        signing: Signing,
+        guard: HandoverGuard,
     ) -> None:
+        self._guard = guard
         self._signing = signing
         self._me = me
         self._effects = effects
@@ -54,15 +61,15 @@ class Handovers:
             self._signatures.setdefault(record.epoch, {}).setdefault(
                 record.member, record.signature
             )
-        #: Each member's last invalid signature, kept so that repeats are not verified again.
-        self._refused: dict[tuple[bytes, int], bytes] = {}
+        #: Each member's last signature and its validity, so that repeats are not verified again.
+        self._checked: dict[tuple[bytes, bytes], tuple[bytes, bool]] = {}
 
     def learn(self, chain: EpochChain, mono_ms: int) -> None:
         """Register the chain's handovers and request any signature that this member still owes.
 
         The chain's newest epoch must be journaled first, so that the member cannot sign a different
-        successor after a restart. Call this again after a journal failure to repeat cancelled
-        signature requests.
+        successor after a restart. Call this again after a journal failure, to repeat cancelled
+        signature requests, and whenever the guard may allow more.
         """
         for document, following in pairwise(chain.documents):
             link = self._links.get(document.hash)
@@ -70,7 +77,7 @@ class Handovers:
                 digest = compute_handover_digest(document, following)
                 link = self._links[document.hash] = _Link(document, following, digest)
                 self._signatures.setdefault(document.hash, {})
-            if self._is_unsigned(link):
+            if self._is_unsigned(link) and self._guard.allows(document, following, chain):
                 preimage = make_handover_preimage(document, following)
                 self._signing.request(preimage, ev.Purpose.HANDOVER, mono_ms)
 
@@ -98,12 +105,23 @@ class Handovers:
             index = link and link.document.index_by_address.get(heartbeat.member)
             if link is None or index is None or index in self._signatures[epoch]:
                 continue
-            if self._refused.get((epoch, index)) == signature:
-                continue
-            if is_signed_by(link.digest, heartbeat.member, signature):
+            if self.is_valid(epoch, heartbeat.member, signature):
                 self._keep(link, index, signature)
-            else:
-                self._refused[epoch, index] = signature
+
+    def is_valid(self, epoch: bytes, member: bytes, signature: bytes) -> bool:
+        """Return whether `member` signed the handover from `epoch` to its successor in the file."""
+        link = self._links.get(epoch)
+        if link is None:
+            return False
+        known = self._checked.get((epoch, member))
+        if known is None or known[0] != signature:
+            known = signature, is_signed_by(link.digest, member, signature)
+            self._checked[epoch, member] = known
+        return known[1]
+
+    def is_complete(self, document: Document) -> bool:
+        """Return whether a quorum has signed the handover from `document`."""
+        return len(self._signatures.get(document.hash, ())) >= document.minimum_signers
 
     def encode(self) -> bytes:
         """Encode this node's newest handover signatures for a heartbeat."""
@@ -131,7 +149,7 @@ class Handovers:
         return tuple(
             ev.KeepHandover(epoch, self.get(epoch))
             for epoch, link in self._links.items()
-            if len(self._signatures[epoch]) >= link.document.minimum_signers
+            if self.is_complete(link.document)
         )
 
     def _is_unsigned(self, link: _Link) -> bool:

@@ -81,7 +81,8 @@ class Evidence(ResponseBody):
     `outcome` is `priced`, `unpriced` (a proven report lacks this pair), `lost` (for `reason`), or
     `open` if the round has not ended or the member stopped before it did. `signers` signed the
     proven report, or else any report. `steps` begins with the pair itself, and is empty if the
-    member did not query its sources. `maxDeviation` is in basis points.
+    member did not query its sources. `maxDeviation` is in basis points. `outdated` means that the
+    member was in another epoch than the network, so that its view is only its own.
     """
 
     notice: str
@@ -101,3 +102,4 @@ class Evidence(ResponseBody):
     signers: Annotated[list[_Index], Meta(max_length=MEMBERS_MAX)]
     observations: Annotated[list[EvidenceObservation], Meta(max_length=MEMBERS_MAX)]
     steps: Annotated[list[EvidenceStep], Meta(max_length=1024)]
+    outdated: bool = False

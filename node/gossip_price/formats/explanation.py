@@ -15,6 +15,7 @@ from gossip_price.proofs.notation import parse_price
 _CLAUSES_MAX: Final = 5
 #: The sentence names a price that is this far from its median, and a rate this far from 1.
 _NOTABLE: Final = 0.01
+_OUTDATED: Final = "the network file of {who} had another epoch"
 _FAULTS: Final = {
     "unlisted": "had no such market at {who}",
     "illiquid": "had a thin or wide market at {who}",
@@ -38,12 +39,20 @@ class _Finding(NamedTuple):
 def summarise(views: Sequence[Evidence]) -> str:
     """Return the sentence for one or more members' views of the same pair and round."""
     # A member that was cut off knows less than one that saw the report.
-    best = max(views, key=lambda one: (_is_proven(one), len(one.signers), len(one.observations)))
+    best = max(views, key=_rank)
+    if best.outdated and not _is_proven(best):
+        return (
+            f"Unknown: the network file of {name_members(one.member for one in views)} had another"
+            " epoch than the other members', who may have signed a price; ask one of them, and run"
+            " `gossip-price status`."
+        )
     if len({one.price for one in views if _is_proven(one)}) > 1:
         claims = _group(_Finding(one.member, f"{{who}}: {one.price or 'none'}") for one in views)
         return f"Members contradict each other, so verify the price ({'; '.join(claims)})."
     clauses = _group(
         [
+            *(_Finding(one.member, _OUTDATED) for one in views if one.outdated),
+            *_compare_sources(views),
             *_compare_members(best, views),
             *(finding for one in views for finding in _explain_member(one)),
             *(finding for one in views for finding in _explain_sources(one)),
@@ -70,6 +79,10 @@ def name_members(indices: Iterable[int]) -> str:
 
 def _is_proven(view: Evidence) -> bool:
     return view.outcome in ("priced", "unpriced")
+
+
+def _rank(view: Evidence) -> tuple[bool, bool, int, int]:
+    return _is_proven(view), not view.outdated, len(view.signers), len(view.observations)
 
 
 def _group(findings: Iterable[_Finding]) -> list[str]:
@@ -110,6 +123,20 @@ def _explain_round(view: Evidence) -> str:
     )
 
 
+def _compare_sources(views: Sequence[Evidence]) -> Iterator[_Finding]:
+    """Yield the sources that only some of the members have for the pair."""
+    sources = {
+        view.member: {
+            quote.source for step in view.steps if step.role != "rate" for quote in step.quotes
+        }
+        for view in views
+        if view.steps
+    }
+    for source in sorted(set().union(*sources.values())):
+        for member in (member for member, names in sources.items() if source not in names):
+            yield _Finding(member, "missing from the sources of {who}", source=source)
+
+
 def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
     """Yield the members that were absent, had no price or a distant one, or missed the report."""
     observed = {one.member: one.price for one in best.observations}
@@ -130,7 +157,7 @@ def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Fin
         elif not best.price and member not in queried:
             yield _Finding(member, "{who} had no price")
     for view in views:
-        if _is_proven(best) and not _is_proven(view):
+        if _is_proven(best) and not _is_proven(view) and not view.outdated:
             yield _Finding(view.member, "{who} saw no signed report")
 
 

@@ -61,6 +61,7 @@ REMEDIES: Final = {
 #: Passed to every node. They take precedence over the manifest.
 PASSED: Final = (
     "GP_CORSORIGINS",
+    "GP_FORCE_HANDOVER",
     "GP_JOURNAL_MAX_SIZE",
     "GP_SOURCE_CAFILE",
     "GP_SOURCE_MAXAGE",

@@ -6,10 +6,14 @@ from bisect import bisect_right
 from collections.abc import Iterable
 from enum import Enum
 from itertools import pairwise
+from typing import Final
 
 from gossip_price.network.document import INTEGER_MAX, Document, DocumentError
 from gossip_price.network.keys import format_address
 from gossip_price.network.overlap import find_overlap_problem, get_quorum
+
+RUNBOOK: Final = "docs/runbooks/GossipPriceNetworkFileOutdated.md"
+SPLIT_REMEDY: Final = f"if members have different epochs, keep all journals and follow {RUNBOOK}"
 
 
 class _Live:
@@ -145,7 +149,7 @@ class EpochChain:
                 return (
                     f"epoch {ours.epoch} (0x{ours.hash.hex()}) was replaced by epoch"
                     f" {theirs.epoch} (0x{theirs.hash.hex()}); only append epochs to the network"
-                    " file, and do not change existing ones"
+                    f" file, and do not change existing ones; {SPLIT_REMEDY}"
                 )
         if len(self.documents) < len(known.documents):
             return (
@@ -160,7 +164,7 @@ class EpochChain:
         return (
             f"this node has already seen epoch {epoch} (0x{hash_.hex()}), which is missing from"
             f" the network file (its newest epoch is {self.newest.epoch}); epochs cannot be rolled"
-            " back, so use a network file that includes it"
+            f" back, so use a network file that includes it; {SPLIT_REMEDY}"
         )
 
 

@@ -28,9 +28,9 @@ OUTLIER_AFTER_S: Final = 1_800
 #: The `degraded` problem of a member without a heartbeat since the node or the epoch started.
 NOT_SEEN: Final = "has not been seen"
 
-Hash = Annotated[
-    str, Meta(pattern="^0x[0-9a-f]{64}$", description="32 bytes, as 0x and 64 hex digits.")
-]
+HASH_PATTERN: Final = "^0x[0-9a-f]{64}$"
+
+Hash = Annotated[str, Meta(pattern=HASH_PATTERN, description="32 bytes, as 0x and 64 hex digits.")]
 Address = Annotated[
     str, Meta(pattern="^0x[0-9a-fA-F]{40}$", description="A signing address in EIP-55 format.")
 ]
@@ -182,6 +182,33 @@ LatestDisagreement = Annotated[
 ]
 
 
+class StatusNetworkFile(ResponseBody):
+    """How this node's network file compares with those of the members and with its database."""
+
+    summary: Annotated[
+        str | None,
+        Meta(description="Who has which epoch. Null unless one is pending or the files differ."),
+    ]
+    problem: Annotated[
+        str | None, Meta(description="Why this node is behind the network or on another branch.")
+    ]
+    missed_from: Annotated[
+        Round | None,
+        Meta(description="From this time on, the network may have rounds that this node lacks."),
+    ]
+    superseded: Annotated[
+        Hash | None,
+        Meta(
+            description="An epoch of the file from which, according to the database, a quorum has"
+            " handed over to one that the file lacks."
+        ),
+    ]
+    awaits_database: Annotated[
+        bool,
+        Meta(description="The journal is new, so handovers wait until the database has been read."),
+    ]
+
+
 class StatusDegraded(ResponseBody):
     """A problem with one member. The network may still be producing prices."""
 
@@ -223,6 +250,7 @@ class Status(ResponseBody):
     disagreement: LatestDisagreement = None
     outliers: list[StatusOutlier] | None = None
     evidence: StatusEvidence | None = None
+    network_file: StatusNetworkFile | None = None
 
 
 def make_status_decoder(

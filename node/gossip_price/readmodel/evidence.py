@@ -65,7 +65,9 @@ def merge(entries: Sequence[Entry]) -> Entry:
     return merged
 
 
-def describe_round(entry: Entry, document: Document, round_: int, pair: str) -> Evidence:
+def describe_round(
+    entry: Entry, document: Document, round_: int, pair: str, *, is_outdated: bool = False
+) -> Evidence:
     """Return the evidence for one of the document's listed pairs."""
 
     def pick(packed: bytes, name: str = pair) -> int:
@@ -101,6 +103,7 @@ def describe_round(entry: Entry, document: Document, round_: int, pair: str) -> 
             for member, packed in sorted(entry.observations.items())
         ],
         steps=list(_describe_steps(entry.steps, pair)),
+        outdated=is_outdated,
     )
     evidence.summary = summarise([evidence])
     return evidence

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import msgspec
 
+from gossip_price.core.adoption import Adoption, Stance
 from gossip_price.core.limits import HEARTBEAT_MISSED
 from gossip_price.core.reachability import (
     MemberPresence,
@@ -27,11 +28,13 @@ from gossip_price.core.reachability import (
 )
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import Document
+from gossip_price.network.epochs import RUNBOOK
 from gossip_price.network.keys import format_address
 from gossip_price.network.protocols import LEVEL_BANDS, parse_advertised_protocol
 from gossip_price.network.status_response import NOT_SEEN, Disagreement
 from gossip_price.ports import Connection
 from gossip_price.proofs.types import Now
+from gossip_price.readmodel.adoption import describe_adoption
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.live.jumps import JUMP_SHARE
 
@@ -46,6 +49,11 @@ _OBSTACLE_DETAILS: Final = {
     Obstacle.SIGNER.value: "its signer is failing",
     Obstacle.PROTOCOL.value: "it does not support the epoch's protocol",
     Obstacle.NOT_VOTING.value: "it has not voted in the latest rounds; check its /readyz",
+}
+_STANCE_PROBLEMS: Final = {
+    Stance.MISSING.value: "has an outdated network file",
+    Stance.DIFFERENT.value: "has a different epoch in its network file",
+    Stance.AHEAD.value: "is in an epoch that this node does not know",
 }
 
 
@@ -71,12 +79,14 @@ class NetworkFacts:
     problems: Mapping[str, str] = field(default_factory=dict)
     describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: []
     disagreement: Disagreement | None = None
+    adoption: Adoption | None = None
 
 
 def describe_network(facts: NetworkFacts) -> dict[str, Any]:
     """Return the `/api/v1/network` response as JSON-compatible values."""
     document, presences = facts.document, facts.presences
     obstacles = find_obstacles(presences, document)
+    file = facts.adoption and describe_adoption(facts.adoption, document, facts.now.wall_ms // 1000)
     return {
         "now": format_ms(facts.now.wall_ms),
         "networkId": document.network_id,
@@ -105,6 +115,7 @@ def describe_network(facts: NetworkFacts) -> dict[str, Any]:
         "quorum": _describe_quorum(facts, len(obstacles)),
         "problems": {name: text[:PROBLEM_CHARS_MAX] for name, text in facts.problems.items()},
         "disagreement": msgspec.to_builtins(facts.disagreement),
+        "networkFile": msgspec.to_builtins(file),
     }
 
 
@@ -125,6 +136,10 @@ def find_degraded(network: Mapping[str, Any]) -> list[dict[str, str]]:
 def _find_member_problems(
     member: Mapping[str, Any], network: Mapping[str, Any]
 ) -> Iterator[tuple[str, str]]:
+    if member["inOtherEpoch"] or member["adoption"] == Stance.DIFFERENT.value:
+        yield _STANCE_PROBLEMS[member["adoption"]], f"(see {RUNBOOK})"
+    if member["inOtherEpoch"]:
+        return  # This node ignores its heartbeats, which explains everything below.
     if member["state"] == "silent":
         yield "is silent", f"for {(member['silentMs'] or 0) // 1000} s"
     elif member["state"] == "never":
@@ -164,6 +179,7 @@ def _describe_members(
     by_member = {presence.member: presence for presence in facts.presences}
     offsets = compute_clock_offsets_ms(facts.presences)
     connected = {connection.peer for connection in facts.connections}
+    adoption = facts.adoption or Adoption(facts.document, {})
     described = []
     for index, address in enumerate(facts.document.addresses):
         peer_id = facts.document.members[index].peer_id
@@ -177,6 +193,8 @@ def _describe_members(
                 "connected": peer_id in connected,
                 **reported,
                 "cannotSign": obstacles[address].value if address in obstacles else None,
+                "adoption": stance.value if (stance := adoption.stances.get(address)) else None,
+                "inOtherEpoch": address in adoption.elsewhere,
                 "clockOffsetMs": offsets.get(address),
                 "deviation": _describe_deviation(facts.deviations.get(address)),
                 "observations": facts.describe_observations(address),

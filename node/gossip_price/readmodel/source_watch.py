@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
+from collections.abc import Sequence
 from statistics import median
 from typing import Final
 
@@ -42,13 +43,18 @@ class SourceWatch:
             if last != round_ and not (is_unknown and 0 < round_ - last < OUTLIER_AFTER_S // 2):
                 del self._outliers[name, pair]
 
-    def compare(self, round_: int, outcome: Combination, signed: Prices) -> None:
-        """Sample each source's distance from a round's signed prices, averaged over the pairs."""
+    def compare(
+        self, round_: int, outcome: Combination, signed: Prices, pairs: Sequence[str] = ()
+    ) -> None:
+        """Sample each source's distance from a round's signed prices, averaged over the pairs.
+
+        `pairs` names the prices, which is needed if not all of them were observed.
+        """
         if abs(round_ - self._sampled) < _SAMPLE_S:
             return
         self._sampled = round_
         ratios = defaultdict(list)
-        for pair, price in zip(outcome.plan.with_edges, signed, strict=True):
+        for pair, price in zip(pairs or outcome.plan.with_edges, signed, strict=True):
             if price and (found := outcome.find(pair)):
                 scale = 10**PRICE_DECIMALS / price
                 for name, result in found.results.items():

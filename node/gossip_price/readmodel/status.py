@@ -27,6 +27,7 @@ from gossip_price.network.status_response import (
     StatusDatabase,
     StatusDegraded,
     StatusEvidence,
+    StatusNetworkFile,
     StatusOutlier,
     StatusPeers,
     StatusPrice,
@@ -90,6 +91,7 @@ class StatusBoard:
         get_disagreement: Callable[[], Disagreement | None] = lambda: None,
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
         get_evidence: Callable[[], StatusEvidence | None] = lambda: None,
+        describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
     ) -> None:
         self._me = me
         self._get_chain = get_chain
@@ -101,6 +103,7 @@ class StatusBoard:
         self._get_disagreement = get_disagreement
         self._list_outliers = list_outliers
         self._get_evidence = get_evidence
+        self._describe_file = describe_file
         self._duplicate_seen_s: int | None = None
         self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
         #: The entries of the last response. Each costs three hashes, so they are made on request.
@@ -214,6 +217,7 @@ class StatusBoard:
             disagreement=self._get_disagreement(),
             outliers=self._list_outliers(self._wall_s() - OUTLIER_AFTER_S),
             evidence=self._get_evidence(),
+            network_file=self._describe_file(),
         )
         values: dict[str, Any] = msgspec.to_builtins(status)
         return values

@@ -16,6 +16,7 @@ from gossip_price.recovery.archive import Dump, Manifest, compute_checksum, read
 from gossip_price.recovery.errors import OversizedError, RecoveryError
 from gossip_price.recovery.kubectl import CHUNK_BYTES, Object
 from gossip_price.recovery.objects import KINDS, Contents, clean
+from gossip_price.recovery.ownership import keep_manager
 from gossip_price.spec.parse import KIND
 from gossip_price.system.user_files import (
     YAML_BYTES_MAX,
@@ -49,6 +50,8 @@ class BackupFiles:
     objects: list[Object] = field(default_factory=list)
     dump: Dump | None = None
     manifest: Manifest | None = None
+    #: The archive's PriceNetwork, which a manifest among the `objects` may replace.
+    archived: Object | None = None
 
     def select(self, name: str | None) -> Contents | None:
         """Return the only or the named network, or None if the files contain no PriceNetwork."""
@@ -62,7 +65,8 @@ class BackupFiles:
                 f"the files contain {', '.join(networks)}; pass one of these names to --name,"
                 " because a network cannot be renamed"
             )
-        return Contents.select(networks[name], self.objects)
+        network = networks[name]
+        return Contents.select(keep_manager(network, self.archived or network), self.objects)
 
 
 def read_backup_files(paths: Sequence[Path]) -> BackupFiles:
@@ -76,7 +80,8 @@ def read_backup_files(paths: Sequence[Path]) -> BackupFiles:
             raise RecoveryError(f"{found[0]} and {found[1]}: name only one {kind}")
     for path in archives:
         archive = read_archive(path)
-        files = BackupFiles(archive.objects, archive.dump, archive.manifest)
+        network = next((one for one in archive.objects if one["kind"] == KIND), None)
+        files = BackupFiles(archive.objects, archive.dump, archive.manifest, network)
     for path in starts:
         if path in dumps:
             files.dump = Dump(partial(_read_dump, path), compute_checksum(_read_dump(path)))

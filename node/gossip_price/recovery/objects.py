@@ -10,9 +10,10 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, ValidationError
 
+from gossip_price.crypto import get_address
 from gossip_price.legacy.documents import parse_network_file
 from gossip_price.network.document import MEMBERS_MAX, DocumentError, NetworkFile
-from gossip_price.network.keys import compute_peer_id, parse_secret
+from gossip_price.network.keys import compute_peer_id, format_address, parse_address, parse_secret
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import Object
 from gossip_price.recovery.references import (
@@ -34,6 +35,7 @@ _BOUND: Final = (
     names.RESTORING,
     names.RESTORED,
     names.ACKNOWLEDGE_LOSS,
+    names.FORCE_HANDOVER,
     names.HISTORY,
     f"{names.GROUP}/applied-hash",
     "argocd.argoproj.io/tracking-id",
@@ -148,10 +150,23 @@ def read_epochs(config_map: Mapping[str, Any], key: str = _FILE_KEY) -> NetworkF
 def read_peer_id(secret: Mapping[str, Any]) -> str | None:
     """Return the peer ID of a key Secret, or None if it holds no valid identity key."""
     try:
-        text = base64.b64decode((secret.get("data") or {}).get("identity.key", "")).decode()
-        return compute_peer_id(parse_secret(text))
+        return compute_peer_id(_read_secret(secret, "identity.key"))
     except ValueError:
         return None
+
+
+def read_address(secret: Mapping[str, Any], stated: object) -> str | None:
+    """Return the address that the spec has `stated` for a key Secret, or that of its key."""
+    try:
+        if stated:
+            return format_address(parse_address(str(stated)))
+        return format_address(get_address(_read_secret(secret, "signing.key")))
+    except ValueError:
+        return None
+
+
+def _read_secret(secret: Mapping[str, Any], name: str) -> bytes:
+    return parse_secret(base64.b64decode((secret.get("data") or {}).get(name, "")).decode())
 
 
 @dataclass(frozen=True)
@@ -188,11 +203,16 @@ class Contents:
         records = [self.objects[key] for key in list_records(self.name) if key in self.objects]
         return str([*records, self.network][0]["metadata"].get("namespace") or "")
 
-    def read_file(self) -> NetworkFile:
-        """Return the network's epochs. Raises RecoveryError."""
+    def list_file_places(self) -> list[tuple[str, str]]:
+        """Return each ConfigMap that should hold the network file, with the key of that entry."""
         places = [(key, _FILE_KEY) for key in list_records(self.name)]
         if supplied := self.network["spec"].get("documentRef"):
             places.append((f"{CONFIG_MAP}/{supplied.get('name')}", supplied.get("key", _FILE_KEY)))
+        return places
+
+    def read_file(self) -> NetworkFile:
+        """Return the network's epochs. Raises RecoveryError."""
+        places = self.list_file_places()
         problem = f"{places[0][0]} is missing"
         for key, entry in places:
             try:

@@ -43,6 +43,13 @@ def record_manager(network: Object) -> Object:
     return _annotate(network, {**_get_annotations(network), _APPLIED_BY: largest["manager"]})
 
 
+def keep_manager(network: Object, archived: Object) -> Object:
+    """Return a user's manifest with the field manager that an archive has for that network."""
+    if (manager := _get_annotations(archived).get(_APPLIED_BY)) is None:
+        return network
+    return _annotate(network, {_APPLIED_BY: manager, **_get_annotations(network)})
+
+
 def create_network(kubectl: Kubectl, network: Object, *, is_dry_run: bool = False) -> None:
     """Create a PriceNetwork as its original's field manager, with a last-applied annotation."""
     annotations = _get_annotations(network)

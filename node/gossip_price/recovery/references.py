@@ -54,12 +54,11 @@ def list_references(network: Mapping[str, Any]) -> list[Reference]:
     """Return the generated key Secrets and the spec's Secrets and ConfigMaps, for a backup."""
     name, spec = network["metadata"]["name"], network["spec"]
     given = {entry.get("node") for entry in (spec.get("keys") or {}).get("existing") or ()}
-    count = (spec.get("nodes") or {}).get("count", NodesPart().count)
     replicas = (spec.get("bootstrap") or {}).get("replicas", BootstrapPart().replicas)
     return [
         *(
             Reference(f"{SECRET}/{names.node(name, number)}", f"the keys of node {number}")
-            for number in range(count)
+            for number in range(count_nodes(spec))
             if number not in given
         ),
         *(
@@ -73,6 +72,11 @@ def list_references(network: Mapping[str, Any]) -> list[Reference]:
             if one.kind in (SECRET, CONFIG_MAP)
         ),
     ]
+
+
+def count_nodes(spec: Mapping[str, Any]) -> int:
+    """Return the number of nodes in a spec."""
+    return int((spec.get("nodes") or {}).get("count", NodesPart().count))
 
 
 def list_dependencies(network: Mapping[str, Any]) -> list[Reference]:

@@ -7,19 +7,23 @@ nodes start before the database is loaded, and store again what they signed in t
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from typing import Final
 
+from gossip_price.network.document import Document
+from gossip_price.network.epochs import RUNBOOK
 from gossip_price.recovery.archive import Dump
 from gossip_price.recovery.database import Loaded, ManagedDatabase
+from gossip_price.recovery.epochs import add_epochs, find_fork, require_keys
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object
 from gossip_price.recovery.objects import Contents, get_key, inherit_metadata, is_managed
 from gossip_price.recovery.ownership import create_network, pin_network_id, unpin_network_id
 from gossip_price.recovery.prerequisites import Prerequisites
-from gossip_price.recovery.references import list_records
+from gossip_price.recovery.references import list_records, list_references
 from gossip_price.recovery.saving import Say, describe_unmanaged
 from gossip_price.recovery.target import (
     check_no_key_returns,
@@ -38,13 +42,20 @@ _REFILLED_S: Final = 86_400
 
 @dataclass(frozen=True)
 class Restore:
-    """One run of `gossip-price restore` in `kubectl`'s namespace. Methods raise RecoveryError."""
+    """One run of `gossip-price restore` in `kubectl`'s namespace. Methods raise RecoveryError.
+
+    `epochs` extend those of the backup, and `is_complete` confirms that none is missing.
+    `has_manifest` means that the spec to restore is the user's, and not the archive's.
+    """
 
     kubectl: Kubectl
     name: str
     say: Say
     timeout_s: int
     is_original_stopped: bool = False
+    epochs: Sequence[Document] = ()
+    is_complete: bool = False
+    has_manifest: bool = False
 
     def restore_network(
         self, saved: Contents, dump: Dump | None, *, allow_missing: bool = False
@@ -54,11 +65,14 @@ class Restore:
         Returns the network ID once the network is ready.
         """
         wanted = saved.move(self.kubectl.namespace)
+        if self.epochs:
+            wanted = add_epochs(wanted, self.epochs)
         network_id: str = wanted.network["spec"]["networkId"]
         network = self._check(saved, wanted, allow_missing=allow_missing)
         if dump is not None:
             _require_managed(network or wanted.network)
         absent = self._plan(wanted, network)
+        newest = self._check_fork(saved, wanted, network)
         if network is None:
             self._create(absent, wanted.network)
         else:
@@ -70,6 +84,11 @@ class Restore:
                     raise
                 # The operator writes one epoch ConfigMap as soon as it has another.
                 self._create(self._plan(wanted, network))
+        self.say(
+            f"restored epoch {newest.epoch} (0x{newest.hash.hex()}); before you edit or apply the"
+            " manifest, check that no consumer or contract trusts a later epoch, for example with"
+            " `gossip-price check-deployment --url`"
+        )
         if saved.origin and saved.origin != self.kubectl.namespace:
             for key in wanted.list_mentions(saved.origin):
                 self.say(
@@ -125,6 +144,24 @@ class Restore:
         if problems:
             raise RecoveryError("\n  ".join(["nothing was changed, because:", *problems]))
         return network
+
+    def _check_fork(self, saved: Contents, wanted: Contents, network: Object | None) -> Document:
+        """Refuse a spec that would create an epoch. Returns the newest epoch after the restore."""
+        running = network or wanted.network
+        keys = (one.key for spec in (running, wanted.network) for one in list_references(spec))
+        found = self.kubectl.get_all(sorted({*keys, *list_records(self.name)}))
+        live = {get_key(one): one for one in found}
+        require_keys(Contents(running, wanted.objects), saved.read_file().epochs[-1], live)
+        has_record = not live.keys().isdisjoint(list_records(self.name))
+        newest = (Contents(running, live) if has_record else wanted).read_file().epochs[-1]
+        specs = {} if network is None else {"the PriceNetwork in the cluster": network}
+        if self.has_manifest or network is None:
+            specs["the manifest" if self.has_manifest else "the archive's spec"] = wanted.network
+        for origin, spec in specs.items():
+            fork = find_fork(spec, newest, {**wanted.objects, **live}, origin)
+            if fork is not None and not self.is_complete:
+                raise RecoveryError(f"nothing was changed, because {fork}")
+        return newest
 
     def _plan(self, wanted: Contents, network: Object | None) -> list[Object]:
         found = self.kubectl.get_all(sorted({*wanted.objects, *list_records(self.name)}))
@@ -219,8 +256,7 @@ class Restore:
         if newest > known:
             self.say(
                 f"warning: the dump has epoch {newest}, but the restored network file ends at epoch"
-                f" {known}, so consumers may reject new prices; delete the network and restore a"
-                " newer archive"
+                f" {known}, so consumers may reject new prices; edit nothing, and follow {RUNBOOK}"
             )
 
     def _migrate(self) -> None:

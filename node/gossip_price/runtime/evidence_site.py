@@ -42,7 +42,9 @@ class EvidenceSite:
         if self._fetched and (proven := self._proven):
             fetch, outcome = self._fetched
             if (fetch.epoch, fetch.round) == (proven.epoch, proven.round):
-                _call_after_vote(self.watch.compare, fetch.round, outcome, proven.prices)
+                _call_after_vote(
+                    self.watch.compare, fetch.round, outcome, proven.prices, fetch.pairs
+                )
 
 
 def _call_after_vote(work: Callable[..., None], *arguments: object) -> None:

@@ -12,7 +12,7 @@ import os
 import random
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
@@ -63,6 +63,7 @@ from gossip_price.runtime.listener import NoSources, Reception
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.runtime.site import NodeContext, read_wall_ms
+from gossip_price.runtime.source_switch import SourceSwitch
 from gossip_price.spec.sizing import compute_journal_limit
 from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from gossip_price.telemetry.metrics import (
@@ -81,17 +82,18 @@ from gossip_price.telemetry.metrics import (
     make_registry,
 )
 
+if TYPE_CHECKING:
+    from gossip_price.runtime.manifest_watch import ManifestWatch
+
 log = logging.getLogger(__name__)
 
 #: Time allowed for draining the engine at shutdown, out of the 3 s grace period of `up`.
 DRAIN_S: Final = 1.0
 #: Timeout for the startup request to the price sources. It doubles if no source has responded.
 SOURCE_CHECK_TIMEOUT_S: Final = 5
-#: Receives the epochs and the Unix time, at startup and after each change of the network file.
-ReviewEpochs = Callable[[EpochChain, int], None]
 
 
-async def run_member(settings: Settings, review: ReviewEpochs = lambda *_: None) -> None:
+async def run_member(settings: Settings, manifest: ManifestWatch | None = None) -> None:
     """Run a member or listener node until SIGTERM or SIGINT.
 
     The node is a member in each epoch whose roster lists its keys, and a listener otherwise. Raises
@@ -100,14 +102,21 @@ async def run_member(settings: Settings, review: ReviewEpochs = lambda *_: None)
     """
     stop = catch_signals()
     network, chain = read_epochs(settings)
-    review(chain, read_wall_ms() // 1000)
+    if manifest:
+        manifest.start(chain, _read_wall_s())
     identity = read_key(settings.identity_key_file)
     async with open_signing_key(settings, stop) as key:
         await wait_for_journal(settings.journal_file, stop)
         if key is not None and not stop.is_set():
             signer = LocalSigner(key) if isinstance(key, bytes) else key
             await _run(
-                settings, network, chain, identity=identity, signer=signer, stop=stop, review=review
+                settings,
+                network,
+                chain,
+                identity=identity,
+                signer=signer,
+                stop=stop,
+                manifest=manifest,
             )
 
 
@@ -119,7 +128,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
     identity: bytes,
     signer: LocalSigner | RemoteSigner,
     stop: asyncio.Event,
-    review: ReviewEpochs,
+    manifest: ManifestWatch | None,
 ) -> None:
     peer_id = compute_peer_id(identity)
     is_keyless = settings.get_signer() is None
@@ -137,12 +146,15 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         restored=restored,
         now=now,
     )
+    has_database = bool(settings.database_url or settings.database_url_file)
+    if has_database:
+        machine.use_database(settings.force_handover)
+
+    def make_source(given: Settings, epochs: EpochChain) -> HttpPriceSource:
+        return _make_source(given, network, epochs, lambda: Timing.of(watch.get_current()))
+
     # Without a signing key, the node has no sources and may have only read access to the database.
-    source = (
-        None
-        if is_keyless
-        else _make_source(settings, network, lambda: Timing.of(watch.get_current()))
-    )
+    source = None if is_keyless else SourceSwitch(make_source(settings, chain), _read_wall_s)
     is_simulated = any(one.simulated for one in settings.sources)
     database_url = _make_database_url(settings)
     store = _make_store(database_url, chain, is_writer=not is_keyless)
@@ -161,8 +173,13 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
 
     def take(changed: EpochChain) -> None:
         find_roles(changed, address, peer_id, clock.now().wall_ms // 1000)
-        review(changed, read_wall_ms() // 1000)
         _apply_epochs(changed, store, metrics, engine)
+
+    def poll_manifest() -> None:
+        if manifest:
+            manifest.poll(watch.chain, _read_wall_s(), source, make_source)
+        if source:
+            source.poll()
 
     watch = NetworkWatch(
         settings.network_file,
@@ -200,8 +217,9 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         journal=journal,
         restored=restored,
         database_url=database_url,
-        has_database=bool(settings.database_url or settings.database_url_file),
-        source=source,
+        has_database=has_database,
+        get_source=(lambda: source.current) if source else None,
+        is_manifest_invalid=lambda: bool(manifest and manifest.is_invalid),
         is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,
         streams_max=settings.max_streams,
@@ -237,11 +255,11 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         registry,
         _make_source_collector(source, watch.get_current().pairs),
         TransportCollector(transport.get_counters, transport.get_peers),
-        EpochCollector(lambda: watch.chain, signer.address, lambda: clock.now().wall_ms // 1000),
+        EpochCollector(lambda: watch.chain, signer.address, _read_wall_s, site.describe_file),
         backlog,
         price_age,
         EvidenceCollector(
-            source.get_failing_since() if source else (), evidence.watch, recorder.describe
+            source.current.get_failing_since() if source else (), evidence.watch, recorder.describe
         ),
         JournalCollector(journal_file, journal.get_usage),
         StorageCollector(lambda: maintenance.status),
@@ -259,14 +277,13 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         reception.watch(engine.deliver) if is_keyless else engine.deliver, engine.respond
     )
     jobs = () if is_keyless else (maintenance.run(random.random), recorder.run())
-    loops = [
-        asyncio.create_task(run) for run in (engine.run(), watch.run(site.poll, notes.poll), *jobs)
-    ]
+    polling = watch.run(poll_manifest, site.poll, notes.poll)
+    loops = [asyncio.create_task(run) for run in (engine.run(), polling, *jobs)]
     chores = (
         (site.restore_latest(),)
         if source is None
         else (
-            _check_sources(source, chain, signer.address),
+            _check_sources(source.current, chain, signer.address),
             store_format1_backlog(journal, format1, database_url, signer.address),
         )
     )
@@ -357,11 +374,9 @@ def _make_store(url: Callable[[], str], chain: EpochChain, *, is_writer: bool) -
 
 
 def _make_source(
-    settings: Settings, network: NetworkFile, get_timing: Callable[[], Timing]
+    settings: Settings, network: NetworkFile, chain: EpochChain, get_timing: Callable[[], Timing]
 ) -> HttpPriceSource:
-    source = make_price_source(
-        settings, network.epochs[-1].pairs, find_price_bounds(network), get_timing
-    )
+    source = make_price_source(settings, chain.newest.pairs, find_price_bounds(network), get_timing)
     has_proxy = settings.read_source_proxy() is not None
     if not has_proxy and not source.simulated and (unused := find_unused_proxies(os.environ)):
         log.warning("proxy_not_used", extra={"detail": unused})
@@ -375,7 +390,7 @@ async def _check_sources(source: HttpPriceSource, chain: EpochChain, me: bytes) 
 
     Skipped on a listener, or if the next round is about to start.
     """
-    now_s = read_wall_ms() // 1000
+    now_s = _read_wall_s()
     document = chain.get_current(now_s)
     left_s = document.get_round(now_s) + document.interval - now_s
     if me in document.index_by_address and left_s > 2 * SOURCE_CHECK_TIMEOUT_S:
@@ -401,14 +416,15 @@ def _apply_epochs(
     engine.offer(NetworkChanged(chain))
 
 
-def _make_source_collector(source: HttpPriceSource | None, pairs: Sequence[str]) -> SourceCollector:
+def _make_source_collector(source: SourceSwitch | None, pairs: Sequence[str]) -> SourceCollector:
     if source is None:
         return SourceCollector(lambda: ({}, {}), dict)
+    # Each call looks up `current`, which can change.
     return SourceCollector(
-        source.get_counters,
-        source.get_failing_since,
-        source.list_outcomes,
-        source.count_expected,
+        lambda: source.current.get_counters(),  # noqa: PLW0108
+        lambda: source.current.get_failing_since(),  # noqa: PLW0108
+        lambda: source.current.list_outcomes(),  # noqa: PLW0108
+        lambda pair: source.current.count_expected(pair),  # noqa: PLW0108
         pairs,
     )
 
@@ -431,6 +447,10 @@ def _make_database_url(settings: Settings) -> Callable[[], str]:
         return url
 
     return read
+
+
+def _read_wall_s() -> int:
+    return read_wall_ms() // 1000
 
 
 def _require(path: Path | None, name: str) -> Path:

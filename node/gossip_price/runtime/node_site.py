@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
 from starlette.routing import BaseRoute
 
@@ -48,7 +48,7 @@ class NodeSite:
     """The read models and HTTP routes of a member or listener. Call `aclose` at shutdown.
 
     `database_url` returns the current Postgres URL, and always fails unless `has_database`.
-    `restored` is the state loaded from the journal at startup. `source` and `evidence` are None
+    `restored` is the state loaded from the journal at startup. `get_source` and `evidence` are None
     without a signing key, and `is_simulated` then says whether the members' prices are simulated,
     if that is known.
     """
@@ -61,7 +61,7 @@ class NodeSite:
         journal: SqliteJournal,
         restored: RestoredState,
         database_url: Callable[[], str],
-        source: HttpPriceSource | None,
+        get_source: Callable[[], HttpPriceSource] | None,
         has_database: bool = True,
         is_simulated: bool | None = None,
         first_epoch: int = 1,
@@ -69,6 +69,7 @@ class NodeSite:
         pyth_feeds: Sequence[PythFeed] = (),
         pyth_grid_s: int | None = None,
         evidence: EvidenceSite | None = None,
+        is_manifest_invalid: Callable[[], bool] = lambda: False,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -103,7 +104,7 @@ class NodeSite:
         self.get_jumps = jumps.get_counts
 
         def get_seen() -> Collection[SourcePrice]:
-            return () if source is None else source.seen
+            return () if get_source is None else get_source().seen
 
         summaries = self._summaries = HistorySite(
             journal,
@@ -121,19 +122,31 @@ class NodeSite:
                 context,
                 machine,
                 live.get_deviations(),
-                is_simulated=is_simulated if source is None else source.simulated,
+                is_simulated=is_simulated if get_source is None else get_source().simulated,
                 describe_observations=live.describe_observations,
                 disagreement=live.get_disagreement(),
             )
 
         network = NetworkPage(gather_all)
+        self.describe_file = network.describe_file
+
+        def find_degraded() -> Iterator[Mapping[str, str]]:
+            if is_manifest_invalid():
+                yield {
+                    "member": context.me.address or "",
+                    "problem": "has an invalid manifest, and observes no new pair",
+                    "detail": "(see manifest_invalid in its log)",
+                }
+            yield from network.find_degraded()
+
         status = self._status = make_status(
             context,
             newest,
             get_seen=get_seen,
-            find_degraded=network.find_degraded,
+            find_degraded=find_degraded,
             get_disagreement=live.get_disagreement,
             evidence=evidence,
+            describe_file=network.describe_file,
         )
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)
@@ -167,8 +180,13 @@ class NodeSite:
             *summaries.routes,
             *make_round_routes(live),
             *make_event_routes(self._events, live.list_pairs),
-            *make_source_routes(source, live.list_pairs),
-            *make_evidence_routes(evidence.recorder if evidence else None, get_chain, read_wall_ms),
+            *make_source_routes(get_source, live.list_pairs),
+            *make_evidence_routes(
+                evidence.recorder if evidence else None,
+                get_chain,
+                read_wall_ms,
+                network.describe_file,
+            ),
             *make_network_routes(network),
             *make_docs_routes(),
             *make_page_routes(),

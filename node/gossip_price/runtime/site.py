@@ -27,7 +27,7 @@ from gossip_price.api import (
 from gossip_price.core.machine import Machine
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
-from gossip_price.network.status_response import Disagreement
+from gossip_price.network.status_response import Disagreement, StatusNetworkFile
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
@@ -67,6 +67,7 @@ def make_status(
     find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
     get_disagreement: Callable[[], Disagreement | None] = lambda: None,
     evidence: EvidenceSite | None = None,
+    describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
 ) -> StatusBoard:
     """Create the status read model. `settled` holds the newest prices from before the restart."""
     return StatusBoard(
@@ -81,6 +82,7 @@ def make_status(
         get_disagreement=get_disagreement,
         list_outliers=lambda since_s: evidence.watch.list_outliers(since_s) if evidence else [],
         get_evidence=lambda: evidence.recorder.describe() if evidence else None,
+        describe_file=describe_file,
     )
 
 
@@ -95,13 +97,15 @@ def gather(
 ) -> NetworkFacts:
     """Collect this node's current view of the network. `machine` is None on a bootstrap node."""
     now, address = _CLOCK.now(), context.me.address
+    presences = () if machine is None else machine.describe_presence(now)
     return NetworkFacts(
         now=now,
         document=context.get_chain().get_current(now.wall_ms // 1000),
         me=None if address is None else parse_address(address),
         is_bootstrap=context.me.is_bootstrap,
         is_simulated=is_simulated,
-        presences=() if machine is None else machine.describe_presence(now),
+        presences=presences,
+        adoption=None if machine is None else machine.describe_adoption(presences, now),
         deviations=deviations,
         describe_observations=describe_observations,
         connections=context.transport.get_connections(),

@@ -92,8 +92,21 @@ class DatabaseServer:
         """Store an epoch's handover signatures if the server is reachable, and notify watchers."""
         if self.table.up and node.index not in self.unreachable:
             self.table.handovers[effect.epoch] = effect.signatures
+            self.table.epochs.update(node.chain.documents)
         for watcher in self._world.watchers:
             watcher.handed_over(moment, node.index, effect.epoch, effect.signatures)
+
+    def read_handovers(self, node: Node, effect: ev.ReadHandovers) -> None:
+        """Respond with the stored successors that the node's network file lacks."""
+        found = None
+        if self.table.up and node.index not in self.unreachable:
+            found = tuple(
+                (one, self.table.handovers.get(previous, ()))
+                for one in sorted(self.table.epochs, key=lambda one: one.hash)
+                if (previous := bytes.fromhex(one.previous[2:])) in effect.epochs
+                and one.hash not in effect.epochs
+            )
+        self._world.give(node.index, ev.HandoversRead(effect.epochs[-1], found), sum(self.write_ms))
 
     def audit(self, node: Node, effect: ev.AuditStatement) -> None:
         """Schedule an audit statement, with the same latency as a write and a timeout."""

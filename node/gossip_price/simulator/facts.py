@@ -265,6 +265,9 @@ class Watcher:
     def counted(self, at: Moment, node: int, able: set[bytes]) -> None:
         """Called with the members that a node counts as able to sign."""
 
+    def doubted_file(self, at: Moment, node: int, newest: bytes) -> None:
+        """Called when a node believes its peers that its file, up to `newest`, is outdated."""
+
     def epoch_announced(self, at: Moment, params: EpochParams) -> None:
         """Called when a new epoch is announced, before any node has received it."""
 

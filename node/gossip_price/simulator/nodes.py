@@ -90,6 +90,7 @@ class Node:
         self.replaced_chains: list[EpochChain] = []
         #: The protocol versions that this node's software supports.
         self.protocols = PROTOCOLS_KNOWN
+        self.forced_handover: bytes | None = None
         self.clock = clock
         self.journal = journal
         self.signer = signer

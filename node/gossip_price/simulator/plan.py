@@ -49,7 +49,7 @@ _BANDED_PERMILLE: Final = 100
 _STORAGE: Final = ("compact", "packed", "flood", "backlog")
 _STORAGE_PERMILLE: Final = 300
 #: Faults that follow a script. They occur only when they are selected by name, and then alone.
-SCRIPTED: Final = ("pages", "crawl", "expire", "rewind", "relive", "amnesia", "outage")
+SCRIPTED: Final = ("pages", "crawl", "expire", "rewind", "relive", "amnesia", "fork", "outage")
 #: The longest `outage`, and the most by which the members' recoveries from one differ.
 _OUTAGE_MS: Final = 25_000
 _STAGGER_MS: Final = 3_000

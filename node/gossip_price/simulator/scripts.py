@@ -7,6 +7,9 @@ from functools import partial
 from typing import Final
 
 from gossip_price.core.events import Tick
+from gossip_price.network.epochs import EpochChain
+from gossip_price.network.planner import make_next
+from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.simulator.rng import Rng
 from gossip_price.simulator.tampering import invent
 from gossip_price.simulator.world import World
@@ -82,6 +85,23 @@ def repeat_stored(world: World) -> None:
     world.schedule(132_000, world.market.failing.clear)
     world.schedule(136_000, partial(_set_clocks, world, -138_000))
     world.schedule(220_000, partial(_set_clocks, world, 0))
+
+
+def offer_rival(world: World) -> None:
+    """Restore all nodes with a rival of an epoch that only the database, which is down, has."""
+    first = world.nodes[0].chain.newest
+    now_s = world.true_ms // 1000
+    signed, rival = (make_next(first, first, now_s=now_s, lead_s=n * _YEAR_S) for n in (1, 2))
+    digest = compute_handover_digest(first, signed)
+    world.table.epochs.add(signed)
+    world.table.handovers[first.hash] = tuple(
+        (node.signer.address, world.scheme.sign(node.signer.secret, digest)) for node in world.nodes
+    )
+    world.table.up = False
+    for node in world.nodes:
+        node.chain = EpochChain((first, rival))
+    _lose_journals(world, range(len(world.nodes)))
+    world.server.stop()  # The new processes learn that it is down.
 
 
 def _lose_journals(world: World, indexes: Iterable[int]) -> None:

@@ -184,6 +184,7 @@ class World:
     def make_stepper(self, node: Node) -> Stepper:
         """Create a node's process state from its current journal and network file."""
         machine = self.make_machine(node, node.journal.load())
+        machine.use_database(node.forced_handover)
         signer = node.signer if node.remote is None else None
         return Stepper(machine, WatchedJournal(node, self.watchers), signer)
 
@@ -245,9 +246,12 @@ class World:
         """Pass each running honest node's state machine and journal to the watchers."""
         for node in self.nodes:
             if node.alive and node.index not in self.gossip_handlers:
+                machine, moment, now = node.stepper.machine, self.get_moment(node), self.now(node)
+                adoption = machine.describe_adoption(machine.describe_presence(now), now)
                 for watcher in self.watchers:
-                    moment = self.get_moment(node)
-                    watcher.inspected(moment, node.index, node.stepper.machine, node.journal)
+                    watcher.inspected(moment, node.index, machine, node.journal)
+                    if adoption.verdict is not None:
+                        watcher.doubted_file(moment, node.index, adoption.newest.hash)
 
     def survey(self) -> None:
         """Tell the watchers which members each running honest node counts as able to sign."""
@@ -413,7 +417,7 @@ class World:
             for watcher in self.watchers:
                 watcher.observed(moment, node.index, event.epoch, event.round, prices)
 
-    def carry_out(self, node: Node, effect: Outward, moment: Moment) -> None:
+    def carry_out(self, node: Node, effect: Outward, moment: Moment) -> None:  # noqa: PLR0912  # one case per effect type
         """Execute one outward effect of a node's loop iteration."""
         if node.effects_left is not None and not isinstance(effect, ev.Diagnostic):
             node.effects_left -= 1
@@ -434,6 +438,8 @@ class World:
                 self.server.write(node, effect, moment)
             case ev.KeepHandover():
                 self.server.keep_handover(node, effect, moment)
+            case ev.ReadHandovers():
+                self.server.read_handovers(node, effect)
             case ev.ReadDigests() | ev.ReadRows() | ev.ReadPacked() | ev.Correct():
                 self.server.audit(node, effect)
             case ev.SendRequest():

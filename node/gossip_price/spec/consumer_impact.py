@@ -1,4 +1,4 @@
-"""Say what a change of pairs, bands or interval does to on-chain consumers."""
+"""Say what a change of pairs, bands, interval or signers does to on-chain consumers."""
 
 from __future__ import annotations
 
@@ -19,6 +19,18 @@ class Impact(NamedTuple):
 
     warnings: list[str]
     notes: list[str]
+
+
+def describe_change(before: Document, after: Document) -> Impact:
+    """Return the impact of a later epoch, including that of its signers."""
+    impact = describe_impact(before, after.pairs, after.interval)
+    if (before.addresses, before.minimum_signers) != (after.addresses, after.minimum_signers):
+        # Only a network with bands can have a PullFeed in use.
+        (impact.warnings if before.bands else impact.notes).append(
+            "changing the signers: a PullFeed then refuses the prices from before the change, so"
+            " pending orders that settle at such a price cannot complete; pause them first"
+        )
+    return impact
 
 
 def describe_impact(before: Document, pairs: Collection[str], interval_s: int) -> Impact:

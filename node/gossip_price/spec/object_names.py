@@ -32,6 +32,8 @@ RESTORING: Final = f"{GROUP}/restoring"
 RESTORED: Final = f"{GROUP}/restored"
 #: Annotation on a PriceNetwork with the comma-separated codes of the losses that a user accepts.
 ACKNOWLEDGE_LOSS: Final = f"{GROUP}/acknowledge-loss"
+#: Annotation on a PriceNetwork that sets the nodes' GP_FORCE_HANDOVER.
+FORCE_HANDOVER: Final = f"{GROUP}/force-handover"
 #: Annotation on the epoch ConfigMaps that records which database and volumes hold the history.
 HISTORY: Final = f"{GROUP}/history"
 

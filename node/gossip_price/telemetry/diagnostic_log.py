@@ -59,6 +59,7 @@ _LEVELS: Final[Mapping[DiagnosticKind, int]] = {
     DiagnosticKind.JOURNAL_FAILED: logging.ERROR,
     DiagnosticKind.STORE_DOWN: logging.WARNING,
     DiagnosticKind.EPOCH_REFUSED: logging.ERROR,
+    DiagnosticKind.FILE_OUTDATED: logging.ERROR,
     DiagnosticKind.PROTOCOL_UNKNOWN: logging.ERROR,
 }
 #: Log field name for `count`, for the events where it is not a number of signers.
@@ -70,6 +71,7 @@ _COUNT_NAMES: Final[Mapping[DiagnosticKind, str]] = {
     DiagnosticKind.CAUGHT_UP: "ids",
     DiagnosticKind.EPOCH_KNOWN: "epoch",
     DiagnosticKind.EPOCH_ENTERED: "epoch",
+    DiagnosticKind.FILE_OUTDATED: "epoch",
     DiagnosticKind.PROTOCOL_UNKNOWN: "epoch",
     DiagnosticKind.AUDITED: "rows",
 }

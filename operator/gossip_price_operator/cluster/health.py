@@ -17,6 +17,7 @@ from msgspec import Meta
 
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.status_response import (
+    HASH_PATTERN,
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
     StatusSources,
@@ -63,6 +64,8 @@ _DECODER: Final = make_status_decoder(
         "degraded.problem",
         "protocol",
         "disagreement",
+        "networkFile.superseded",
+        "networkFile.awaitsDatabase",
     ),
     limits={
         int: Meta(ge=0, le=2**53 - 1),
@@ -74,6 +77,7 @@ _DECODER: Final = make_status_decoder(
         "sources.problem": _PROBLEM,
         "sources.counted": Meta(max_length=MEMBER_PAIRS_MAX),
         "database.problem": _PROBLEM,
+        "networkFile.superseded": Meta(pattern=HASH_PATTERN),
         "degraded": Meta(max_length=_DEGRADED_MAX),
         "disagreement.pairs": Meta(min_length=1, max_length=MEMBER_PAIRS_MAX),
     },
@@ -90,6 +94,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         status = _DECODER.decode(raw)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise HealthError(str(error)) from error
+    file = status.network_file
     return NodeHealth(
         ready=not status.problems,
         protocol=status.protocol,
@@ -120,6 +125,8 @@ def parse_health(raw: bytes) -> NodeHealth:
         source_problem=status.sources.problem,
         source_cause=classify(shorten(status.sources.problem or "")),
         degraded=tuple(read_member_problem(one.member, one.problem) for one in status.degraded),
+        superseded=None if file is None else file.superseded,
+        awaits_database=file is not None and file.awaits_database,
     )
 
 

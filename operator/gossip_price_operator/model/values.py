@@ -182,6 +182,8 @@ class Inputs:
     has_supplied: bool = False
     #: The network file carries format 1 price bounds, which the spec must override.
     has_format1_bounds: bool = False
+    #: The hash of an epoch whose handover the nodes sign without consulting the database.
+    forced_handover: str | None = None
     #: The pod template hashes of the existing Deployments.
     deployed_templates: frozenset[str | None] = frozenset()
     replicas: Replicas = Replicas()
@@ -334,6 +336,10 @@ class NodeHealth:
     disagreement: Disagreement | None = None
     #: Identifies the database to which the node is connected.
     store_id: str | None = None
+    #: The hash of an epoch whose handover in the database leads to one that the node lacks.
+    superseded: str | None = None
+    #: The node has a new journal, and has not looked for such a handover yet.
+    awaits_database: bool = False
 
 
 class JobState(Enum):

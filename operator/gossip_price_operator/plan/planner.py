@@ -19,6 +19,7 @@ needs no special handling. It enforces these sequences:
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from typing import Final
 
 import msgspec
@@ -46,6 +47,7 @@ from gossip_price_operator.model.pair_rules import list_changed
 from gossip_price_operator.model.rotation import count_retired, list_member_nodes
 from gossip_price_operator.model.values import RULES_PENDING, Inputs, Observed, Plan, Wait
 from gossip_price_operator.plan.desired import Desired, group_nodes
+from gossip_price_operator.plan.fork_guard import find_outdated_wait, find_unread_wait
 from gossip_price_operator.plan.protocol_gate import (
     find_band_wait,
     find_epoch_wait,
@@ -121,8 +123,12 @@ def replace_peers(file: NetworkFile, peers: Peers) -> NetworkFile:
 
 def _plan_epochs(desired: Desired, observed: Observed, trial: Trial, now: int) -> Plan:
     """Return a plan whose network file includes the next epoch, if one is needed and allowed."""
+    outdated = find_outdated_wait(observed)
     if desired.spec.document_ref is not None:
-        return _take_supplied(desired, observed, now)
+        plan = _take_supplied(desired, observed, now)
+        return replace(plan, waits=(outdated, *plan.waits)) if outdated else plan
+    if outdated:
+        return Plan(observed.file, waits=(outdated,))
     if desired.inputs.has_supplied and desired.inputs.has_external_members(observed.file):
         message = (
             "spec.documentRef was removed, but the network has members that run elsewhere, which"
@@ -194,6 +200,8 @@ def _plan_next(
         lead_s=LEAD_S,
     )
     if plan.document is not None:
+        if unread := find_unread_wait(desired, observed, newest):
+            return Plan(file, waits=(*waits, unread), recheck_s=RECHECK_S)
         made = plan.document
         longer = msgspec.structs.replace(file, epochs=(*file.epochs, made))
         if len(longer.encode()) > FILE_BYTES_MAX:

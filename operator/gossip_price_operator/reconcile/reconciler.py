@@ -21,6 +21,7 @@ from typing import Any, Final
 
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.network.document import DocumentError, NetworkFile
+from gossip_price.spec.object_names import FORCE_HANDOVER
 from gossip_price.spec.parse import SpecError, parse_network
 from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator.cluster import kube as k
@@ -289,6 +290,7 @@ class Reconciler:
                 capabilities=capabilities,
                 deployed_templates=frozenset(map(get_template_hash, gathered.find(k.DEPLOYMENT))),
                 has_supplied=is_supplied(record),
+                forced_handover=(metadata.get("annotations") or {}).get(FORCE_HANDOVER),
                 has_format1_bounds=bool(find_price_bounds(file))
                 and network.spec.document_ref is None,
             ),

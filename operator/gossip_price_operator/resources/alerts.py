@@ -355,6 +355,17 @@ NETWORK_ALERTS: Final = add_hold(
         holds=("on ($by, instance) gossip_price_members_present{$m} <= 1", _WHILE_NODE_ABSENT),
     ),
     Alert(
+        "GossipPriceNetworkFileOutdated",
+        "The other members or the database have an epoch that a node's network file lacks.",
+        _add_member("gossip_price_network_file_outdated{$m} == 1"),
+        "2m",
+        "critical",
+        "The network file of $node is behind the network or on another branch.",
+        "The node cannot sign once that epoch starts. Run gossip-price status, and read the runbook"
+        " before you delete a journal or create an epoch.",
+        holds=(_WHILE_NODE_ABSENT,),
+    ),
+    Alert(
         "GossipPriceNodeNotReady",
         "A node is not ready, for example because of its peers, journal, clock or version.",
         _add_member('gossip_price_problem{$m,problem!="signer"} == 1'),

@@ -7,10 +7,12 @@ journal. The network file is mounted and reloaded at runtime, so changing it res
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final
 
 from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.network.status_response import HASH_PATTERN
 from gossip_price.network.transports import make_transport_variables
 from gossip_price.spec.ca import CaKind
 from gossip_price.spec.keys import KeySecret
@@ -225,6 +227,9 @@ def _make_env(inputs: Inputs, number: int) -> list[Manifest]:
     variables |= make_variables(spec, STORAGE)
     variables |= make_transport_variables(spec.transport, number)
     variables |= make_variables(spec, SERVING)
+    # Any other value would keep the nodes from starting.
+    if re.fullmatch(HASH_PATTERN, forced := inputs.forced_handover or ""):
+        variables["GP_FORCE_HANDOVER"] = forced
     return [
         *make_address_env(inputs),
         *_make_signer_env(inputs.spec.keys.get(number)),

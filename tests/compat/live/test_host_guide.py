@@ -2,228 +2,29 @@
 
 from __future__ import annotations
 
-import json
-import math
-import shlex
-import shutil
+import re
 import time
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
 from pathlib import Path
-from typing import Any, Final
 
 import httpx
 import pytest
 
-from compat.database import query
-from compat.source_tree import SourceTree, extract_release
+from compat.hosts import API_KEY, INTERVAL_S, MEMBER, PASSWORD, Hosts, configure, read_json
+from compat.source_tree import extract_release
 from gossip_price import __version__
 from gossip_price.localnet.postgres import EmbeddedPostgres
-from gossip_price.network.keys import generate_secret
 from support.localnet.guide import (
-    EXCHANGES,
-    EXCHANGES_IN_SPEC,
-    FOUNDERS,
     HOST,
     JOINT,
     NEWCOMER,
-    check_output,
-    found_network,
     introduce,
-    propose_change,
     read_block,
     run_everywhere,
 )
-from support.localnet.live_network import DEADLINE_S, find_free_ports
+from support.localnet.live_network import DEADLINE_S
 from support.localnet.systemd_host import Host
-from support.signers.fake_web3signer import FakeWeb3Signer
-
-#: Version 0.2.0 has no fallback leader in much shorter rounds.
-INTERVAL_S: Final = 5
-#: Nodes read the network file every 2 s.
-ADOPTION_S: Final = 4
-MEMBER: Final = "gossip-price-member"
-PASSWORD: Final = "correct horse battery staple"
-API_KEY: Final = "zqxj-api-key"
-PRICES: Final = "SELECT pair, round, sign_data FROM prices"
-
-
-class Hosts(ExitStack):
-    """The organisations, each with a directory, two loopback ports and a database."""
-
-    def __init__(self, directory: Path, postgres: EmbeddedPostgres) -> None:
-        super().__init__()
-        self._directory, self._postgres = directory, postgres
-        self._first_port = find_free_ports(2 * (len(FOUNDERS) + 1) + 1)
-        self._feed = {
-            "name": "simulated",
-            "url": f"http://127.0.0.1:{self._first_port}/v2/exchange-rates?currency={{base}}",
-            "path": ["data", "rates", "{quote}"],
-            "simulated": True,
-        }
-        self.everyone: list[Host] = []
-        self.databases: dict[str, str] = {}
-        #: The longest time from a node's start until it listened.
-        self.startup_s = 0.0
-        self._review_s = 2.0
-
-    def add(self, name: str) -> Host:
-        """Prepare a host, with the files that the guide has its user write in an editor."""
-        port = self._first_port + 1 + 2 * len(self.everyone)
-        one = self.enter_context(closing(Host(name, self._directory, port=port)))
-        self.everyone.append(one)
-        self._create_database(one)
-        for file, text in {"password": PASSWORD, "paid/key": API_KEY}.items():
-            path = one.directory / "secrets" / file
-            path.parent.mkdir(exist_ok=True)
-            path.touch(mode=0o600)
-            path.write_text(f"{text}\n")
-        return one
-
-    def _create_database(self, one: Host) -> None:
-        """Create the guide's database and roles under unique names, since hosts share a server."""
-        name = f"{one.name}_{time.monotonic_ns()}"
-        psql = shlex.join([str(self._postgres.psql), self._postgres.get_url("postgres")])
-        self.databases[one.name] = self._postgres.get_url(name)
-        script = '"$CHECKOUT/deploy/roles.sql"'
-        edits = {
-            "runuser -u postgres -- psql": psql,
-            script: f"<(sed s/prices/{name}/g {script})",
-            "//prices_": f"//{name}_",
-            "localhost/prices": self.databases[one.name].partition("@")[2],
-        }
-        one.run(read_block(HOST, "Create the database", 0, edits))
-
-    def found(self) -> None:
-        """Found the network. Globex signs with a keystore and Initech with a remote signer."""
-        acme, globex, initech, _ = map(self.add, FOUNDERS)
-        acme.start_service("feed", f"exec gossip-price feed --port {self._first_port}")
-        globex.key_block = read_block("signers.md", "Use a signer on a host")
-        initech.key_block = read_block("signers.md", "Use a signer on a host", 1)
-        remote = self.enter_context(FakeWeb3Signer().serve())
-        initech.variables["SIGNER"] = remote.add_key(generate_secret())
-        paid = self._feed | {"headers": {"X-Key": {"secret": {"name": "paid", "key": "key"}}}}
-        manifest = {
-            EXCHANGES_IN_SPEC: json.dumps(paid),
-            "minSources: 2": "minSources: 1",
-            "interval: 1m": f"interval: {INTERVAL_S}s",
-            "settle: 10s": "settle: 1s",
-        }
-        addresses = {
-            f"{one.name}.example/tcp/8000": f"localhost/tcp/{one.port}" for one in self.everyone[:3]
-        }
-        found_network(self.everyone, manifest, addresses)
-        self.wait("the feed", lambda: "http://" in acme.read_log("feed"))
-
-    def start_release(self, one: Host, release: SourceTree) -> None:
-        """Run a member of `release` by that release's guide, in a directory of its own."""
-        old = one.root / "old"
-        old.mkdir()
-        for name in ("keys", "network.json"):
-            shutil.move(one.directory / name, old)
-        shutil.copy(one.directory / "secrets/password", old)
-        one.variables |= {"OLD": str(old), "OLD_UNIT": "old"}
-        keystore = "keystore:keys/signing.json?password-file=password"
-        local = keystore if (old / "keys/signing.json").exists() else "file:keys/signing.key"
-        variables = (
-            f"PYTHONPATH={release.path / 'node'}",
-            f"DATABASE_URL={(one.directory / 'owner-url').read_text().strip()}",
-            f"SIGNER={one.variables.get('SIGNER') or local}",
-        )
-        edits = {
-            ",".join(EXCHANGES): json.dumps([self._feed]),
-            "gossip-price node": "exec gossip-price node",
-        }
-        block = one.localise(read_block(release.path / "docs" / JOINT, "On a host", 0, edits))
-        one.start_service("old", f'cd "$OLD"; export {shlex.join(variables)}\n{block}')
-
-    def start(self, one: Host, block: str) -> None:
-        """Run a block that starts the member, and wait until that listens."""
-        one.run(block)
-        began = time.monotonic()
-        self.wait_for_log(one, "listening")
-        self.startup_s = max(self.startup_s, time.monotonic() - began)
-
-    def change(self, block: str, spare_s: float = 0) -> tuple[str, int]:
-        """Propose, review and adopt an epoch, at least `spare_s` before it starts.
-
-        Returns the proposal's output and the epoch's start. As the guide says, a proposal whose
-        review took too long is made again.
-        """
-        founders, needed_s = self.everyone[: len(FOUNDERS)], ADOPTION_S + spare_s
-        for _ in range(5):
-            began = time.monotonic()
-            output = propose_change(founders, block, math.ceil(needed_s + self._review_s))
-            self._review_s = time.monotonic() - began
-            start = read_json(founders[0], "proposed.json")["epochs"][-1]["start"]
-            if time.time() + needed_s < start:
-                run_everywhere(founders, read_block(HOST, "Adopt a new network file", 1))
-                return output, start
-            self._review_s *= 2
-        pytest.fail("no review ended within its lead time")
-
-    def wait_for_all_to_sign(self, since: float) -> int:
-        """Return a round, not before `since`, that everyone has signed with their current key."""
-        addresses = [read_json(one, f"{one.name}.json")["address"] for one in self.everyone]
-
-        def list_rounds() -> list[int]:
-            rows = [row for row in query(self.databases["acme"], PRICES) if row["round"] >= since]
-            return [row["round"] for row in rows if all(a in row["sign_data"] for a in addresses)]
-
-        self.wait("a round that everyone signed", list_rounds)
-        return min(list_rounds())
-
-    def wait_for_prices(self, expected: set[tuple[str, int]]) -> set[tuple[str, int]]:
-        """Wait until all databases but one have each pair and round. Return all stored ones.
-
-        A member needs several minutes to catch up on the rounds of its own restart.
-        """
-        missing = set(expected)
-        copies: Counter[tuple[str, int]] = Counter()
-
-        def is_complete() -> bool:
-            copies.clear()
-            for url in self.databases.values():
-                copies.update({(row["pair"], row["round"]) for row in query(url, PRICES)})
-            missing.difference_update(p for p in copies if copies[p] >= len(self.databases) - 1)
-            return not missing
-
-        self.wait(missing, is_complete)
-        return set(copies)
-
-    def check(self, one: Host) -> None:
-        """Wait until the guide's checks pass."""
-        heading = "Check the member"
-        block = read_block(HOST, heading) + read_block(HOST, heading, 1)
-        output = ""
-
-        def passes() -> bool:
-            nonlocal output
-            code, output = one.attempt(block)
-            return code == 0 and "all proven" in output
-
-        self.wait(f"the checks of {one.name}", passes)
-        check_output(HOST, heading, output, "must sign: margin", "healthy")
-        check_output(HOST, heading, output, "all proven", number=1)
-
-    def wait_for_log(self, one: Host, text: str) -> None:
-        self.wait(f"{text!r} from {one.name}", lambda: text in one.read_log(MEMBER))
-
-    def wait(self, what: object, is_done: Callable[[], object]) -> None:
-        deadline = time.monotonic() + DEADLINE_S
-        while not is_done():
-            codes = {service.poll() for one in self.everyone for service in one.services.values()}
-            if codes != {None} or time.monotonic() > deadline:
-                logs = sorted([*self._directory.glob("*/*.log"), *self._directory.glob("*.out")])
-                tails = (f"{log}:\n{log.read_text()[-3000:]}" for log in logs)
-                pytest.fail("\n".join([f"waiting for {what}; exit codes: {codes}", *tails]))
-            time.sleep(0.3)
-
-
-def read_json(one: Host, name: str) -> Any:
-    return json.loads((one.directory / name).read_text())
 
 
 def read_version(one: Host) -> str:
@@ -232,10 +33,16 @@ def read_version(one: Host) -> str:
     return next(member["version"].partition("+")[0] for member in members if member["me"])
 
 
-def configure(one: Host) -> None:
-    one.run(read_block(HOST, "Create the database", 1))
-    one.run(read_block(HOST, "Configure the member"))
-    one.run(read_block(HOST, "Configure the member", 1))
+def add_pair_without_a_restart(hosts: Hosts) -> int:
+    everyone = hosts.everyone
+    processes = [one.services[MEMBER] for one in everyone]
+    run_everywhere(everyone, read_block(JOINT, "Add a pair"))
+    _, added = hosts.change(read_block(JOINT, "Add a pair", 1))
+    hosts.wait_for_all_to_sign(added)
+    assert processes == [one.services[MEMBER] for one in everyone]
+    for one in everyone:
+        assert re.findall("manifest_[a-z_]+", one.read_log(MEMBER)) == ["manifest_reloaded"]
+    return added
 
 
 def change_interval_and_upgrade(hosts: Hosts) -> None:
@@ -268,10 +75,7 @@ def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_p
     assert list(map(read_version, others)) == ["0.2.0"] * 3
     assert "manifest_" not in acme.read_log(MEMBER)
 
-    # For three members, the upgrade is also the restart that the new pair needs.
-    run_everywhere(everyone, read_block(JOINT, "Add a pair"))
     hosts.start(acme, read_block(HOST, "Restart the member"))
-    assert "manifest_differs" in acme.read_log(MEMBER)
     for one in others:
         restarted = time.time()
         configure(one)
@@ -279,8 +83,7 @@ def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_p
         one.run(read_block("../UPGRADING.md", "Move from 0.2.0 to the unit"))
         hosts.start(one, read_block(HOST, "Start the member"))
         assert read_version(one) == __version__
-    _, added = hosts.change(read_block(JOINT, "Add a pair", 1))
-    hosts.wait_for_all_to_sign(added)
+    added = add_pair_without_a_restart(hosts)
 
     code, refusal = acme.attempt(read_block(JOINT, "Remove a pair", edits={" --allow-removal": ""}))
     assert (code, "would remove BTC-USD" in refusal) == (2, True)

@@ -182,7 +182,9 @@ class ApiNode:
             *make_hermes_routes(self.archive),
             *make_round_routes(self.board),
             *make_event_routes(self.ring, self.board.list_pairs),
-            *make_source_routes(make_source(PRESETS["coinbase"]), self.board.list_pairs),
+            *make_source_routes(
+                cache(lambda: make_source(PRESETS["coinbase"])), self.board.list_pairs
+            ),
             *_get_docs_routes(),
         ]
         return make_app(routes, cors_origins=cors_origins)

@@ -93,6 +93,9 @@ class FakeNode:
         self.silent: dict[int, int] = {}
         #: The reason why a member cannot sign, by index.
         self.cannot_sign: dict[int, str] = {}
+        self.adoption: dict[int, str] = {}
+        self.elsewhere: set[int] = set()
+        self.network_file: Json | None = None
         self.isolated: list[int] = []
         self.deaf: list[int] = []
         self.versions = ["0.1.0"] * members
@@ -398,7 +401,12 @@ class FakeNode:
             "pairs": list(omit_edges(self.pairs)),
             "bands": list(find_bands(self.pairs) | self.document.bands),
             "members": [
-                self._describe_member(index, now) | {"cannotSign": self.cannot_sign.get(index)}
+                self._describe_member(index, now)
+                | {
+                    "cannotSign": self.cannot_sign.get(index),
+                    "adoption": self.adoption.get(index, "adopted"),
+                    "inOtherEpoch": index in self.elsewhere,
+                }
                 for index in range(count)
             ],
             "matrix": {
@@ -416,6 +424,7 @@ class FakeNode:
             },
             "quorum": {"alive": alive, "able": able, "needed": needed, "margin": able - needed},
             "problems": self.problems,
+            "networkFile": self.network_file,
         }
 
     def _describe_member(self, index: int, now: float) -> Json:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from types import SimpleNamespace
 from typing import Any
 
@@ -23,6 +24,7 @@ def make_site(node: ApiNode, database_url: Any) -> NodeSite:
         find_settled=node.find_settled,
         get_handover=node.handovers.get,
         describe_presence=lambda now: (),
+        describe_adoption=lambda presences, now: None,
         presence_changes=0,
     )
     return NodeSite(
@@ -37,7 +39,7 @@ def make_site(node: ApiNode, database_url: Any) -> NodeSite:
         restored=node.journal.load(),
         database_url=database_url,
         has_database=database_url is not _refuse_database,
-        source=make_source(PRESETS["coinbase"]),
+        get_source=cache(lambda: make_source(PRESETS["coinbase"])),
     )
 
 

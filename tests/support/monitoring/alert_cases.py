@@ -416,6 +416,15 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             _NODE,
         ),
     ),
+    "GossipPriceNetworkFileOutdated": (
+        Case(
+            "the file stays outdated",
+            {("network_file_outdated", "a", ""): "1+0x10"},
+            at=3,
+            fires=({"node": "a"},),
+        ),
+        Case("a file that arrives late", {("network_file_outdated", "a", ""): "0 1 1 0x7"}, at=4),
+    ),
     "GossipPriceNodeNotReady": (
         Case(
             "the journal fails",

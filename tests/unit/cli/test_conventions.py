@@ -23,7 +23,13 @@ DESTRUCTIVE = {
     "compact": {"--compact-after", "--retention", "--trust-clock"},
     "export": {"--force", "--no-proofs", "--skip-invalid"},
     "backup": {"--force", "--no-database", "--allow-missing"},
-    "restore": {"--database-only", "--no-database", "--allow-missing", "--original-stopped"},
+    "restore": {
+        "--database-only",
+        "--no-database",
+        "--allow-missing",
+        "--original-stopped",
+        "--no-missing-epochs",
+    },
     "network next": {
         *("--pairs", "--remove", "--remove-pair", "--remove-bootstrap", "--protocol", "--proven"),
         *("--remove-band", "--all-upgraded", "--allow-removal"),

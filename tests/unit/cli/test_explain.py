@@ -137,3 +137,26 @@ def test_slightly_different_quotes_make_one_clause(explain):
     quotes = [{"source": "okx", "counted": True, "price": one} for one in ("5.2", "5.21", "5.22")]
     _, text = explain(*({"steps": [step | {"quotes": [one]}]} for one in quotes))
     assert "2; okx quoted 4% to 4.4% above the median at members 0, 1 and 2.\n" in text
+
+
+def test_member_in_another_epoch_does_not_speak_for_the_network(explain):
+    lost = {"outdated": True, "outcome": "lost", "price": None, "signers": [], "observations": []}
+    _, alone = explain(lost)
+    assert alone.startswith("Unknown: the network file of member 0 had another epoch")
+    assert "No price" not in alone
+    _, text = explain({}, lost)
+    assert f"{PRICED[:-1]}; the network file of member 1 had another epoch." in " ".join(
+        text.split()
+    )
+
+
+def test_names_the_sources_that_only_some_members_have(explain):
+    def use(*names):
+        quotes = [{"source": name, "counted": True, "price": "5"} for name in names]
+        step = {"pair": "ETH-USD", "role": "price", "price": "5", "reason": None, "detail": None}
+        return {"steps": [step | {"quotes": quotes}]}
+
+    _, text = explain(use("a", "b"), use("a", "b"), use("a", "c"), {}, options=["--json"])
+    assert json.loads(text)["summary"].endswith(
+        "; b missing from the sources of member 2; c missing from the sources of members 0 and 1."
+    )

@@ -50,6 +50,7 @@ def describe(world: World) -> Responses:
     }
     network = describe_network(facts)
     status = {
+        "epoch": {"number": 1, "hash": network["epoch"]["hash"]},
         "prices": [price],
         "settledRound": START,
         "database": {"reachable": True, "problem": None},
@@ -303,6 +304,7 @@ def serve_as_bootstrap(node: Node, connections: list[Connection]) -> None:
         connections=connections,
     )
     status: dict[str, Any] = {
+        "epoch": {"number": 1, "hash": f"0x{NETWORK.document.hash.hex()}"},
         "prices": [],
         "settledRound": None,
         "database": {"reachable": None, "problem": None},
@@ -556,3 +558,25 @@ def test_narrow_terminal_keeps_every_value_whole(width, count, node, capsys, mon
     for value in (SHORT[1], "v" * 32):
         rows = [line for line in out.split("connectivity")[0].splitlines() if value in line]
         assert [int(row.split()[0]) for row in rows] == list(range(count))
+
+
+def test_outdated_node_says_so_first_and_blames_nobody(node, capsys) -> None:
+    def change(network, status):
+        for member in network["members"][1:]:
+            member.update(state="silent", adoption="ahead", inOtherEpoch=True)
+        network["quorum"].update(alive=1, able=1, margin=-2)
+        file = {"missedFrom": START, "superseded": None, "awaitsDatabase": False}
+        status["networkFile"] = file | {"summary": "they\x1b moved", "problem": "it is outdated"}
+
+    node.serve(change_responses(change))
+    code, out = run_status(node, capsys)
+    assert (code, out.splitlines()[0], out.count("other epoch  ")) == (
+        DEGRADED,
+        "it is outdated",
+        3,
+    )
+    assert "change  they\ufffd moved" in out
+    assert "quorum  unknown; 3 of 4 members are in another epoch" in out
+    assert "silent" not in out
+    assert "no quorum" not in out
+    assert json.loads(run_status(node, capsys, "--json")[1])["reasons"][0] == "it is outdated"

@@ -108,6 +108,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
         "GP_RETENTION": "365d",
         "GP_JOURNAL_MAX_SIZE": "2Gi",
         "GP_EVIDENCE_MAX_SIZE": "1Mi",
+        "GP_FORCE_HANDOVER": "0x" + "AB" * 32,
     }
     settings = load_settings(environ | given)
     assert settings.bootstrap is True
@@ -136,6 +137,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
     assert settings.log_level is LogLevel.WARNING
     assert (settings.compact_after_s, settings.retention_s) == (6 * 3_600, 365 * 86_400)
     assert (settings.journal_max_bytes, settings.evidence_max_bytes) == (2 * 2**30, 2**20)
+    assert settings.force_handover == b"\xab" * 32
     # Check that this test covers every field.
     aliases = {str(field.alias) for field in Settings.model_fields.values()}
     files = {"GP_DATABASEURL_FILE", "GP_SOURCE_PROXY_FILE"}

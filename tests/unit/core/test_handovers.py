@@ -7,6 +7,7 @@ import pytest
 from gossip_price import crypto
 from gossip_price.core import events as ev
 from gossip_price.core.events import DiagnosticKind
+from gossip_price.core.handover_guard import HandoverGuard
 from gossip_price.core.handovers import Handovers
 from gossip_price.core.limits import HANDOVERS_MAX
 from gossip_price.core.signing import Signing
@@ -40,6 +41,7 @@ class Member:
             ev.RestoredState(0, 0, handovers=handovers),
             self.effects,
             Signing(self.effects),
+            HandoverGuard(ev.RestoredState(0, 0), self.effects),
         )
 
     def learn(self, chain: EpochChain = CHAIN) -> list[ev.Effect]:

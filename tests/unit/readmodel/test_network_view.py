@@ -66,6 +66,8 @@ def test_describes_healthy_network() -> None:
         "silentMs": member["silentMs"],
         "state": "alive",
         "cannotSign": None,
+        "adoption": None,
+        "inOtherEpoch": False,
         "clockOffsetMs": member["clockOffsetMs"],
         "peers": [0, 2, 3],
         "database": True,

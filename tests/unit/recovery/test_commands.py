@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import os
 from collections.abc import Sequence
 from copy import deepcopy
@@ -13,7 +14,10 @@ from typing import Any
 import pytest
 
 from gossip_price.cli import run
+from gossip_price.formats.price_json import make_epochs
+from gossip_price.network.document import NetworkFile
 from gossip_price.recovery.archive import read_archive
+from gossip_price.recovery.backup_files import read_backup_files
 from gossip_price.recovery.errors import RecoveryError
 from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object
 from gossip_price.recovery.objects import KINDS, get_key, read_peer_id
@@ -21,6 +25,7 @@ from gossip_price.recovery.references import list_references
 from gossip_price.recovery.scheduled import LATEST, choose_dump
 from gossip_price.recovery.waiting import explain_pods
 from gossip_price.spec import object_names as names
+from gossip_price_operator.cluster import kube as k
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import make_raw
 from support.recovery.saved_network import list_objects, save, select
@@ -259,3 +264,110 @@ def test_newest_dump_is_chosen_only_among_those_of_one_database() -> None:
     ]:
         with pytest.raises(RecoveryError, match=expected):
             choose_dump(given, wanted)
+
+
+class Changed:
+    """A network that has changed since `eth.zip` was taken, with its manifest and network file."""
+
+    def __init__(self, change) -> None:
+        asyncio.run((live := KeyCluster()).start())
+        save(Path("eth.zip"), self.read(live))
+        change(live)
+        asyncio.run(live.finish())
+        self.objects, self.epochs = self.read(live), live.chain.documents
+        self.network = next(one for one in self.objects if one["kind"] == "PriceNetwork")
+        Path("eth.yaml").write_text(json.dumps(self.network))
+        Path("network.json").write_bytes(NetworkFile(self.epochs).encode())
+
+    @staticmethod
+    def read(live: KeyCluster) -> list[Object]:
+        return deepcopy([one for one in live.server.objects.values() if one["kind"] in KINDS])
+
+
+def edit(**spec: Any):
+    return lambda live: live.server.change(k.NETWORK, "eth", spec=spec)
+
+
+@pytest.fixture
+def restore(cluster: Listed, monkeypatch: pytest.MonkeyPatch, capsys: Capture):
+    """Return the error of a restore, or else the objects that it would have created."""
+
+    class CreatedError(Exception):
+        pass
+
+    def create(_self, objects, _network=None):
+        raise CreatedError({get_key(one): one for one in objects})
+
+    def call(*arguments: str):
+        try:
+            assert run([*RESTORE[:2], *arguments, *RESTORE[2:]]) == 1
+        except CreatedError as created:
+            return created.args[0]
+        return capsys.readouterr().err
+
+    monkeypatch.setattr("gossip_price.recovery.restoring.Restore._create", create)
+    monkeypatch.setattr("gossip_price.recovery.restoring.pin_network_id", lambda *_: None)
+    return call
+
+
+@pytest.mark.parametrize(
+    ("spec", "field"),
+    [
+        ({"pairs": ["ETH-USD", "BTC-USD"]}, "pairs"),
+        ({"price": {"maxDeviation": "3%"}}, "maxDeviation"),
+        ({"consensus": {"minimumSigners": 4}}, "minimumSigners"),
+    ],
+)
+def test_restore_stops_if_the_spec_would_create_an_epoch(cluster, restore, spec, field) -> None:
+    changed = Changed(edit(**spec))
+    assert f"because the manifest differs from epoch 1 in {field}," in restore("eth.yaml")
+    assert "differs from epoch 2" in restore("--epochs=network.json")
+    assert "ConfigMap/eth-epochs" in restore("eth.yaml", "--no-missing-epochs")
+    cluster.objects = [place(changed.network, "new")]
+    assert "the PriceNetwork in the cluster differs from epoch 1" in restore()
+    created = restore("--epochs=network.json")
+    for name in ("ConfigMap/eth-epochs", "ConfigMap/eth-network"):
+        file = NetworkFile.parse(created[name]["data"]["network.json"])
+        assert (file.epochs, ".new.svc/" in file.peers.bootstrap[0]) == (changed.epochs, True)
+
+
+def test_edit_that_needs_no_epoch_is_restored(restore) -> None:
+    Changed(edit(pairs=[{"name": "ETH-USD", "minPrice": "10"}], history={"retention": "30d"}))
+    assert "ConfigMap/eth-epochs" in restore("eth.yaml")
+
+
+@pytest.mark.parametrize(
+    "change",
+    [edit(nodes={"count": 5}), lambda live: live.set_keys(live.add_keys(2, 50))],
+    ids=["added", "rotated"],
+)
+def test_missing_epochs_need_their_keys(restore, change) -> None:
+    changed = Changed(change)
+    for manifest in ((), ("eth.yaml", "--allow-missing")):
+        error = restore(*manifest, "--epochs=network.json", "--no-missing-epochs")
+        assert "whose keys are not in the backup" in error
+    secrets = [one for one in changed.objects if one["kind"] == "Secret"]
+    Path("keys.yaml").write_text(json.dumps({"items": secrets}))
+    assert "differs from epoch 1 in members" in restore("eth.yaml", "keys.yaml")
+    assert "ConfigMap/eth-epochs" in restore("eth.yaml", "keys.yaml", "--epochs=network.json")
+
+
+def test_unusable_epochs_are_refused(restore, capsys: Capture) -> None:
+    changed = Changed(edit(pairs=["ETH-USD", "BTC-USD"]))
+    assert run(["restore", "eth.zip", "eth.yaml", "--check"]) == 0
+    assert "warning: the spec differs from epoch 1" in capsys.readouterr().err
+    Path("epochs.json").write_text(json.dumps(make_epochs(dict.fromkeys(changed.epochs, ()))))
+    assert "epoch 2 has no handover from a quorum" in restore("eth.yaml", "--epochs=epochs.json")
+    assert "nor is it a network file" in restore("--epochs=eth.yaml")
+    assert "omit one of the options" in restore("--epochs=network.json", "--database-only")
+    save(Path("eth.zip"), list_objects())
+    assert "does not extend the backup's epochs" in restore("--epochs=network.json")
+
+
+def test_manifest_keeps_the_field_manager_of_the_archive(tmp_path: Path) -> None:
+    network, *objects = list_objects()
+    annotations = {f"{names.GROUP}/applied-by": "argocd"}
+    save(tmp_path / "eth.zip", [place(network, "prices", annotations=annotations), *objects])
+    (tmp_path / "eth.yaml").write_text(json.dumps(network))
+    contents = read_backup_files([tmp_path / "eth.zip", tmp_path / "eth.yaml"]).select(None)
+    assert contents.network["metadata"]["annotations"] == annotations

@@ -32,6 +32,7 @@ from gossip_price.core.events import (
     Forget,
     HandoverRecord,
     LeftToOthers,
+    NewJournalRecord,
     Record,
     RestoredState,
     RoundRecord,
@@ -143,6 +144,7 @@ class SqliteJournal:
             pruned_before=pruned.end,
             doubtful_before=doubtful_before,
             boot_ms=meta.get("boot_ms", 0),
+            is_new=bool(meta.get("is_new")),
             epoch=EpochRecord(meta["epoch"], meta["epoch_hash"]) if "epoch" in meta else None,
             handovers=tuple(HandoverRecord(*signature) for signature in signatures),
         )
@@ -297,7 +299,7 @@ class SqliteJournal:
             signed = msgspec.structs.replace(signed, observations=observed)
         return ProvenRecord(id_, signed, last_signed_ms)
 
-    def _put(self, connection: sqlite3.Connection, record: Record) -> None:
+    def _put(self, connection: sqlite3.Connection, record: Record) -> None:  # noqa: PLR0912  # one case per record type
         match record:
             case VoteRecord():
                 refusal = journal_votes.put_vote(connection, record)
@@ -328,6 +330,8 @@ class SqliteJournal:
                     "INSERT INTO handovers VALUES (?, ?, ?) ON CONFLICT DO NOTHING",
                     (record.epoch, record.member, record.signature),
                 )
+            case NewJournalRecord(is_new=is_new):
+                connection.execute("REPLACE INTO meta VALUES ('is_new', ?)", (is_new,))
             case Forget(before_round=before_round):
                 self._space.expire(connection, before_round)
             case _:

@@ -18,6 +18,7 @@ from gossip_price.network.status_response import (
     ResponseBody,
     Role,
     Round,
+    StatusNetworkFile,
     deprecated,
 )
 
@@ -68,6 +69,14 @@ class NetworkMember(ResponseBody):
     cannot_sign: Annotated[
         Literal["journal", "clock", "signer", "protocol", "not_voting"] | None,
         Meta(description="Why an online member cannot sign. Null if it can, or if it is offline."),
+    ]
+    adoption: Annotated[
+        Literal["adopted", "missing", "different", "ahead"] | None,
+        Meta(description="Whether it has this node's newest epoch. Null if that is unknown."),
+    ]
+    in_other_epoch: Annotated[
+        bool,
+        Meta(description="It runs, but in another epoch, so its `state` becomes `silent` here."),
     ]
     clock_offset_ms: int | None
     peers: Annotated[
@@ -183,3 +192,4 @@ class Network(ResponseBody):
     quorum: Quorum
     problems: Annotated[dict[str, str], Meta(description="The reasons why `/readyz` returns 503.")]
     disagreement: LatestDisagreement = None
+    network_file: StatusNetworkFile | None = None

@@ -18,6 +18,7 @@ from gossip_price.formats.evidence import NO_EVIDENCE, PATH
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import VOTING_INTERVALS_MAX
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.status_response import StatusNetworkFile
 from gossip_price.readmodel.evidence import Entry, describe_round, merge
 
 
@@ -25,6 +26,7 @@ def make_evidence_routes(
     recorder: EvidenceRecorder | None,
     get_chain: Callable[[], EpochChain],
     wall_ms: Callable[[], int],
+    describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
 ) -> list[BaseRoute]:
     """Return the evidence route. `recorder` is None on a node without a signing key."""
 
@@ -50,7 +52,11 @@ def make_evidence_routes(
         if parameters.get_text("pair") in added:
             raise _make_absent(f"that round's epoch, {document.epoch}, did not have the pair")
         pair = parameters.require_pair(document.listed_pairs)
-        body = msgspec.json.encode(describe_round(entry, document, round_, pair))
+        file = describe_file()
+        is_missed = file is not None and file.missed_from is not None and round_ >= file.missed_from
+        is_outdated = is_missed or document is not get_chain().get_current(round_)
+        view = describe_round(entry, document, round_, pair, is_outdated=is_outdated)
+        body = msgspec.json.encode(view)
         return Response(body, headers={"cache-control": NO_STORE}, media_type="application/json")
 
     return [Route(PATH, evidence, methods=["GET"])]

@@ -12,6 +12,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.http.parameters import Parameters
+from gossip_price.network.status_response import StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
     describe_network,
@@ -33,6 +34,7 @@ class NetworkPage:
         self._mono_s = mono_s
         self._body = b""
         self._degraded: Sequence[Mapping[str, str]] = ()
+        self._file: StatusNetworkFile | None = None
         self._fresh_until_s = 0.0
 
     def read(self) -> bytes:
@@ -45,6 +47,11 @@ class NetworkPage:
         self._refresh()
         return self._degraded
 
+    def describe_file(self) -> StatusNetworkFile | None:
+        """Return the state of the network file, from that snapshot too."""
+        self._refresh()
+        return self._file
+
     def _refresh(self) -> None:
         began_s = self._mono_s()
         if self._body and began_s < self._fresh_until_s:
@@ -52,6 +59,7 @@ class NetworkPage:
         described = describe_network(self._gather())
         self._body = msgspec.json.encode(described)
         self._degraded = find_degraded(described)
+        self._file = msgspec.convert(described["networkFile"], StatusNetworkFile | None)
         ended_s = self._mono_s()
         self._fresh_until_s = ended_s + CACHE_FACTOR * (ended_s - began_s)
 

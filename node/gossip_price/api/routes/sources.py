@@ -23,28 +23,29 @@ _NO_SOURCES: Final = msgspec.json.encode(
 class SourcesPage:
     """Caches the `/api/v1/sources` response for each pair until the sources are queried again."""
 
-    def __init__(self, source: HttpPriceSource) -> None:
-        self._source = source
+    def __init__(self, get_source: Callable[[], HttpPriceSource]) -> None:
+        self._get_source = get_source
         self._queried_ms: int | None = None
         self._bodies: dict[str | None, bytes] = {}
 
     def read(self, pair: str | None) -> bytes:
         """Return the JSON body for `pair`, or for all pairs if it is None."""
-        if self._source.observed_ms != self._queried_ms:
-            self._queried_ms = self._source.observed_ms
+        source = self._get_source()
+        if source.observed_ms != self._queried_ms:
+            self._queried_ms = source.observed_ms
             self._bodies.clear()
         body = self._bodies.get(pair)
         if body is None:
-            described = {**describe_sources(self._source, pair), "available": True}
+            described = {**describe_sources(source, pair), "available": True}
             body = self._bodies[pair] = msgspec.json.encode(described)
         return body
 
 
 def make_source_routes(
-    source: HttpPriceSource | None, list_pairs: Callable[[], Collection[str]]
+    get_source: Callable[[], HttpPriceSource] | None, list_pairs: Callable[[], Collection[str]]
 ) -> list[BaseRoute]:
-    """Return the `/api/v1/sources` route. `source` is None on a node without a signing key."""
-    page = None if source is None else SourcesPage(source)
+    """Return the `/api/v1/sources` route. `get_source` is None without a signing key."""
+    page = None if get_source is None else SourcesPage(get_source)
 
     async def sources(request: Request) -> Response:
         pair = Parameters(request, ("pair",)).get_pair(list_pairs())

@@ -42,7 +42,7 @@ function describe(member, observation, network, now) {
     index: member.index,
     me: member.me,
     state: member.state ?? (member.connected ? "connected" : "not connected"),
-    cannotSign: Boolean(member.cannotSign),
+    obstacle: member.inOtherEpoch ? "other epoch" : member.cannotSign ? "cannot sign" : null,
     observation: observation?.price ? formatPrice(observation.price) : "–",
     isPriceOutlier: observation?.isOutlier === true,
     clock: member.me || offsetMs === null || offsetMs === undefined ? "–" : formatOffset(offsetMs),
@@ -51,7 +51,7 @@ function describe(member, observation, network, now) {
     hasTooFewPeers: member.peers
       ? member.peers.length < Math.min(network.quorum.needed - 1, network.members.length - 1)
       : false,
-    lastSeen: member.me || ageMs === null ? "–" : formatAgo(ageMs),
+    lastSeen: member.me || member.inOtherEpoch || ageMs === null ? "–" : formatAgo(ageMs),
     version: member.version ?? "–",
   };
 }
@@ -70,8 +70,8 @@ function drawRow(member, count) {
     ),
     makeCell(
       state,
-      member.cannotSign
-        ? make("span", { class: "state late" }, "cannot sign")
+      member.obstacle
+        ? make("span", { class: "state late" }, member.obstacle)
         : make("span", { class: `state ${member.state}` }, member.state),
     ),
     makeCell(observed, member.observation, {

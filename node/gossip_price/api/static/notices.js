@@ -38,6 +38,8 @@ const OBSTACLES = {
   not_voting: "It is online, but has not voted in the latest rounds.",
 };
 
+const toSentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
 export function drawNotices(state) {
   const notices = findNotices(state, getNow(state));
   const shown = find("notices");
@@ -142,8 +144,16 @@ function findNotices(state, nowMs) {
   const unable = members.filter((member) => member.cannotSign);
   const able = quorum.needed + quorum.margin;
   const active = findTooFewActive(state);
+  const file = network.networkFile;
+  if (file?.problem) add("bad", "file", "Network files differ.", toSentence(file.problem));
+  if (file?.summary) {
+    const isAgreed = members.every((one) => one.adoption === "adopted");
+    add(isAgreed ? "note" : "warn", "adoption", "Epoch change.", toSentence(file.summary), true);
+  }
+  // The members of another epoch may well have a quorum.
+  const isCutOff = Boolean(file?.problem) && members.some((one) => one.inOtherEpoch);
   // A bootstrap node receives no heartbeats, so its margin is null.
-  if (quorum.margin < 0) {
+  if (quorum.margin < 0 && !isCutOff) {
     add(
       "bad",
       "quorum",
@@ -152,7 +162,7 @@ function findNotices(state, nowMs) {
         ? `Only ${able} of ${members.length} members can sign, but ${quorum.needed} must. No price can be proven until more members recover.`
         : `This node sees ${quorum.alive} of ${members.length} members online, but ${quorum.needed} must sign. No price can be proven until more members reconnect.`,
     );
-  } else if (active !== null) {
+  } else if (active !== null && !isCutOff) {
     add(
       "bad",
       "quorum",
@@ -186,7 +196,7 @@ function findNotices(state, nowMs) {
       OBSTACLES[member.cannotSign] ?? "",
     );
   }
-  const silent = members.filter(isOffline);
+  const silent = members.filter((one) => isOffline(one) && !one.inOtherEpoch);
   for (const member of silent.slice(0, 3)) {
     const ageMs = computeLastSeenAgeMs(member, nowMs);
     const [status, since] =
@@ -197,7 +207,7 @@ function findNotices(state, nowMs) {
   }
   if (silent.length > 3)
     add("warn", "silent-more", `Other silent members: ${silent.length - 3}.`, "");
-  const listed = new Set(silent.map((one) => one.address));
+  const listed = new Set(members.filter((one) => isOffline(one) || one.inOtherEpoch).map((one) => one.address));
   for (const address of isolated.filter((one) => !listed.has(one)).slice(0, 3)) {
     add(
       "warn",

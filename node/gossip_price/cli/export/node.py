@@ -19,6 +19,7 @@ from gossip_price.formats import rfc3339
 from gossip_price.formats.json_values import decode_json
 from gossip_price.formats.price_json import read_epochs, read_price
 from gossip_price.legacy.trust import Epochs
+from gossip_price.network.status_response import make_status_decoder
 from gossip_price.system.user_files import JSON_BYTES_MAX
 
 TIMEOUT_S: Final = 30.0
@@ -30,6 +31,7 @@ _PAGE_PRICES_MIN: Final = 10
 #: A page may be empty because its rows were invalid, but a node must not do that forever.
 _EMPTY_PAGES_MAX: Final = 1_000
 _USE_DATABASE: Final = "retry later, export a shorter range with --since, or use --database"
+_STATUS: Final = make_status_decoder(("networkFile.problem", "networkFile.missedFrom"))
 
 
 class _Page(msgspec.Struct):
@@ -67,11 +69,23 @@ class NodeReader:
 
     def read(self, selection: Selection) -> Iterator[Stored | Failure]:
         """Yield the selected prices, newest round first."""
+        self._require_current(selection)
         pairs: list[str | None] = [*sorted(selection.pairs)] or [None]
         limit = max(_PAGE_PRICES_MIN, _PAGE_PRICES // len(pairs))
         streams = [self._read_pair(selection, pair, limit) for pair in pairs]
         for _, price in heapq.merge(*streams, key=lambda one: -one[0]):
             yield price
+
+    def _require_current(self, selection: Selection) -> None:
+        """Fail if the node's network file keeps it from knowing all the selected rounds."""
+        with self._parsing():
+            file = _STATUS.decode(self._get("status", {}, if_absent=b"{}")).network_file
+        first = None if file is None else file.missed_from
+        if file and first is not None and (selection.before is None or selection.before > first):
+            raise UncheckableError(
+                f"{self.place} may lack the rounds from {_format_time(first)} on, so use another"
+                f" node, or --until with that time; {make_printable(file.problem or '')}"
+            )
 
     def _read_pair(
         self, selection: Selection, pair: str | None, limit: int
@@ -107,7 +121,7 @@ class NodeReader:
             query["cursor"], empty = page.next, 0 if prices else empty + 1
         raise UncheckableError(f"{self.place} returned {empty} empty pages; {_USE_DATABASE}")
 
-    def _get(self, route: str, query: dict[str, Any]) -> bytes:
+    def _get(self, route: str, query: dict[str, Any], if_absent: bytes = b"") -> bytes:
         query = {name: value for name, value in query.items() if value is not None}
         attempt = 0
         while True:
@@ -115,6 +129,8 @@ class NodeReader:
             try:
                 return self._node.get(route, query)
             except NodeError as error:
+                if if_absent and error.status in (403, 404):
+                    return if_absent  # A proxy may publish only the prices and the epochs.
                 if error.status not in (429, 503) or attempt == ATTEMPTS:
                     raise UncheckableError(self._node.explain(error, _USE_DATABASE)) from None
                 time.sleep(min(error.retry_after_s or attempt, _RETRY_MAX_S))

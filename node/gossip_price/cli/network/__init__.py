@@ -1,4 +1,4 @@
-"""`gossip-price network`: create a network (`new`), change it (`next`) or review it (`show`)."""
+"""`gossip-price network`: create, change, review or update a network file."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from gossip_price.adapters.network_file import read_network
-from gossip_price.cli.network import next_epoch, show
+from gossip_price.cli.network import next_epoch, show, update
 from gossip_price.cli.network.changes import find_repeated_members
 from gossip_price.cli.network.options import MEMBER_METAVAR, read_members, report_error, warn
 from gossip_price.cli.network.review import compute_fingerprint, list_risks
@@ -39,7 +39,9 @@ from gossip_price.spec.parts import NetworkSpec
 
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options to its parser."""
-    commands = parser.add_subparsers(dest="network_command", required=True, metavar="new|next|show")
+    commands = parser.add_subparsers(
+        dest="network_command", required=True, metavar="new|next|show|update"
+    )
     summary = f"write {NETWORK_FILE} with the first epoch, for given members or with generated keys"
     command = add_command(commands, "new", summary)
     add_data_option(
@@ -79,6 +81,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     next_epoch.configure(add_command(commands, "next", summary))
     summary = "print a network file's settings, trusted hash and fingerprint, and check it"
     show.configure(add_command(commands, "show", summary))
+    summary = "bring an outdated network file up to date from a node, a database or a saved file"
+    update.configure(add_command(commands, "update", summary))
 
 
 def run(options: argparse.Namespace) -> int:
@@ -86,10 +90,9 @@ def run(options: argparse.Namespace) -> int:
 
     `new` returns 0 on success, or 2 after printing every problem to stderr.
     """
-    if options.network_command == "next":
-        return next_epoch.run(options)
-    if options.network_command == "show":
-        return show.run(options)
+    others = {"next": next_epoch.run, "show": show.run, "update": update.run}
+    if options.network_command in others:
+        return others[options.network_command](options)
     try:
         members = read_members("--add", options.add)
         own = [address for address in options.bootstrap if "/p2p/" not in address]

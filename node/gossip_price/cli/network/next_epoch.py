@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 import argparse
-import fcntl
-import os
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from gossip_price.adapters.network_file import read_network, write_network
+from gossip_price.adapters.network_file import read_network
 from gossip_price.cli.network.change import add_change_options, change_peers, read_change, read_time
 from gossip_price.cli.network.changes import Target, find_target
+from gossip_price.cli.network.editing import lock_directory, replace_file
 from gossip_price.cli.network.manifest import find_manifest_target
 from gossip_price.cli.network.options import report_error, warn
 from gossip_price.cli.network.review import (
@@ -25,9 +24,10 @@ from gossip_price.cli.network.review import (
     list_peer_differences,
     list_risks,
 )
+from gossip_price.cli.verify.result import make_printable
 from gossip_price.network.disagreement import format_basis_points
-from gossip_price.network.document import Document, DocumentError, NetworkFile
-from gossip_price.network.epochs import EpochChain
+from gossip_price.network.document import DAY_S, Document, DocumentError, NetworkFile
+from gossip_price.network.epochs import SPLIT_REMEDY, EpochChain
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.planner import LEAD_S, Plan, plan_next
 from gossip_price.network.protocols import (
@@ -38,10 +38,18 @@ from gossip_price.network.protocols import (
 )
 from gossip_price.parsing.durations import format_duration
 from gossip_price.parsing.redaction import show_url
-from gossip_price.spec.consumer_impact import describe_impact
+from gossip_price.spec.consumer_impact import describe_change
 from gossip_price.spec.parse import SpecError
 
+if TYPE_CHECKING:
+    from gossip_price.cli.overview.responses import Network, Overview
+
+_LEAD_USUAL_MAX_S: Final = 7 * DAY_S
 _BAND_RISK: Final = "a member of version 0.1.0 does not support bands, and may sign a wrong one"
+_LONG_LEAD: Final = (
+    "--lead is over a week; an adopted epoch cannot be withdrawn, and no other can follow until it"
+    " starts at {}, not even to replace a leaked key"
+)
 _PROTOCOL_RISK: Final = (
     "nodes that do not support protocol {} stop signing and may reject this file; upgrade all of"
     " them before you distribute it"
@@ -55,8 +63,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="network file to update; distribute it to all members afterwards")  # fmt: skip
     add_change_options(parser)
     add("--url",
-        help="HTTP address of a member, used to check that all members are online and support a new"
-        " band or protocol version before it is activated (default: no check)")  # fmt: skip
+        help="HTTP address of a member, used to check that FILE has that member's epochs, and that"
+        " all members are online and support a new band or protocol version"
+        " (default: no check)")  # fmt: skip
     add("--all-upgraded", action="store_true",
         help="confirm that all nodes and pushers support bands; this lets you add one without"
         " --url, and omits the warnings about their versions")  # fmt: skip
@@ -81,29 +90,13 @@ def run(options: argparse.Namespace) -> int:
     """Print the differences and the plan, and append the next epoch if that is safe now."""
     try:
         with (
-            nullcontext() if options.dry_run or not options.file.is_file() else _lock(options.file)
+            nullcontext()
+            if options.dry_run or not options.file.is_file()
+            else lock_directory(options.file)
         ):
             return _change(options)
     except (SpecError, DocumentError, OSError) as error:
         return report_error(error)
-
-
-@contextmanager
-def _lock(path: Path) -> Iterator[None]:
-    """Lock the file's directory, so that two commands cannot overwrite each other's epoch."""
-    descriptor = os.open(path.resolve().parent, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise DocumentError(
-                f"{path}: another command is changing a file in this directory; retry when it ends"
-            ) from None
-        except OSError:
-            pass  # NFS cannot lock a directory. The write is atomic even so.
-        yield
-    finally:
-        os.close(descriptor)
 
 
 def _change(options: argparse.Namespace) -> int:
@@ -124,6 +117,7 @@ def _change(options: argparse.Namespace) -> int:
             f"{manifest or '--add-band'}: the members' versions are unknown, and {_BAND_RISK}; pass"
             " --url with a member's HTTP address to check them, or --all-upgraded to skip the check"
         )
+    overview = None if options.url is None else _ask_member(options.url, network)
     plan = plan_next(
         newest,
         target.document,
@@ -132,8 +126,8 @@ def _change(options: argparse.Namespace) -> int:
         lead_s=lead_s,
         is_resumable=True,
     )
-    if plan.document is not None:
-        plan = _check_support(plan, newest, plan.document, options.url)
+    if plan.document is not None and overview is not None:
+        plan = _check_support(plan, newest, plan.document, overview.network)
     peers = change_peers(network.peers, options)
 
     updated = network
@@ -143,7 +137,7 @@ def _change(options: argparse.Namespace) -> int:
     if len(plan.steps) == (plan.document is not None):
         updated = replace(updated, peers=peers)
     if updated != network and not options.dry_run:
-        _write(options.file, updated)
+        replace_file(options.file, updated)
 
     print(f"current    {_describe(newest)}")
     if target.origin != newest:
@@ -162,7 +156,7 @@ def _change(options: argparse.Namespace) -> int:
     removed = [pair for pair in target.origin.listed_pairs if pair not in target.document.pair_set]
     if options.pairs is not None and removed:
         warn([f"--pairs removes {format_pairs(removed)}; --add-pair keeps the current pairs"])
-    impact = describe_impact(target.origin, target.document.pairs, target.document.interval)
+    impact = describe_change(target.origin, target.document)
     warn(impact.warnings)
     warn(impact.notes, "note")
     known = set(list_risks(network, target.origin))
@@ -221,37 +215,38 @@ def _require_protocol_consent(target: Target, url: str | None) -> None:
         )
 
 
-def _write(path: Path, network: NetworkFile) -> None:
-    if not path.is_file():
-        raise DocumentError(f"{path}: not a regular file; save it to one, or pass --dry-run")
-    try:
-        write_network(path, network)
-    except OSError as error:
-        raise DocumentError(
-            f"cannot replace {path} ({error.strerror}); check the permissions and free space of"
-            " its directory"
-        ) from error
-
-
-def _check_support(plan: Plan, newest: Document, document: Document, url: str | None) -> Plan:
-    """Return `plan`, without its document if a member may not support its new protocol or bands.
-
-    Without `url`, nothing is checked. Raises DocumentError.
-    """
-    raises_protocol, adds_band = document.protocol > newest.protocol, _adds_band(newest, document)
-    if url is None or not (raises_protocol or adds_band):
-        return plan
+def _ask_member(url: str, file: NetworkFile) -> Overview:
+    """Return the view of a member whose epochs are all in `file`. Raises DocumentError."""
     # Imported here so that offline use of the command does not need the HTTP client.
     from gossip_price.cli.overview import UnreachableError, fetch_overview  # noqa: PLC0415
 
     try:
-        network = fetch_overview(url).network
+        overview = fetch_overview(url)
     except UnreachableError as error:
         raise DocumentError(f"--url: {error}") from error
-    if network.network_id != document.network_id or network.role == "bootstrap":
+    network, newest = overview.network, file.epochs[-1]
+    if network.network_id != newest.network_id or network.role == "bootstrap":
         raise DocumentError(
             f"--url: {show_url(url)} is not a member of this network; use a member's address"
         )
+    theirs, state = overview.status.epoch, overview.status.network_file
+    if all(theirs.hash != f"0x{one.hash.hex()}" for one in file.epochs):
+        is_behind = theirs.number > newest.epoch
+        raise DocumentError(
+            f"--url: {overview.url} has {'an' if is_behind else 'another'} epoch {theirs.number}"
+            " that the file lacks, so a new epoch would split the network;"
+            f" {'run `gossip-price network update` first' if is_behind else SPLIT_REMEDY}"
+        )
+    if state is not None and state.problem:
+        raise DocumentError(f"--url: {overview.url} says that {make_printable(state.problem)}")
+    return overview
+
+
+def _check_support(plan: Plan, newest: Document, document: Document, network: Network) -> Plan:
+    """Return `plan`, without its document if a member may not support its new protocol or bands."""
+    adds_band = _adds_band(newest, document)
+    if document.protocol <= newest.protocol and not adds_band:
+        return plan
     # A silent member may have been rolled back since its last heartbeat.
     protocols = {
         member.address: parse_advertised_protocol(member.version)
@@ -285,6 +280,8 @@ def _print_outcome(plan: Plan, updated: NetworkFile | None, options: argparse.Na
         print(f"not yet    {plan.reason}{hint}")
     elif updated is None:
         print(f"no change  {plan.reason}")
+    if document is not None and read_time("--lead", options.lead) > _LEAD_USUAL_MAX_S:
+        warn([_LONG_LEAD.format(format_start(document))])
     if options.dry_run:
         start = (
             f"; epoch {document.epoch} would start at {format_start(document)}" if document else ""

@@ -28,7 +28,7 @@ from gossip_price.cli.network.review import (
 from gossip_price.network.document import Document, DocumentError, Member, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.parsing.durations import format_duration
-from gossip_price.spec.consumer_impact import describe_impact
+from gossip_price.spec.consumer_impact import describe_change
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -86,7 +86,7 @@ def run(options: argparse.Namespace) -> int:
             changes += _describe_extension(file, known, options.extends, now_s)
             warnings += _list_late(file.epochs[len(known.epochs) :], now_s)
             for before, after in pairwise(file.epochs[len(known.epochs) - 1 :]):
-                impact = describe_impact(before, after.pairs, after.interval)
+                impact = describe_change(before, after)
                 warnings += impact.warnings
                 notes += impact.notes
     if options.json:

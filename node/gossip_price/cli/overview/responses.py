@@ -24,6 +24,7 @@ _ROUNDS: Final = 3
 MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 _STATUS_DECODER: Final = make_status_decoder(
     (
+        "epoch",
         "prices.pair",
         "prices.round",
         "prices.price",
@@ -36,6 +37,7 @@ _STATUS_DECODER: Final = make_status_decoder(
         "disagreement",
         "outliers",
         "evidence",
+        "networkFile",
     ),
     limits={"disagreement.pairs": msgspec.Meta(min_length=1)},
 )
@@ -80,6 +82,8 @@ class Member(_Response, frozen=True):
     peers: tuple[int, ...] | None
     database: bool | None
     deviation: Deviation | None
+    #: Earlier releases omit it.
+    in_other_epoch: bool = False
 
 
 class Row(_Response, frozen=True):

@@ -16,6 +16,7 @@ from gossip_price.cli.overview.layout import Column, print_line, print_table
 from gossip_price.cli.overview.responses import Member, Network, Overview, Row
 from gossip_price.cli.overview.verdict import (
     compute_price_age_max_s,
+    count_elsewhere,
     find_too_few_active,
     has_source_outage,
 )
@@ -68,7 +69,15 @@ def _show_head(overview: Overview, console: Console) -> None:
         Text(f"rounds  every {network.interval} s, settled after {network.settle} s"),
         Text(f"seen by {_describe_node(network)} at {overview.url}, {_format_time(network.now)}"),
     ]
-    if quorum.alive is not None and quorum.margin is not None:
+    if (file := overview.status.network_file) is not None:
+        if file.summary:
+            lines.insert(2, Text(f"change  {clean(file.summary)}", style=_WARN))
+        if file.problem:
+            lines.insert(0, Text(clean(file.problem), style=_BAD))
+    if elsewhere := count_elsewhere(overview):
+        text = f"unknown; {elsewhere} of {len(network.members)} members are in another epoch"
+        lines.append(Text.assemble("quorum  ", (text, _BAD)))
+    elif quorum.alive is not None and quorum.margin is not None:
         style = _BAD if quorum.margin < 0 else _WARN if quorum.margin == 0 else _GOOD
         summary = (
             f"{quorum.alive} of {len(network.members)} members online{quorum.format_able()},"
@@ -101,7 +110,7 @@ def _show_members(network: Network, console: Console) -> None:
     formats: dict[str, Callable[[Member], str | Text]] = {
         "#": lambda one: str(one.index),
         "address": lambda one: shorten(one.address),
-        "state": lambda one: Text(clean(one.state or _UNKNOWN), _STYLES.get(one.state or "", "")),
+        "state": _format_state,
         "last seen": _format_seen,
         "clock": lambda one: _format_offset(one, network),
         "prices": _format_deviation,
@@ -120,10 +129,18 @@ def _show_members(network: Network, console: Console) -> None:
     print_table(console, columns)
 
 
+def _format_state(member: Member) -> Text:
+    if member.in_other_epoch:
+        return Text("other epoch", _BAD)
+    return Text(clean(member.state or _UNKNOWN), _STYLES.get(member.state or "", ""))
+
+
 def _format_seen(member: Member) -> str:
     if member.me:
         return "this node"
-    return _UNKNOWN if member.silent_ms is None else f"{member.silent_ms // 1000} s ago"
+    if member.silent_ms is None or member.in_other_epoch:
+        return _UNKNOWN
+    return f"{member.silent_ms // 1000} s ago"
 
 
 def _format_offset(member: Member, network: Network) -> Text:

@@ -21,7 +21,9 @@ _PRESENT: Final = ("alive", "late")
 
 def find_reasons(overview: Overview) -> list[str]:
     """Return the reasons why the network is degraded, causes before effects. Empty if healthy."""
+    file = overview.status.network_file
     return [
+        *([file.problem] if file and file.problem else ()),
         *_find_in_node(overview),
         *_find_in_quorum(overview),
         *_find_in_sources(overview),
@@ -41,6 +43,14 @@ def find_too_few_active(overview: Overview) -> set[str]:
         return set()
     active = {one.member for round_ in finished for one in round_.observed}
     return active if len(active) < overview.network.quorum.needed else set()
+
+
+def count_elsewhere(overview: Overview) -> int:
+    """Return how many members run in another epoch, if that is the fault of this node's file."""
+    file = overview.status.network_file
+    return (
+        sum(one.in_other_epoch for one in overview.network.members) if file and file.problem else 0
+    )
 
 
 def has_source_outage(overview: Overview) -> bool:
@@ -91,6 +101,8 @@ def _find_in_node(overview: Overview) -> Iterator[str]:
 
 def _find_in_quorum(overview: Overview) -> Iterator[str]:
     quorum = overview.network.quorum
+    if count_elsewhere(overview):
+        return  # The others may well have a quorum.
     if quorum.margin is not None and quorum.margin < 0:
         online = f"{quorum.alive} members are online{quorum.format_able()}"
         yield f"no quorum: {online}, {quorum.needed} must sign"

@@ -63,11 +63,7 @@ def read_trust(options: argparse.Namespace) -> Trust:
     """Read --epochs, --trust and --network and the files they name. Raises UncheckableError."""
     epochs: Epochs = {}
     for name in options.epochs or ():
-        with _reading(f"--epochs {name}"):
-            found = _read_exported(name) or dict(
-                read_epochs(read_text(name, limit=JSON_BYTES_MAX)).items()
-            )
-        merge_epochs(epochs, found)
+        merge_epochs(epochs, read_saved_epochs(name))
     if options.trust is not None:
         with _reading("--trust"):
             return Trust(epochs, {read_hex(options.trust, 32)})
@@ -79,6 +75,14 @@ def read_trust(options: argparse.Namespace) -> Trust:
     with _reading(f"--network {options.network}"):
         documents = parse_documents(read_text(options.network, limit=JSON_BYTES_MAX))
     return Trust(dict.fromkeys(documents) | epochs, {document.hash for document in documents})
+
+
+def read_saved_epochs(name: str) -> Epochs:
+    """Read an export or a response of /api/v1/epochs. Raises UncheckableError."""
+    with _reading(f"--epochs {name}"):
+        return _read_exported(name) or dict(
+            read_epochs(read_text(name, limit=JSON_BYTES_MAX)).items()
+        )
 
 
 def collect_epochs(found: Epochs, epochs: Epochs) -> None:

@@ -7,6 +7,7 @@ because a checker that shared the core's code would also share its bugs.
 from __future__ import annotations
 
 from gossip_price.simulator.checkers.ability import AbilityChecker
+from gossip_price.simulator.checkers.adoption import AdoptionChecker
 from gossip_price.simulator.checkers.agreement import AgreementChecker
 from gossip_price.simulator.checkers.announcing import AnnouncingChecker
 from gossip_price.simulator.checkers.bounds import BoundsChecker
@@ -44,6 +45,7 @@ def make_checkers(setting: Setting) -> list[Checker]:
         ScanOrderChecker,
         AgreementChecker,
         AnnouncingChecker,
+        AdoptionChecker,
         PenaltyChecker,
         RevocationChecker,
     )

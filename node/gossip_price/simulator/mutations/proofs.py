@@ -8,7 +8,9 @@ from typing import Any, Final
 from gossip_price import crypto
 from gossip_price.core import consensus, validation
 from gossip_price.core import events as ev
+from gossip_price.core.adoption import Claims, Stance
 from gossip_price.core.consensus import Consensus
+from gossip_price.core.handover_guard import HandoverGuard
 from gossip_price.core.handovers import Handovers
 from gossip_price.core.quorum import Tally
 from gossip_price.crypto import SignatureError
@@ -118,3 +120,17 @@ def hand_over_alone() -> AbstractContextManager[None]:
         self._effects.append(ev.KeepHandover(epoch, self.get(epoch)))
 
     return changed(Handovers, "_keep", keep)
+
+
+def sign_rival_handover() -> AbstractContextManager[None]:
+    """Sign a handover without consulting the database."""
+    return changed(HandoverGuard, "allows", lambda *_: True)
+
+
+def believe_one_member() -> AbstractContextManager[None]:
+    """Call the network file outdated on the word of a single member."""
+
+    def judge(_: Any, stances: Any, *_epochs: Any) -> Stance | None:
+        return Stance.AHEAD if Stance.AHEAD in stances.values() else None
+
+    return changed(Claims, "_judge", judge)

@@ -9,6 +9,7 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.status_response import StatusNetworkFile
 from gossip_price.telemetry.families import Family
 
 _EPOCH = Family("gauge", "gossip_price_epoch", "Number of the active epoch.")
@@ -16,6 +17,11 @@ _EPOCH_NEWEST = Family(
     "gauge",
     "gossip_price_epoch_newest",
     "Number of the newest known epoch, which may not have started yet.",
+)
+_OUTDATED = Family(
+    "gauge",
+    "gossip_price_network_file_outdated",
+    "Whether the members or the database show this node to be behind or on another branch (1).",
 )
 _MEMBERS = Family("gauge", "gossip_price_members", "Number of members in the active epoch.")
 _IS_MEMBER = Family(
@@ -46,6 +52,7 @@ _MAX_DEVIATION = Family(
 EPOCH_FAMILIES: Final = (
     _EPOCH,
     _EPOCH_NEWEST,
+    _OUTDATED,
     _MEMBERS,
     _IS_MEMBER,
     _MINIMUM_SIGNERS,
@@ -64,8 +71,13 @@ class EpochCollector(Collector):
     """
 
     def __init__(
-        self, get_chain: Callable[[], EpochChain], me: bytes, wall_s: Callable[[], int]
+        self,
+        get_chain: Callable[[], EpochChain],
+        me: bytes,
+        wall_s: Callable[[], int],
+        describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
     ) -> None:
+        self._describe_file = describe_file
         self._get_chain = get_chain
         self._me = me
         self._wall_s = wall_s
@@ -79,6 +91,7 @@ class EpochCollector(Collector):
         document = chain.get_current(self._wall_s())
         yield _EPOCH.show(document.epoch)
         yield _EPOCH_NEWEST.show(chain.newest.epoch)
+        yield _OUTDATED.show(bool((file := self._describe_file()) and file.problem))
         yield _MEMBERS.show(len(document.members))
         yield _IS_MEMBER.show(self._me in document.index_by_address)
         yield _MINIMUM_SIGNERS.show(document.minimum_signers)

@@ -15,6 +15,7 @@ from gossip_price.core.events import (
     Forget,
     HandoverRecord,
     LeftToOthers,
+    NewJournalRecord,
     Record,
     RestoredState,
     RoundRecord,
@@ -424,3 +425,13 @@ def test_sqlite_lock_held_by_another_program_is_reported(path: Path) -> None:
     with pytest.raises(JournalError, match="another program has the file open"):
         SqliteJournal(path, address=ADDRESS, network_id=NETWORK_ID, now_ms=CREATED_MS)
     connection.close()
+
+
+def test_journal_stays_new_across_restarts_until_the_database_is_read(path: Path) -> None:
+    for is_new in (True, False):
+        journal = open_journal(path)
+        journal.write([NewJournalRecord(is_new)])
+        journal.close()
+        journal = open_journal(path)
+        assert journal.load().is_new is is_new
+        journal.close()

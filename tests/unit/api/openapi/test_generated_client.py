@@ -10,6 +10,7 @@ import sys
 import time
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
+from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -65,7 +66,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         restored=node.journal.load(),
         database_url=refuse,
         has_database=False,
-        source=make_source(PRESETS["coinbase"]),
+        get_source=cache(lambda: make_source(PRESETS["coinbase"])),
         evidence=member.site,
     )
     node.settle(REPORT)

@@ -33,7 +33,6 @@ from gossip_price.api import (
 )
 from gossip_price.api.openapi.document import EVENTS, make_openapi
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import Source
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live.board import LiveBoard
@@ -184,7 +183,7 @@ async def test_sources_response_matches_schema_and_is_cached_until_next_query() 
             Source("b", server.serve("/b", blocked), ("price",)),
             clock=clock,
         )
-        client = connect(make_app(make_source_routes(source, lambda: [PAIR])))
+        client = connect(make_app(make_source_routes(lambda: source, lambda: [PAIR])))
         before = (await client.get("/api/v1/sources")).json()
         await source.observe([PAIR], 20)
         first = (await client.get(f"/api/v1/sources?pair={PAIR}")).json()
@@ -276,7 +275,7 @@ def test_documented_paths_equal_served_paths(node: ApiNode) -> None:
         *make_price_routes(node.archive),
         *make_round_routes(node.board),
         *make_event_routes(node.ring, node.board.list_pairs),
-        *make_source_routes(make_source(PRESETS["coinbase"]), list),
+        *make_source_routes(None, list),
         *make_evidence_routes(None, lambda: node.chain, int),
         *make_network_routes(facts),
         *make_status_routes(dict),

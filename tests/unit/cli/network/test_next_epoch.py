@@ -22,14 +22,14 @@ from support.protocol.networks import START, make_network
 from support.protocol.world import World
 
 FOUR = make_network(4).document
+PAST = make_network(4, start=15_000).document
 NEW, OTHER = make_network(2, seed="new").document.members
 
 
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
     path = tmp_path / "network.json"
-    past = make_network(4, start=15_000).document
-    write_network(path, NetworkFile((past,), Peers(listeners=(NEW.peer_id,))))
+    write_network(path, NetworkFile((PAST,), Peers(listeners=(NEW.peer_id,))))
     return path
 
 
@@ -172,7 +172,7 @@ def test_explicit_protocol_adds_short_symbol_with_a_warning(
     assert "nodes that do not support protocol 2 stop signing" in capsys.readouterr().err
 
 
-def describe_upgraded_network() -> Responses:
+def describe_upgraded_network(known=PAST) -> Responses:
     world = World(make_network(4), version=advertise_protocol("0.1.0"))
     world.run_until(START - 10)
     node = world.nodes[0]
@@ -180,6 +180,7 @@ def describe_upgraded_network() -> Responses:
     presences = node.stepper.machine.describe_presence(now)
     facts = NetworkFacts(now=now, document=FOUR, me=node.signer.address, presences=presences)
     status = {
+        "epoch": {"number": 1, "hash": f"0x{known.hash.hex()}"},
         "prices": [],
         "settledRound": None,
         "database": {"reachable": True, "problem": None},
@@ -329,7 +330,7 @@ def test_all_upgraded_omits_the_notes_on_old_versions(file, capsys, change):
 
 def test_only_the_first_band_warns_of_old_pushers(banded, capsys):
     with run_node() as node:
-        node.serve(describe_upgraded_network())
+        node.serve(describe_upgraded_network(read_network(banded).epochs[0]))
         assert next_epoch(banded, "--add-band=BTC-FLOW", "--url", node.url, "--proven") == 0
     assert "pusher" not in capsys.readouterr().err
 
@@ -476,3 +477,44 @@ def test_proposer_and_reviewers_see_the_impact_on_consumers(file, capsys):
         assert errors.count("warning: removing ETH-USD: ") == 1
         assert errors.count("note: adding the band of SOL-USD: ") == 1
         assert ("PriceFeed" in output) is ("--json" in arguments)
+
+
+@pytest.mark.parametrize(
+    ("number", "problem", "expected"),
+    [
+        (
+            2,
+            None,
+            "has an epoch 2 that the file lacks, so a new epoch would split the network; run",
+        ),
+        (1, None, "has another epoch 1 that the file lacks"),
+        (0, "it is\x1b outdated", "says that it is? outdated"),
+    ],
+)
+def test_url_refuses_a_file_that_is_behind_or_conflicts(file, capsys, number, problem, expected):
+    responses, before = describe_upgraded_network(), file.read_text()
+    status = responses["/api/v1/status"]
+    if number:
+        status["epoch"] = {"number": number, "hash": "0x" + "07" * 32}
+    status["networkFile"] = dict.fromkeys(("summary", "missedFrom", "superseded"))
+    status["networkFile"] |= {"problem": problem, "awaitsDatabase": False}
+    with run_node() as node:
+        node.serve(responses)
+        assert next_epoch(file, "--add-pair=BTC-USD", "--url", node.url, "--proven") == 2
+    assert expected in capsys.readouterr().err
+    assert file.read_text() == before
+
+
+@pytest.mark.parametrize(("lead", "warns"), [("7d", False), ("169h", True)])
+def test_warns_of_a_lead_of_over_a_week(file, capsys, lead, warns):
+    assert next_epoch(file, "--add-pair=BTC-USD", "--lead", lead, "--dry-run") == 0
+    assert ("not even to replace a leaked key" in capsys.readouterr().err) == warns
+
+
+@pytest.mark.parametrize(
+    ("change", "is_said"),
+    [(add(NEW), True), (["--minimum-signers=4"], True), (["--add-pair=BTC-USD"], False)],
+)
+def test_says_what_a_change_of_signers_does_to_pending_orders(file, capsys, change, is_said):
+    assert next_epoch(file, *change, "--dry-run") == 0
+    assert ("pending orders" in capsys.readouterr().err) == is_said

@@ -418,9 +418,13 @@ def test_protocol_2_epoch_prices_one_character_symbols_without_losing_a_round() 
     assert stored == {(0, "ETH-USD"), (15, "ETH-USD"), (30, "ETH-USD"), (30, "S-USD"), (30, "S-W")}
 
 
-def test_handover_is_signed_only_once_the_new_epoch_is_journaled() -> None:
+@pytest.mark.parametrize("forced", [None, FOUR.hash], ids=["after a read", "at once"])
+def test_handover_is_signed_only_once_the_new_epoch_is_journaled(forced) -> None:
     """Otherwise the member could restart with a different successor and sign that too."""
-    world = World(ALL, chain=EpochChain([FOUR]), alive=(0, 1))
+    world = World(ALL, chain=EpochChain([FOUR]), alive=())
+    for node in world.nodes[:2]:
+        node.forced_handover = forced
+        world.begin(node.index)
     world.run_until(START - 15)
     healthy, full = world.nodes[:2]
     full.journal.full = True

@@ -258,8 +258,9 @@ def make_unproven_health(known: dict[int, int]) -> dict[int, NodeHealth]:
 def test_unproven_first_epoch_can_be_replaced_immediately() -> None:
     mistyped = observe_running(want({"pairs": ["ETH-UDS"]}))
     for health in (make_unproven_health(dict.fromkeys(range(4), 1)), {}):
-        # Without nodes: the resource was recreated and only its network file was retained.
-        for nodes in (mistyped.nodes, {}):
+        # A node does not start if no source has any of its pairs.
+        crashing = {n: replace(one, ready=0, problem="Error") for n, one in mistyped.nodes.items()}
+        for nodes in (mistyped.nodes, crashing):
             observed = replace(mistyped, nodes=nodes, health=health)
             plan = make_plan(want(), observed, NOW)
             assert plan.file is not None

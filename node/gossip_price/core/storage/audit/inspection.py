@@ -33,7 +33,7 @@ from gossip_price.core.storage.audit.rules import (
     verify_packed,
 )
 from gossip_price.core.storage.write_queue import Settled, WriteQueue
-from gossip_price.network.document import Document
+from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.proofs.proof import make_rows
 from gossip_price.proofs.types import (
@@ -89,6 +89,8 @@ class AuditContext:
         self.protocols = protocols
         self.confirmed = ConfirmedDigests()
         self.page_rows_max = AUDIT_DIGEST_ROWS_MAX
+        #: The start of an epoch that a quorum has handed over to, but the network file lacks.
+        self.unknown_from = INTEGER_MAX
         self.effects: list[Effect] = []
         #: Ids of the reports that a receipt check has confirmed.
         self.found: list[bytes] = []
@@ -359,7 +361,9 @@ class Inspection:
 
     def _describe_knowledge(self) -> tuple[EpochChain, frozenset[int], int, Now]:
         context = self.context
-        return context.chain, context.protocols, context.queue.stored_round, context.now
+        # Members that were restored without that epoch have stored rounds after its start.
+        stored_round = min(context.queue.stored_round, context.unknown_from - 1)
+        return context.chain, context.protocols, stored_round, context.now
 
     def _is_invalid(self, id_: bytes, result: Classification) -> bool:
         if result.status is RowStatus.LEFT_ALONE:

@@ -32,6 +32,7 @@ from gossip_price.core.storage.audit.rounds import read_ahead
 from gossip_price.core.storage.audit.scan import Scan
 from gossip_price.core.storage.write_queue import WriteQueue
 from gossip_price.crypto import keccak256
+from gossip_price.network.document import INTEGER_MAX, Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.protocols import PROTOCOLS_KNOWN
 from gossip_price.proofs.types import Now
@@ -157,6 +158,10 @@ class Audit:
     def restart_read_ahead(self, now: Now) -> None:
         """Read ahead from the current round, as soon as no statement is in flight."""
         self._ahead.start_ms = now.mono_ms
+
+    def expect_epoch(self, stored: Document | None) -> None:
+        """Set the epoch that the network file is known to lack, whose rows have to be kept."""
+        self._context.unknown_from = INTEGER_MAX if stored is None else stored.start
 
     def limit_pages(self, rows_max: int) -> None:
         """Set the most rows that a scan compares in one statement, unless one report has more."""

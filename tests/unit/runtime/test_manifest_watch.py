@@ -1,0 +1,176 @@
+"""`node -f` applies an edited manifest when the next epoch starts. The sources are real."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from pathlib import Path
+
+import pytest
+
+from gossip_price.config.host_manifest import HostManifest
+from gossip_price.config.price_source import make_price_source
+from gossip_price.network.bands import add_edges
+from gossip_price.network.epochs import EpochChain
+from gossip_price.runtime.manifest_watch import ManifestWatch
+from gossip_price.runtime.source_switch import SourceSwitch
+from gossip_price.spec.parse import make_resource
+from support.api.canned_node import run_node
+from support.protocol.networks import START, make_network
+
+FIRST = make_network(4)
+SECOND = FIRST.follow(start_index=4, pairs=add_edges(["BTC-USD", "ETH-USD"], ["BTC-USD"]))
+BOTH = EpochChain([FIRST.document, SECOND.document])
+GIVEN = dict.fromkeys(("GP_NETWORK_FILE", "GP_IDENTITYKEY_FILE", "GP_SIGNINGKEY_FILE"), "any")
+GIVEN["GP_JOURNAL_FILE"] = "journal"
+PAIRS = ["ETH-USD", {"name": "BTC-USD", "band": True}]
+
+
+class Member:
+    """The source `old` quotes 1 for every pair, and `new` quotes 2."""
+
+    def __init__(self, url, caplog):
+        self.url, self.caplog, self.path = url, caplog, Path("etc/manifest.yaml").absolute()
+        self.chain, self.now_s, self.sources = EpochChain([FIRST.document]), START, []
+        self.path.parent.mkdir()
+        Path("any").write_text("any")
+        self.write()
+
+    def write(self, source="old", pairs=("ETH-USD",), fields=None, **spec):
+        own = {"name": source, "url": f"{self.url}/{source}", "path": ["{pair}"], **(fields or {})}
+        spec |= {"pairs": pairs, "price": {"sources": [own]}}
+        self.path.write_text(json.dumps(make_resource(spec)))
+
+    def start(self, **environ):
+        manifest = HostManifest(self.path, environ)
+        self.watch = ManifestWatch(manifest, GIVEN)
+        self.watch.start(self.chain, self.now_s)
+        source = self.make_source(manifest.load_settings(GIVEN), self.chain)
+        self.switch = SourceSwitch(source, lambda: self.now_s)
+
+    def make_source(self, settings, chain):
+        self.sources.append(make_price_source(settings, chain.newest.pairs))
+        return self.sources[-1]
+
+    def poll(self):
+        """Return the manifest's events since the last poll."""
+        self.caplog.clear()
+        self.watch.poll(self.chain, self.now_s, self.switch, self.make_source)
+        self.switch.poll()
+        return [one.message for one in self.caplog.records if one.message != "manifest_differs"]
+
+    async def observe(self, now_s):
+        """Return the prices of ETH-USD and, if the epoch has it, of BTC-USD."""
+        self.now_s, pairs = now_s, self.chain.get_current(now_s).pairs
+        self.poll()
+        prices = await self.switch.observe(pairs, 30, 30, 100)
+        assert tuple(one.pair for one in prices) == pairs
+        return [one.price // 10**18 for one in prices[::-1] if one.pair.endswith("-USD")]
+
+
+@pytest.fixture
+async def member(tmp_path, monkeypatch, caplog):
+    monkeypatch.chdir(tmp_path)
+    caplog.set_level("INFO", "gossip_price")
+    with run_node() as server:
+        quotes = {"/old": 1, "/new": 2}
+        server.serve({at: dict.fromkeys(("ETH-USD", "BTC-USD"), n) for at, n in quotes.items()})
+        yield (one := Member(server.url, caplog))
+        await one.switch.aclose()
+
+
+async def test_edit_applies_when_the_next_epoch_starts_and_not_before(member):
+    member.start()
+    member.write("new", PAIRS)
+    assert await member.observe(START + 15) == [1]
+    member.chain = BOTH
+    assert member.poll() == ["manifest_reloaded"]
+    assert await member.observe(START + 45) == [1]
+    assert await member.observe(START + 60) == [2, 2]
+    member.write("old", PAIRS)
+    assert await member.observe(START + 75) == [2, 2]
+
+
+async def test_new_pair_has_its_limits_in_its_first_round(member):
+    member.start()
+    member.chain = BOTH
+    member.poll()
+    member.write(pairs=["ETH-USD", {"name": "BTC-USD", "minPrice": 5}])
+    assert await member.observe(START + 60) == [1, 0]
+
+
+async def test_pair_that_the_manifest_forgot_gets_its_limits_later(member):
+    member.start()
+    member.chain = BOTH
+    assert await member.observe(START + 60) == [1, 1]
+    member.write(pairs=["ETH-USD", {"name": "BTC-USD", "minPrice": 5}])
+    assert await member.observe(START + 75) == [1, 0]
+
+
+async def test_unchanged_sources_keep_their_state(member):
+    member.start()
+    member.write(pairs=PAIRS, api={"rateLimit": 7})
+    member.chain = BOTH
+    assert member.poll() == ["manifest_needs_restart"]
+    assert "GP_RATELIMIT" in member.caplog.records[-1].detail
+    assert (await member.observe(START + 60), len(member.sources)) == ([1, 1], 1)
+
+
+async def test_new_source_is_warmed_up_and_the_old_one_closed(member, monkeypatch):
+    member.start()
+    member.write("new", PAIRS)
+    member.chain, member.now_s = BOTH, START + 52
+    member.poll()
+    old, new = member.sources
+    async with asyncio.timeout(30):
+        while not new.seen:  # noqa: ASYNC110  # the switch has no event for this
+            await asyncio.sleep(0.01)
+        closed, close = asyncio.Event(), old.aclose
+        monkeypatch.setattr(old, "aclose", lambda: (closed.set(), close())[1])
+        await member.observe(START + 60)
+        member.poll()
+        await closed.wait()
+
+
+SECRET = {"headers": {"X-Key": {"secret": {"name": "paid", "key": "token"}}}}
+
+
+@pytest.mark.parametrize(
+    ("damage", "reason"),
+    [
+        (lambda one: one.path.write_text("spec: ["), "manifest.yaml"),
+        (lambda one: one.path.write_bytes(b"\xff\x00"), "manifest.yaml"),
+        (lambda one: one.path.unlink(), "cannot be read"),
+        (lambda one: one.write("new", PAIRS, nonsense=1), "spec.nonsense"),
+        (lambda one: one.write("new", PAIRS, networkId="0x" + "ab" * 32), "spec.networkId"),
+        (lambda one: one.write("new", PAIRS, SECRET), "and restart the node"),
+        (lambda one: one.write("new", PAIRS, {"simulated": True}), "needs a restart"),
+    ],
+    ids=["syntax", "binary", "deleted", "field", "network", "new secret", "simulated"],
+)
+async def test_invalid_manifest_keeps_the_old_rules_until_it_is_corrected(member, damage, reason):
+    member.start()
+    damage(member)
+    member.chain = BOTH
+    assert member.poll() == ["manifest_invalid"]
+    assert reason in member.caplog.records[-1].reason
+    assert (member.poll(), member.watch.is_invalid) == ([], True)
+    assert await member.observe(START + 60) == [1, 0]
+    member.write("new", PAIRS)
+    assert await member.observe(START + 75) == [2, 2]
+    assert not member.watch.is_invalid
+
+
+async def test_invalid_manifest_observes_nothing_if_all_pairs_are_new(member):
+    member.start()
+    member.path.unlink()
+    replaced = FIRST.follow(start_index=4, pairs=["BTC-USD"])
+    member.chain = EpochChain([FIRST.document, replaced.document])
+    assert await member.observe(START + 60) == [0]
+
+
+async def test_released_unit_says_that_it_needs_a_restart(member):
+    member.start(CREDENTIALS_DIRECTORY=str(member.path.parent))
+    member.chain = BOTH
+    assert (member.poll(), member.poll()) == (["manifest_needs_restart"], [])
+    assert await member.observe(START + 60) == [1, 1]

@@ -259,7 +259,9 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         backlog,
         price_age,
         EvidenceCollector(
-            source.current.get_failing_since() if source else (), evidence.watch, recorder.describe
+            lambda: source.current.get_failing_since() if source else (),
+            evidence.watch,
+            recorder.describe,
         ),
         JournalCollector(journal_file, journal.get_usage),
         StorageCollector(lambda: maintenance.status),

@@ -67,7 +67,7 @@ def make_full_registry(journal: Path) -> CollectorRegistry:
     watch = SimpleNamespace(list_outliers=lambda: [outlier], get_distances=dict)
     evidence = StatusEvidence(oldest_round=START, bytes=1, max_bytes=2, failures=0, problem=None)
     for collector in (
-        EvidenceCollector(["coinbase"], watch, lambda: evidence),
+        EvidenceCollector(lambda: ["coinbase"], watch, lambda: evidence),
         JumpCollector(lambda: {"ETH-USD": 1}),
         SourceCollector(
             lambda: ({("coinbase", "ok"): 3}, {("coinbase", "ok"): 3}),

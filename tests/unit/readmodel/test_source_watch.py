@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import math
+
 import pytest
 
 from gossip_price.network.pairs import make_sample_pairs
+from gossip_price.network.status_response import StatusEvidence
 from gossip_price.readmodel.source_watch import SourceWatch
+from gossip_price.telemetry.metrics import EvidenceCollector
 from support.sources.exchanges import Exchanges
 
 PAIRS = make_sample_pairs(25)
@@ -53,6 +57,17 @@ async def test_typical_distance_ignores_a_spike(run):
     for price in (1.04, 0.96, 1000):
         await run(price)
     assert run.watch.get_distances() == pytest.approx({"a": 0, "b": 0, "c": 0.04})
+
+
+async def test_distance_metric_follows_a_change_of_sources(run):
+    evidence = StatusEvidence(oldest_round=None, bytes=0, max_bytes=0, failures=0, problem=None)
+    sources = ["a", "b", "c"]
+    collector = EvidenceCollector(lambda: sources, run.watch, lambda: evidence)
+    await run(1.04)
+    sources[2] = "d"
+    (metric,) = (one for one in collector.collect() if "distance" in one.name)
+    found = {one.labels["source"]: one.value for one in metric.samples}
+    assert found == pytest.approx({"a": 0, "b": 0, "d": math.nan}, nan_ok=True)
 
 
 async def test_log_counts_the_pairs_of_failures_that_passed_during_its_rate_limit(run, caplog):

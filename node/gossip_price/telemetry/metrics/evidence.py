@@ -40,12 +40,15 @@ EVIDENCE_FAMILIES: Final = (_OUTLIER_SINCE, _DISTANCE, _FAILURES, _OLDEST, _SIZE
 
 
 class EvidenceCollector(Collector):
-    """Exports the findings of `watch` about the `sources`, and the state of the evidence file."""
+    """Exports the findings of `watch` about the current sources, and the evidence file's state."""
 
     def __init__(
-        self, sources: Iterable[str], watch: SourceWatch, describe: Callable[[], StatusEvidence]
+        self,
+        list_sources: Callable[[], Iterable[str]],
+        watch: SourceWatch,
+        describe: Callable[[], StatusEvidence],
     ) -> None:
-        self._unknown = dict.fromkeys(sources, math.nan)
+        self._list_sources = list_sources
         self._watch = watch
         self._describe = describe
 
@@ -55,8 +58,8 @@ class EvidenceCollector(Collector):
         yield _OUTLIER_SINCE.show_all(
             {(one.source, pair): since for one in outliers for pair, since in one.since.items()}
         )
-        distances = self._unknown | self._watch.get_distances()
-        yield _DISTANCE.show_all({(name,): ratio for name, ratio in distances.items()})
+        known = self._watch.get_distances()
+        yield _DISTANCE.show_all({(one,): known.get(one, math.nan) for one in self._list_sources()})
         yield _FAILURES.show(evidence.failures)
         yield _OLDEST.show(evidence.oldest_round or 0)
         yield _SIZE.show(evidence.bytes)

@@ -17,16 +17,19 @@ from support.sources.canned_server import ManualClock
 class RecordingMember:
     def __init__(self, directory, network, max_bytes=2**26, **app_options):
         self.network, self.document, self._proven = network, network.document, {}
-        self.clock, chain = ManualClock(network.round(0) * 1000), EpochChain([self.document])
+        self.clock, self.chain = ManualClock(network.round(0) * 1000), EpochChain([self.document])
+        self.network_file = None
         self.recorder = EvidenceRecorder(
             EvidenceFile(directory / "journal", max_bytes),
             self.document.addresses[0],
-            get_chain=lambda: chain,
+            get_chain=lambda: self.chain,
             find_proven=self._proven.get,
             clock=self.clock,
         )
         self.site = EvidenceSite(self.recorder, lambda: None)
-        routes = make_evidence_routes(self.recorder, lambda: chain, lambda: self.clock.wall_ms)
+        routes = make_evidence_routes(
+            self.recorder, lambda: self.chain, lambda: self.clock.wall_ms, lambda: self.network_file
+        )
         self.client = connect(make_app(routes, **app_options))
 
     def emit(self, kind, index=0, member=0, **fields):

@@ -160,3 +160,5 @@ def test_names_the_sources_that_only_some_members_have(explain):
     assert json.loads(text)["summary"].endswith(
         "; b missing from the sources of member 2; c missing from the sources of members 0 and 1."
     )
+    _, text = explain(use("a", "b"), use("a", "c"))
+    assert text.index("\nb ") < text.index("\nc ") < text.index("\n= result")

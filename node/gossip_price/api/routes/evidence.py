@@ -48,13 +48,18 @@ def make_evidence_routes(
         if document is None or not (is_latest or unix_s < round_ + document.interval):
             cause = "is in the future" if unix_s > now_s else "has no record at this member"
             raise _make_absent(f"that time {cause}; the round before it is {format_s(round_)}")
+        file = describe_file()
+        is_missed = file is not None and file.missed_from is not None and round_ >= file.missed_from
+        is_outdated = is_missed or document is not get_chain().get_current(round_)
+        if is_outdated and parameters.get_text("pair") not in (None, *document.listed_pairs):
+            raise _make_absent(
+                "this member's network file had another epoch than the other members', without the"
+                " pair; ask one of them, and run `gossip-price status`"
+            )
         added = set(get_chain().newest.listed_pairs).difference(document.listed_pairs)
         if parameters.get_text("pair") in added:
             raise _make_absent(f"that round's epoch, {document.epoch}, did not have the pair")
         pair = parameters.require_pair(document.listed_pairs)
-        file = describe_file()
-        is_missed = file is not None and file.missed_from is not None and round_ >= file.missed_from
-        is_outdated = is_missed or document is not get_chain().get_current(round_)
         view = describe_round(entry, document, round_, pair, is_outdated=is_outdated)
         body = msgspec.json.encode(view)
         return Response(body, headers={"cache-control": NO_STORE}, media_type="application/json")

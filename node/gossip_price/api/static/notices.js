@@ -146,7 +146,7 @@ function findNotices(state, nowMs) {
   const active = findTooFewActive(state);
   const file = network.networkFile;
   if (file?.problem) add("bad", "file", "Network files differ.", toSentence(file.problem));
-  if (file?.summary) {
+  if (file?.summary && !file.problem?.includes(file.summary)) {
     const isAgreed = members.every((one) => one.adoption === "adopted");
     add(isAgreed ? "note" : "warn", "adoption", "Epoch change.", toSentence(file.summary), true);
   }

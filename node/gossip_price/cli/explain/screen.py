@@ -17,6 +17,7 @@ from gossip_price.localnet.console import clean
 
 #: The most rows and notes that one member can add.
 _ROWS_MAX: Final = 1_000
+_RESULT: Final = "= result"
 
 _Cell = tuple[str, str, str]
 """The title of a table, the label of a row, and one member's value."""
@@ -39,6 +40,8 @@ def show(views: Sequence[Evidence], origins: Sequence[str], console: Console) ->
             for title, label, value in islice(list_cells(view), _ROWS_MAX):
                 tables.setdefault(title, {}).setdefault(label, ["-"] * len(views))[column] = value
     for title, rows in tables.items():
+        if _RESULT in rows:  # It also follows the sources that the first member lacks.
+            rows[_RESULT] = rows.pop(_RESULT)
         headings = [title, *(f"member {view.member}" for view in views)]
         cells = zip(headings, [rows, *zip(*rows.values(), strict=True)], strict=True)
         say()
@@ -64,7 +67,7 @@ def _list_sources(view: Evidence) -> Iterator[_Cell]:
             yield title, quote.source, _format_quote(quote)
             if quote.rate and quote.quoted:
                 yield title, f"{quote.source} in {quote.rate.partition('-')[0]}", quote.quoted
-        yield title, "= result", step.price or "none"
+        yield title, _RESULT, step.price or "none"
 
 
 def _format_quote(quote: EvidenceQuote) -> str:

@@ -136,7 +136,7 @@ def _export(options: argparse.Namespace, rows: _Rows) -> None:
     write, trust = choose_writer(options.file, options.format), read_trust(options)
     with ExitStack() as stack:
         file = stack.enter_context(open_output(options.file, force=options.force))
-        source = stack.enter_context(_open_source(options, trust))
+        source = stack.enter_context(_open_source(options, trust, selection))
         epochs = _list_trusted(source, trust)
         _require_pairs(selection, epochs, source.place)
         last = source.find_last_round(selection)
@@ -156,12 +156,12 @@ def _export(options: argparse.Namespace, rows: _Rows) -> None:
 
 
 def _open_source(
-    options: argparse.Namespace, trust: Trust
+    options: argparse.Namespace, trust: Trust, selection: Selection
 ) -> AbstractContextManager[Snapshot | NodeReader]:
     if options.url is not None:
         from gossip_price.cli.export.node import open_node  # noqa: PLC0415  # the client extra
 
-        return open_node(options.url, trust)
+        return open_node(options.url, trust, selection)
     try:
         database = find_database_url(options.database)
     except ValueError as error:

@@ -41,24 +41,26 @@ class _Page(msgspec.Struct):
 
 
 @contextmanager
-def open_node(url: str, trust: Trust) -> Iterator[NodeReader]:
-    """Read a node's epochs. Raises UncheckableError."""
+def open_node(url: str, trust: Trust, selection: Selection | None = None) -> Iterator[NodeReader]:
+    """Read a node's epochs, and check that it can serve `selection`. Raises UncheckableError."""
     headers = {"prefer": "include-future, include-edges"}  # every row of the database
     try:
         node = BlockingNode(url, TIMEOUT_S, JSON_BYTES_MAX, headers)
     except ValueError as error:
         raise UncheckableError(str(error)) from None
     with closing(node):
-        yield NodeReader(node, trust)
+        yield NodeReader(node, trust, selection)
 
 
 class NodeReader:
     """One node's unverified prices. Its methods raise UncheckableError if the node fails."""
 
-    def __init__(self, node: BlockingNode, trust: Trust) -> None:
+    def __init__(self, node: BlockingNode, trust: Trust, selection: Selection | None) -> None:
         self._node, self.place = node, node.origin
         with self._parsing():
             self.epochs: Epochs = dict(read_epochs(self._get("epochs", {})).items())
+        if selection is not None:
+            self._require_current(selection)
         self.book = trust.open_book(self.epochs)
         require_trust(self.book, trust.hashes, "this node")
 
@@ -69,7 +71,6 @@ class NodeReader:
 
     def read(self, selection: Selection) -> Iterator[Stored | Failure]:
         """Yield the selected prices, newest round first."""
-        self._require_current(selection)
         pairs: list[str | None] = [*sorted(selection.pairs)] or [None]
         limit = max(_PAGE_PRICES_MIN, _PAGE_PRICES // len(pairs))
         streams = [self._read_pair(selection, pair, limit) for pair in pairs]

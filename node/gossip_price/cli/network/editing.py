@@ -15,6 +15,9 @@ from gossip_price.network.document import DocumentError, NetworkFile
 @contextmanager
 def lock_directory(path: Path) -> Iterator[None]:
     """Lock the file's directory, so that two commands cannot overwrite each other's epoch."""
+    if not path.is_file():
+        yield  # Reading or replacing it reports the cause.
+        return
     descriptor = os.open(path.resolve().parent, os.O_RDONLY | os.O_DIRECTORY)
     try:
         try:

@@ -89,11 +89,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     """Print the differences and the plan, and append the next epoch if that is safe now."""
     try:
-        with (
-            nullcontext()
-            if options.dry_run or not options.file.is_file()
-            else lock_directory(options.file)
-        ):
+        with nullcontext() if options.dry_run else lock_directory(options.file):
             return _change(options)
     except (SpecError, DocumentError, OSError) as error:
         return report_error(error)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -12,6 +13,7 @@ from gossip_price.adapters.evidence.recorder import PENDING_MAX
 from gossip_price.adapters.rate_limiter import KeyedBuckets
 from gossip_price.core.events import DiagnosticKind as Kind
 from gossip_price.formats.evidence import Evidence
+from gossip_price.network.epochs import EpochChain
 from support.api.recording_member import RecordingMember
 from support.protocol.networks import PRICE, make_network
 from support.sources.exchanges import Exchanges
@@ -154,3 +156,18 @@ async def test_records_outcomes_after_a_clock_that_was_ahead(tmp_path):
     await member.recorder.flush()
     member.prove(NETWORK.signed())
     assert (await member.get())["price"] == "2500"
+
+
+@pytest.mark.parametrize("is_updated", [False, True])
+async def test_rounds_in_a_missed_epoch_name_the_cause_for_old_and_new_pairs(tmp_path, is_updated):
+    member = RecordingMember(tmp_path, NETWORK)
+    for index in (0, 1):
+        member.emit(Kind.ROUND_LOST, index, reason="too_few_observations")
+    if is_updated:
+        missed = NETWORK.follow(start_index=1, pairs=("BTC-USD", "ETH-USD"))
+        member.chain = EpochChain([NETWORK.document, missed.document])
+    else:
+        member.network_file = SimpleNamespace(missed_from=NETWORK.round(1))
+    for pair, field in (("ETH-USD", "summary"), ("BTC-USD", "detail")):
+        assert "had another epoch" not in (await member.get(0, pair))[field]
+        assert "had another epoch" in (await member.get(1, pair))[field]

@@ -113,7 +113,7 @@ def test_source_that_is_behind_or_foreign_changes_nothing(update):
         (["network.json"], "no source: pass --url"),
         (["network.json", "--epochs", "network.json"], "--epochs network.json:"),
         (["absent.json", "--epochs", "epochs.json"], "absent.json"),
-        (["absent/network.json", "--epochs", "epochs.json"], "absent"),
+        (["absent/network.json", "--epochs", "epochs.json"], "absent/network.json"),
         (["network.json", "--database", "nonsense"], "--database:"),
     ],
 )
@@ -124,10 +124,18 @@ def test_bad_input_is_named(update, capsys, monkeypatch, arguments, expected):
     assert expected in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("until", "code"), [(START + 60, 0), (START + 61, 2), (None, 2)])
-def test_export_fails_for_the_rounds_that_an_outdated_node_may_lack(tmp_path, capsys, until, code):
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        ([f"--until={START + 60}"], 0),
+        ([f"--until={START + 61}"], 2),
+        ([], 2),
+        (["--pairs=NEW-USD"], 2),
+    ],
+)
+def test_export_fails_for_rounds_that_an_outdated_node_may_lack(tmp_path, capsys, options, code):
     file = {"problem": "its file is outdated", "missedFrom": START + 60}
-    path, options = tmp_path / "prices.csv", ["--until", str(until)] if until else []
+    path = tmp_path / "prices.csv"
     with run_node() as node:
         node.serve(
             {

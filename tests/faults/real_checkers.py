@@ -23,6 +23,8 @@ _SCHEMA_QUERY: Final = re.compile(r"\s*SELECT \(SELECT version_num FROM alembic_
 _CLAIM: Final = re.compile(r"\s*UPDATE meta SET network_id")
 _PROBE: Final = "SELECT store_id FROM meta"
 _INSERT: Final = re.compile(r"\s*INSERT INTO (prices|epochs) \(")
+#: The read of stored handovers (HAND-4), which must not touch the prices.
+_HANDOVERS: Final = re.compile(r"(?!.*\bprices\b)\s*SELECT .*\bhandover\s+FROM epochs\b", re.S)
 #: The audit's statements, which look for the packed tier, read digests or rows with their ctid, and
 #: quarantine invalid rows, in transactions.
 _AUDIT: Final = re.compile(
@@ -224,7 +226,8 @@ class StatementsChecker(RealChecker):
                 is_setup = (index == 0 and _SCHEMA_QUERY.match(text)) or (
                     index == 1 and _CLAIM.match(text)
                 )
-                if not (is_setup or text == _PROBE or _INSERT.match(text) or _AUDIT.match(text)):
+                is_known = any(one.match(text) for one in (_INSERT, _HANDOVERS, _AUDIT))
+                if not (is_setup or text == _PROBE or is_known):
                     self.add_violation(
                         _NO_TIME, -1, f"unexpected statement {index}: {text[:120]!r}"
                     )

@@ -20,9 +20,9 @@ _URL: Final = re.compile(r"(://|(?:^|(?<==))[\w-]+[.:][\w.:-]+/(?!/)).+", re.DOT
 #: Options that remove, overwrite or omit something, or skip a check. No abbreviation selects them.
 _UNABBREVIATED: Final = frozenset({
     "--all-upgraded", "--allow-missing", "--allow-removal", "--compact-after", "--database-only",
-    "--force", "--no-database", "--no-proofs", "--original-stopped", "--protocol", "--proven",
-    "--remove", "--remove-band", "--remove-bootstrap", "--remove-pair", "--retention",
-    "--skip-invalid", "--trust-clock",
+    "--force", "--no-database", "--no-missing-epochs", "--no-proofs", "--original-stopped",
+    "--protocol", "--proven", "--remove", "--remove-band", "--remove-bootstrap", "--remove-pair",
+    "--retention", "--skip-invalid", "--trust-clock",
 })  # fmt: skip
 #: Options that keep the abbreviations of an earlier release, which a newer option also matches.
 _PREFERRED: Final = {

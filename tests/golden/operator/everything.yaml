@@ -4511,6 +4511,24 @@ spec:
           end }}'
         description: Fix the host's time synchronisation. Beyond the allowed skew, the node can miss rounds.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceClockOff.md
+    - alert: GossipPriceNetworkFileOutdated
+      expr: (gossip_price_network_file_outdated{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        == 1) * on (namespace, app_kubernetes_io_instance, instance) group_left (member) (gossip_price_member_deaf{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        unless gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        ^ 0 or ignoring (member) gossip_price_network_file_outdated{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNetworkFileOutdated",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, gossip_price_io_node) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodeAbsent"}
+        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNetworkFileOutdated",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
+      for: 2m
+      labels:
+        severity: critical
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: The network file of {{ $labels.pod }} is behind the network or on another branch.
+        description: The node cannot sign once that epoch starts. Run gossip-price status, and read the
+          runbook before you delete a journal or create an epoch.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNetworkFileOutdated.md
     - alert: GossipPriceNodeNotReady
       expr: (gossip_price_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node",problem!="signer"}
         == 1) * on (namespace, app_kubernetes_io_instance, instance) group_left (member) (gossip_price_member_deaf{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}

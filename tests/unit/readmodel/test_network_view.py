@@ -76,6 +76,7 @@ def test_describes_healthy_network() -> None:
     del view["members"], view["matrix"]
     assert view == {
         "disagreement": None,
+        "networkFile": None,
         "mode": "Rounds",
         "now": format_ms(START * 1000 + 41_250),
         "networkId": DOCUMENT.network_id,

@@ -23,6 +23,7 @@ from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 
 from gossip_price.api import AppServer, make_app, make_metrics_routes
+from gossip_price.core.adoption import Adoption
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.markets.presets import PRESETS
 from gossip_price.ports import StoreUnavailableError
@@ -54,6 +55,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         find_settled=node.find_settled,
         get_handover=lambda _epoch: (),
         describe_presence=lambda _now: (),
+        describe_adoption=lambda *_: Adoption(NETWORK.document, {}),
         presence_changes=0,
     )
     member = RecordingMember(tmp_path, NETWORK)

@@ -454,6 +454,26 @@ async def test_health_check_detects_a_frozen_server(
         os.kill(frozen, signal.SIGCONT)
 
 
+@pytest.mark.slow
+async def test_frozen_server_is_detected_after_a_read_has_timed_out(
+    postgres_url: str, sql: asyncpg.Connection, open_store: Open
+) -> None:
+    store, events = await open_store(postgres_url, command_timeout_s=2)
+    await events.next()
+    frozen = await sql.fetchval(f"SELECT pid {_STORE_SESSIONS}")
+    os.kill(frozen, signal.SIGSTOP)
+    try:
+        async with asyncio.timeout(30):
+            read = store.read_handovers([bytes(32)])
+            for statement in (read, store.insert(NETWORK.many_rows(1))):
+                with pytest.raises(StoreUnavailableError):
+                    await statement
+        assert (await events.next())[0] == "down"
+        assert (await events.next())[0] == "up"
+    finally:
+        os.kill(frozen, signal.SIGCONT)
+
+
 @pytest.fixture
 async def silent_port() -> AsyncIterator[int]:
     """A port that accepts connections but never responds."""

@@ -385,10 +385,7 @@ async def test_archive_from_before_a_change_creates_no_rival_epoch(
     await api.create("pricenetworks", in_git)
     assert "differs from epoch 1 in pairs" in await command("restore", archive, scope, code=1)
     assert await api.list_names("secrets") | await api.list_names("configmaps") == set()
-    # The network is ready only when epoch 2 starts, which need not be waited for.
-    output = await command("restore", archive, scope, "--epochs", file, "--timeout=1s", code=1)
-    assert "restored epoch 2" in output
-    await wait_condition(api, "Reconciling", "True", "EpochStarting")
+    assert "restored epoch 2" in await command("restore", archive, scope, "--epochs", file)
     assert json.loads(await wait_for_epoch_2())["epochs"] == json.loads(file.read_text())["epochs"]
     assert [one.epoch for one in kubelet.published.values()] == [1, 2]
 

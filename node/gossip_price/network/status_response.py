@@ -187,7 +187,7 @@ class StatusNetworkFile(ResponseBody):
 
     summary: Annotated[
         str | None,
-        Meta(description="Who has which epoch. Null unless one is pending or the files differ."),
+        Meta(description="The members' epochs. Null unless one is pending or the files differ."),
     ]
     problem: Annotated[
         str | None, Meta(description="Why this node is behind the network or on another branch.")

@@ -97,8 +97,8 @@ contract PullFeed is AbstractPyth {
         }
     }
 
-    /// @notice Stores each price that is from a later signer set than the stored one, or from a
-    /// later round of the same set. An unlisted price that eight decimals do not suit is skipped.
+    /// @notice Stores each price that is from a later round than the stored one, or with which a later
+    /// signer set corrects it. An unlisted price that eight decimals do not suit is skipped.
     /// @dev Reverts with PriceFeedNotFound if the data has only such prices, so that a misconfigured
     /// pusher fails instead of paying for nothing.
     function updatePriceFeeds(bytes[] calldata updateData) public payable override refunds {
@@ -216,11 +216,15 @@ contract PullFeed is AbstractPyth {
         revert NoAverages();
     }
 
-    /// @dev The period comes first so that outgoing keys cannot lock a feed by signing a future round.
+    /// @dev A later period may lower the round, so that outgoing keys can neither lock a feed with a
+    /// future round nor leave a false price behind. Its old reports must not replace a current price,
+    /// though, which is stored under the earlier period if `follow` came late.
     function _store(Update memory update) private {
         (Quote memory quote, Quote storage last) = (update.quote, _quotes[update.id]);
         if (quote.periodStart < last.periodStart) return;
         if (quote.periodStart == last.periodStart && quote.round <= last.round) return;
+        bool mayLowerRound = last.round > block.timestamp || quote.round + 1 hours > block.timestamp;
+        if (quote.round < last.round && !mayLowerRound) return;
         _quotes[update.id] = quote;
         emit PriceFeedUpdate(update.id, quote.round, quote.price, quote.conf);
     }

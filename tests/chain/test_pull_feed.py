@@ -234,6 +234,14 @@ def test_round_must_be_in_the_epoch_and_at_most_an_hour_ahead(pull) -> None:
         pull.pyth.getPriceNoOlderThan(ETH.id, 60).call()
 
 
+def test_update_on_an_idle_chain_fails_in_simulation_but_is_mined(pull) -> None:
+    now = pull.anvil.get_time_s() + 7200
+    pull.refuse(update := sign_anything(pull.network, now))
+    pull.anvil.set_next_time(now)
+    pull.update(update)
+    assert pull.read()[3] == now
+
+
 def test_rotation_retires_the_keys_and_replaces_their_price(pull) -> None:
     pull.update(make_update(pull.network, 300))
     second = pull.rotate(start_index=100)
@@ -245,6 +253,32 @@ def test_rotation_retires_the_keys_and_replaces_their_price(pull) -> None:
     pull.anvil.advance(1)
     pull.refuse(last, "InvalidUpdateDataSource")
     assert pull.read() == pull.describe(100)
+
+
+def test_old_report_does_not_replace_the_current_price_after_late_handovers(pull) -> None:
+    second = pull.network.follow(start_index=20, members=5)
+    third = second.follow(start_index=20, members=4)
+    pull.anvil.advance(86_400)
+    pull.update(sign_anything(third, now := pull.anvil.get_time_s()))
+    pull.follow(pull.follow(pull.network, second), third)
+    pull.update(make_update(third, 0))
+    assert pull.read()[3] == now
+
+
+@pytest.mark.parametrize(
+    ("false_age_s", "age_s", "is_replaced"),
+    [(5, 10, True), (0, 3599, True), (0, 3600, False), (-1, 7200, True), (7200, 7200, True)],
+)
+def test_false_price_from_just_before_the_handover_is_corrected(
+    pull, false_age_s, age_s, is_replaced
+) -> None:
+    pull.anvil.advance(86_400)
+    now = pull.anvil.get_time_s() + 600
+    pull.update(sign_anything(pull.network, now - false_age_s, (2 * ONE, ONE, 3 * ONE)))
+    honest = sign_anything(pull.rotate(20), now - age_s)
+    pull.anvil.set_next_time(now)
+    pull.update(honest)
+    assert pull.read()[0] == (2_500 if is_replaced else 2) * 10**8
 
 
 def test_outgoing_epoch_cannot_replace_its_successors_price(pull) -> None:

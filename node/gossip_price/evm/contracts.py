@@ -19,15 +19,18 @@ from gossip_price.proofs.merkle import pad_pair
 _FILE: Final = Path(__file__).with_name("contracts.json")
 #: The compiler's standard JSON input, with which a block explorer verifies the source.
 SOLC_INPUT: Final = _FILE.with_name("solc-input.json")
-#: The size and hash of each deployable contract's creation code in version 0.2.0.
+#: The size and hash of each deployable contract's earlier creation code: that of version 0.2.0,
+#: then that of 0.3.0 if it has changed since.
 _RELEASED: Final = {
-    "PriceNetwork": (7653, "7eb2d1ab9ae98c84de4ab2506c21b158e6066addc2cf75e5d1d4e279b409698d"),
-    "PriceNetworkWithHistory": (
-        8039,
-        "9c88077d35c4138aab5c306c59dd1bd184d61e016179a4be9ec269d2c2f0c3c1",
-    ),
-    "PriceFeed": (3640, "02bd6fe5bf8cb2b9503f635218158c97c35116ffd17e262e388672a6e37ae73e"),
-    "PullFeed": (14483, "482f6b4da6c1d6b39144aca1f9eed84ce53109537f20e716aa371bfff5b5d0c6"),
+    "PriceNetwork": [(7653, "7eb2d1ab9ae98c84de4ab2506c21b158e6066addc2cf75e5d1d4e279b409698d")],
+    "PriceNetworkWithHistory": [
+        (8039, "9c88077d35c4138aab5c306c59dd1bd184d61e016179a4be9ec269d2c2f0c3c1")
+    ],
+    "PriceFeed": [(3640, "02bd6fe5bf8cb2b9503f635218158c97c35116ffd17e262e388672a6e37ae73e")],
+    "PullFeed": [
+        (14483, "482f6b4da6c1d6b39144aca1f9eed84ce53109537f20e716aa371bfff5b5d0c6"),
+        (15482, "54c35a461c955ce0b4adc1ed27eb7a0dc4082dac0f64ea9d799ac7a0aaa61dba"),
+    ],
 }
 
 
@@ -81,11 +84,12 @@ def get_code(name: str) -> bytes:
 
 def split_creation(data: bytes) -> tuple[str, bytes]:
     """Return the name and constructor arguments in a deployment's data. Raises ValueError."""
-    for name, (size, hash_) in _RELEASED.items():
+    for name, releases in _RELEASED.items():
         if data.startswith(code := get_code(name)):
             return name, data[len(code) :]
-        if keccak256(data[:size]).hex() == hash_:
-            return name, data[size:]
+        for size, hash_ in releases:
+            if keccak256(data[:size]).hex() == hash_:
+                return name, data[size:]
     raise ValueError("its code is not version 2 or 3 of gossip-price's contracts")
 
 

@@ -6,7 +6,7 @@ import {PriceNetwork} from "contracts/PriceNetwork.sol";
 import {Feed, PullFeed, PythStructs} from "contracts/PullFeed.sol";
 
 import {Messages} from "./Messages.sol";
-import {Flaw, Report, Terms} from "./Model.sol";
+import {Band, Flaw, Report, Terms} from "./Model.sol";
 import {reach, vm} from "./Vm.sol";
 
 /// @notice The fuzzer's actions. Each calls the contracts and the model, and reverts if they disagree.
@@ -86,6 +86,18 @@ contract Handler is Messages {
         for (uint256 i = 0; isAccepted && i < found.length; ++i) if (found[i].id != 0) _modelStore(found[i]);
     }
 
+    /// @notice The outgoing set stores a price just before a late handover, and then an earlier report of
+    /// the incoming set arrives. Independent actions would rarely produce this sequence.
+    function followLate(uint256 seed) external seeded(seed) {
+        if (followed < epochs.length || !_oneIn(4)) return;
+        _announce(false);
+        (Terms memory outgoing, Terms memory incoming) = (epochs[followed - 1], epochs[followed]);
+        vm.warp(incoming.start + 1 days);
+        _pullRound(outgoing, block.timestamp + _draw(3) - 1);
+        while (followed < epochs.length) _follow();
+        _pullRound(incoming, block.timestamp - [uint256(10), 3599, 3600, 1 days][_draw(4)]);
+    }
+
     function parse(uint256 seed) external seeded(seed) {
         (Report[] memory reports, bytes[] memory data) = _drawUpdate();
         Request memory request = Request(
@@ -122,6 +134,17 @@ contract Handler is Messages {
             else require(_isQuote(pullFeed.queryPriceFeed(id), quotes[id]), "10-12: stored price");
         }
         require(address(pullFeed).balance == 0, "15: ether kept");
+    }
+
+    function _pullRound(Terms memory epoch, uint256 round) private {
+        (Report[] memory reports, bytes[] memory data) = (new Report[](1), new bytes[](1));
+        Band memory band = Band(0, 2e18 + _draw(1e18), 1e18, 4e18, false);
+        reports[0] = Report(epoch, uint64(round), [band, band], Flaw.None);
+        data[0] = _encodeReport(reports[0], true);
+        (, Quote[] memory found) = _modelVerify(reports);
+        pullFeed.updatePriceFeeds(data);
+        _modelStore(found[0]);
+        require(_isQuote(pullFeed.queryPriceFeed(ids[0]), quotes[ids[0]]), "10: order after a late handover");
     }
 
     function _announce(bool returnsToEarlierSet) private {

@@ -49,6 +49,8 @@ abstract contract Messages is Model {
         if (_oneIn(6)) report.round += uint64(_draw(60));
         if (_oneIn(3)) report.round -= report.round % GRID;
         if (_oneIn(20)) report.round = uint64(block.timestamp + 3600 + _draw(2));
+        uint256 next = _findEpoch(block.timestamp) + 1;
+        if (next < followed && _oneIn(8)) report.round = epochs[next].start;
         uint256 index = (_oneIn(3) ? followed : epochs.length) - 1;
         while (index > 0 && epochs[index].start > report.round) --index;
         report.epoch = epochs[index];

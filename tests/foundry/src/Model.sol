@@ -171,7 +171,13 @@ abstract contract Model {
 
     function _modelStore(Quote memory quote) internal {
         Quote memory last = quotes[quote.id];
-        reach("later period replaces a later round", quote.period > last.period && quote.round < last.round);
+        if (quote.period > last.period && quote.round < last.round) {
+            (bool isAhead, bool isRecent) = (last.round > block.timestamp, quote.round > block.timestamp - 3600);
+            reach("old report of a later period replaces a future round", isAhead && !isRecent);
+            reach("recent report of a later period replaces a past round", !isAhead && isRecent);
+            reach("old report of a later period is ignored", !isAhead && !isRecent);
+            if (!isAhead && !isRecent) return;
+        }
         reach("earlier period is ignored", quote.period < last.period);
         if (quote.period > last.period || (quote.period == last.period && quote.round > last.round)) {
             reach("unlisted price stored", quote.id == ids[4] || quote.id == ids[5]);

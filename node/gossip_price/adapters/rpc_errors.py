@@ -38,7 +38,8 @@ class Cause(Enum):
 TRANSIENT: Final = frozenset({Cause.UNAVAILABLE, Cause.RATE_LIMITED, Cause.BEHIND})
 #: Behind a load balancer, the next backend may have what this one lacks. A read is therefore tried
 #: this often without a pause, whatever the error's wording, unless its cause is in `NOT_REPEATED`.
-READ_ATTEMPTS: Final = 3
+#: Some backends return an empty result instead of an error, so that is repeated too.
+READ_ATTEMPTS: Final = 5
 NOT_REPEATED: Final = frozenset({Cause.REVERTED, Cause.RATE_LIMITED})
 
 #: How much of a message is searched. Some patterns take quadratic time.
@@ -83,11 +84,18 @@ class RpcError(Exception):
         self.contract_error = contract_error
 
 
+class ResponseError(RpcError):
+    """The endpoint responded, but with an error or without a valid result."""
+
+
 def classify(code: object, message: str) -> Cause:
     """Return the class of a JSON-RPC error. `message` should include the error's `data`."""
     if code in (429, "429"):
         return Cause.RATE_LIMITED
     letters = re.sub("[^a-z]", "", message[:_MESSAGE_CHARS].lower())
     found = next((one for one in _PATTERNS if re.search(_PATTERNS[one], letters)), Cause.OTHER)
+    # Providers give this code to a rate limit, but Besu to a transaction with too much gas.
+    if code in (-32005, "-32005") and found in (Cause.OTHER, Cause.UNAVAILABLE):
+        return Cause.RATE_LIMITED
     # EIP-1474 gives a revert the code 3, which Alchemy also uses for an unknown block.
     return Cause.REVERTED if code in (3, "3") and found is not Cause.BEHIND else found

@@ -22,7 +22,7 @@ from gossip_price.adapters.http_body import (
 )
 from gossip_price.adapters.http_client import make_standard_tls, suggest_ca
 from gossip_price.adapters.node_api import parse_url
-from gossip_price.adapters.rpc_errors import Cause, RpcError
+from gossip_price.adapters.rpc_errors import Cause, ResponseError, RpcError
 from gossip_price.parsing.redaction import redact_url
 
 _TIMEOUT_S: Final = 10
@@ -74,7 +74,7 @@ class BoundedProvider:
             decoded = None
         if not isinstance(decoded, dict):
             detail = "the response is not JSON-RPC" if status == 200 else f"status {status}"
-            raise RpcError(Cause.UNAVAILABLE, detail)
+            raise ResponseError(Cause.UNAVAILABLE, detail)
         return decoded
 
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:

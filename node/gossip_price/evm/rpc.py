@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, Protocol, TypeVar
 
-from gossip_price.adapters.rpc_errors import Cause, RpcError, classify
+from gossip_price.adapters.rpc_errors import (
+    NOT_REPEATED,
+    READ_ATTEMPTS,
+    Cause,
+    ResponseError,
+    RpcError,
+    classify,
+)
 from gossip_price.evm.contracts import find_contract_error
 from gossip_price.network.keys import format_address, parse_address
 from gossip_price.parsing.redaction import redact_url
 
 _MESSAGE_LENGTH_MAX: Final = 200
+#: A read that has taken this long is not repeated, because its error may be a gateway's timeout.
+_REPEAT_S: Final = 3
 _T = TypeVar("_T")
 
 Block = int | str
@@ -39,6 +49,7 @@ class Receipt:
     price: int | None
     l1_fee: int
     address: str | None
+    block: int
 
 
 class Provider(Protocol):
@@ -51,7 +62,7 @@ class Provider(Protocol):
 
 
 class Rpc:
-    """One chain's endpoint. Every method makes one request and raises only RpcError."""
+    """One chain's endpoint. Methods raise only RpcError. Reads are repeated, but `send` is not."""
 
     def __init__(self, provider: Provider) -> None:
         self._provider = provider
@@ -60,9 +71,12 @@ class Rpc:
         """Return the chain's EIP-155 ID."""
         return self._request("eth_chainId", _parse_number)
 
-    def read_head(self) -> Head:
-        """Return the latest block."""
-        return self._request("eth_getBlockByNumber", _parse_head, "latest", False)
+    def read_head(self, seen: int = 0) -> Head:
+        """Return the latest block, if possible from a backend that has the block number `seen`."""
+        method = "eth_getBlockByNumber"
+        return self._request(
+            method, _parse_head, "latest", False, is_behind=lambda head: head.number < seen
+        )
 
     def read_balance(self, address: str, block: Block) -> int:
         """Return an account's balance in wei."""
@@ -104,16 +118,37 @@ class Rpc:
         """Return the output of a call. Without `to`, `data` is creation code."""
         return self._request("eth_call", _parse_bytes, _make_call(to, data), _format_block(block))
 
-    def estimate_gas(self, sender: str, to: str | None, data: bytes) -> int:
-        """Return the gas that a call needs in the latest block."""
+    def estimate_gas(
+        self, sender: str, to: str | None, data: bytes, block: Block = "latest"
+    ) -> int:
+        """Return the gas that a call needs."""
         call = {"from": sender, **_make_call(to, data)}
-        return self._request("eth_estimateGas", _parse_number, call, "latest")
+        return self._request("eth_estimateGas", _parse_number, call, _format_block(block))
 
     def send(self, raw: bytes) -> None:
         """Broadcast a signed transaction."""
-        self._request("eth_sendRawTransaction", _parse_bytes, f"0x{raw.hex()}")
+        self._request_once("eth_sendRawTransaction", _parse_bytes, f"0x{raw.hex()}")
 
-    def _request(self, method: str, parse: Callable[[Any], _T], *params: object) -> _T:
+    def _request(
+        self,
+        method: str,
+        parse: Callable[[Any], _T],
+        *params: object,
+        is_behind: Callable[[_T], bool] = lambda result: result in (None, b""),
+    ) -> _T:
+        """Read a value, repeating the request while the response may be a lagging backend's."""
+        deadline = time.monotonic() + _REPEAT_S
+        for _ in range(READ_ATTEMPTS - 1):
+            try:
+                result = self._request_once(method, parse, *params)
+                if not is_behind(result) or time.monotonic() > deadline:
+                    return result
+            except ResponseError as error:
+                if error.cause in NOT_REPEATED or time.monotonic() > deadline:
+                    raise
+        return self._request_once(method, parse, *params)
+
+    def _request_once(self, method: str, parse: Callable[[Any], _T], *params: object) -> _T:
         try:
             response = self._provider.make_request(method, list(params))
         except RpcError:
@@ -125,18 +160,18 @@ class Rpc:
                 raise self._explain(method, response["error"])
             return parse(response["result"])
         except (AttributeError, KeyError, TypeError, ValueError, RecursionError):
-            raise RpcError(Cause.UNAVAILABLE, f"{method}: malformed response") from None
+            raise ResponseError(Cause.UNAVAILABLE, f"{method}: malformed response") from None
 
-    def _explain(self, method: str, error: Any) -> RpcError:
+    def _explain(self, method: str, error: Any) -> ResponseError:
         fields = error if isinstance(error, dict) else {"message": error}
         message = str(fields.get("message"))[: 10 * _MESSAGE_LENGTH_MAX]
         whole = f"{message} {str(fields.get('data') or '')[:_MESSAGE_LENGTH_MAX]}"
         cause = classify(fields.get("code"), whole)
         if cause is Cause.REVERTED and (name := find_contract_error(whole)):
-            return RpcError(cause, f"the contract reverts with {name}", contract_error=name)
+            return ResponseError(cause, f"the contract reverts with {name}", contract_error=name)
         printable = "".join(char if char.isprintable() else " " for char in message)
         shown = redact_url(printable, self._provider.url)[:_MESSAGE_LENGTH_MAX]
-        return RpcError(cause, f"{method}: {shown}")
+        return ResponseError(cause, f"{method}: {shown}")
 
 
 def normalize_address(text: str) -> str:
@@ -172,8 +207,8 @@ def _parse_first_transaction(logs: Any) -> bytes | None:
 
 
 def _parse_head(block: Any) -> Head:
-    number, time, gas_limit = (_parse_number(block[n]) for n in ("number", "timestamp", "gasLimit"))
-    return Head(number, time, gas_limit, _parse_optional(block.get("baseFeePerGas")))
+    number, time_s, gas = (_parse_number(block[n]) for n in ("number", "timestamp", "gasLimit"))
+    return Head(number, time_s, gas, _parse_optional(block.get("baseFeePerGas")))
 
 
 def _parse_receipt(receipt: Any) -> Receipt | None:
@@ -187,4 +222,5 @@ def _parse_receipt(receipt: Any) -> Receipt | None:
         price=_parse_optional(receipt.get("effectiveGasPrice")),
         l1_fee=_parse_optional(receipt.get("l1Fee")) or 0,
         address=normalize_address(address) if address else None,
+        block=_parse_number(receipt["blockNumber"]),
     )

@@ -42,8 +42,6 @@ from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, adjust,
 
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
 _WORDS: Final = re.compile(r"0x([0-9a-fA-F]{64}){1,64}")
-#: JSON-RPC error codes that providers use for an exceeded rate limit.
-_THROTTLED: Final = ("-32005", "429")
 #: A Uniswap v3 price is this number to the power of the tick.
 _TICK_BASE: Final = Decimal("1.0001")
 _TICK_MAX: Final = 887_272
@@ -267,7 +265,10 @@ class ChainClient:
         async with self._slots:
             for _ in range(self._repeats):
                 with suppress(_EndpointError):
-                    return await self._late.run(self._send(method, parameters))
+                    response = await self._late.run(self._send(method, parameters))
+                    path = ("result", "number") if method == "eth_getBlockByNumber" else ("result",)
+                    if response.find_text(path) not in ("", "0x"):
+                        return response
             return await self._late.run(self._send(method, parameters))
 
     async def _send(self, method: str, parameters: Sequence[object]) -> ParsedResponse:
@@ -330,7 +331,7 @@ def _parse(body: bytes) -> ParsedResponse:
     message = message or response.find_text(("error",))
     if not (code or message):
         return response
-    cause = Cause.RATE_LIMITED if code in _THROTTLED else classify(code, f"{message} {data}")
+    cause = classify(code, f"{message} {data}")
     reason = "throttled" if cause is Cause.RATE_LIMITED else "rpc"
     raise _choose_error(cause)(reason, f"JSON-RPC error {show(message)}")
 

@@ -157,3 +157,9 @@ async def test_contract_lowers_the_minimum_unless_it_is_an_outlier_or_the_pair_h
         bounds=parse_bounds({"WSTETH-STETH": limits}),
     )
     assert bool((await node.observe(["STETH-WSTETH"], 20))[0].price) is has_price
+
+
+@pytest.mark.parametrize("empty", [{"result": None}, {"result": "0x"}, {}], ids=str)
+async def test_empty_result_is_requested_again_at_once(monkeypatch, empty: dict) -> None:
+    replies = [HEAD[0], empty, HEAD[1], empty, {"result": f"0x{10**18:064x}"}]
+    assert (await observe(monkeypatch, replies)).price == 10**18

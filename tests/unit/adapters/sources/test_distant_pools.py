@@ -107,7 +107,7 @@ def test_endpoint_that_is_too_slow_is_named(endpoint, latency_s, pools):
 @pytest.mark.parametrize(
     "replies",
     [
-        4 * [error(-32000, "header not found")],
+        6 * [error(-32000, "header not found")],
         [error(-39001, "an unforeseen wording")],
         [error(3, "Unknown block")],
         [error(26, "Unknown block", 400)],

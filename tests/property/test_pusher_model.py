@@ -223,7 +223,8 @@ def test_every_due_price_lands_although_polls_are_idle(seed: int, monkeypatch) -
 
 def never_resend(patch: pytest.MonkeyPatch) -> None:
     def outbid_or_give_up(before: fees.Offer, market: fees.Offer, limit: int) -> fees.Offer:
-        fees.make_offer(None, before.fee * 9 // 8, fees.Limit(limit))  # raises above the limit
+        if before.fee * 9 // 8 > limit:
+            raise fees.FeeLimitError
         return fees.outbid(before, market, limit)
 
     patch.setattr(wallet.Wallet, "rebroadcast", lambda _: None)

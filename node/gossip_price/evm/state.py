@@ -30,12 +30,19 @@ _TIME_MASK: Final = 2**48 - 1
 class Answer(NamedTuple):
     """A pair's price in the contract, in units of 10⁻¹⁸. Round 0 means that there is none.
 
-    `epoch_start` is the start of the epoch that signed the price, or 0 in version 1.
+    `epoch_start` is the start of the epoch that signed the price, or 0 in version 1. `lag_s` is
+    how far the block that stored it was dated before the round.
     """
 
     price: int
     round: int
     epoch_start: int
+    lag_s: int = 0
+
+    @property
+    def updated_at(self) -> int:
+        """The time that consumers subtract from the block time to get the price's age."""
+        return self.round - self.lag_s
 
 
 class ContractState(NamedTuple):
@@ -97,4 +104,5 @@ def list_state_calls(
 
 def _unpack(word: int) -> Answer:
     """Unpack the storage word that contracts/Answer.sol defines."""
-    return Answer(word & (2**96 - 1), word >> 160 & _TIME_MASK, word >> 208)
+    round_, updated_at = word >> 160 & _TIME_MASK, word >> 112 & _TIME_MASK
+    return Answer(word & (2**96 - 1), round_, word >> 208, updated_at and round_ - updated_at)

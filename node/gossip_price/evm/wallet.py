@@ -63,6 +63,8 @@ class PendingTransaction:
     patience_s: int = STUCK_S
     #: Why the endpoint has not acknowledged it, or an empty string once it has.
     send_error: str = ""
+    #: The fee limit under which it was sent.
+    limit: Limit | None = None
 
 
 @dataclass(frozen=True)
@@ -104,6 +106,9 @@ class Wallet:
         self.seen_chain_id: int | None = None
         self.sent: PendingTransaction | None = None
         self._is_legacy = False
+        #: The block of the last mined transaction and the nonce after it. A load balancer's backend
+        #: may not have that block yet.
+        self._mined_block = self._next_nonce = 0
 
     def check_chain(self) -> int:
         """Ask the endpoint for its chain ID, and return it. Raises WrongChainError."""
@@ -122,14 +127,17 @@ class Wallet:
 
     def read_nonce(self, head: Head | None = None) -> int:
         """Query the nonce of the account's next transaction."""
-        return self._rpc.read_nonce(self.address, head.number if head else "latest")
+        if head is not None:
+            return self._rpc.read_nonce(self.address, head.number)
+        return max(self._rpc.read_nonce(self.address, "latest"), self._next_nonce)
 
     def find_offer(self, head: Head | None = None, limit: Limit | None = None) -> Offer:
         """Return the fees for a new transaction. Raises FeeLimitError."""
         limit = limit or Limit(self.fee_max)
         base_fee = (head or self._rpc.read_head()).base_fee
         if base_fee is None or self._is_legacy:
-            return make_offer(None, max(self._rpc.read_gas_price(), base_fee or 0), limit)
+            floor = base_fee or 0
+            return make_offer(None, max(self._rpc.read_gas_price(), floor), limit, floor)
         try:
             tip = self._rpc.read_tip()
         except RpcError as error:
@@ -144,7 +152,14 @@ class Wallet:
         The estimate uses mined state only. Raises RpcError if the call would revert, and
         FeeLimitError if the current fee exceeds the limit.
         """
-        return self._rpc.estimate_gas(self.address, to, data) + GAS_MARGIN, self.find_offer().fee
+        try:
+            gas = self._rpc.estimate_gas(self.address, to, data)
+        except RpcError as error:
+            if error.cause is not Cause.REVERTED or not self._mined_block:
+                raise
+            # The call may need the previous transaction, which a lagging backend lacks.
+            gas = self._rpc.estimate_gas(self.address, to, data, self._mined_block)
+        return gas + GAS_MARGIN, self.find_offer().fee
 
     def send(
         self,
@@ -155,10 +170,12 @@ class Wallet:
         head: Head | None = None,
         market: Offer | None = None,
         limit: Limit | None = None,
+        nonce: int | None = None,
     ) -> PendingTransaction:
         """Send a transaction with gas limit `gas`, replacing any pending one.
 
         Without `to`, the transaction deploys a contract. `market` is the result of `find_offer`.
+        With the pending transaction's `nonce`, at most one of the two is mined.
         Raises FeeLimitError, WrongChainError, SignerError, or RpcError if the endpoint rejects the
         transaction.
         """
@@ -168,7 +185,8 @@ class Wallet:
         limit = limit or Limit(self.fee_max)
         market = market or self.find_offer(head, limit)
         recipient = b"" if to is None else parse_address(to)
-        transaction = Transaction(chain_id, self.read_nonce(head), gas, recipient, data)
+        nonce = self.read_nonce(head) if nonce is None else nonce
+        transaction = Transaction(chain_id, nonce, gas, recipient, data)
         before = self.sent if self.sent and self.sent.nonce == transaction.nonce else None
         first, patience_s, block = market, STUCK_S, head.number if head else None
         if before and before.offer and not before.send_error:
@@ -181,14 +199,14 @@ class Wallet:
             except RpcError as error:
                 if error.cause is Cause.TYPE_UNSUPPORTED and not self._is_legacy:
                     self._is_legacy = True
-                    return self.send(data, gas, to, head=head, limit=limit)
+                    return self.send(data, gas, to, head=head, limit=limit, nonce=nonce)
                 if error.cause not in (Cause.UNDERPRICED, Cause.REPLACEMENT_UNDERPRICED):
                     if before and error.cause not in TRANSIENT:
                         before.offer = None  # the raised fee itself may be the cause
                     raise
                 rejection = str(error)
             else:
-                sent.block, sent.patience_s = block, patience_s
+                sent.block, sent.patience_s, sent.limit = block, patience_s, limit
                 return sent
         raise FeeLimitError(
             f"no fee up to the limit is accepted ({rejection}); raise {limit.option}, or wait until"
@@ -230,7 +248,7 @@ class Wallet:
                     raise
                 continue  # geth reports an error while it indexes transactions
             if receipt is not None:
-                self.sent = None
+                self.sent, self._mined_block, self._next_nonce = None, receipt.block, sent.nonce + 1
                 price = fee if receipt.price is None else receipt.price
                 cost = receipt.gas * price + receipt.l1_fee
                 return MinedTransaction(

@@ -63,6 +63,7 @@ class Situation:
     """One poll's inputs. `now_s` is the later of the wall clock `wall_s` and the block time.
 
     `pairs` are those that the user selected, except retired pairs and those with a frozen feed.
+    `block_s` is the time that a block would have now.
     """
 
     lineage: Lineage
@@ -73,6 +74,7 @@ class Situation:
     pairs: Sequence[str]
     now_s: float
     wall_s: float
+    block_s: float
 
 
 def rank(answer: Answer) -> tuple[int, int]:
@@ -92,8 +94,10 @@ def select_wanted(
     return Wanted(tuple(sorted(known.intersection(pairs or known))), tuple(documents))
 
 
-def explain_due(old: Answer, new: Answer, policy: UpdatePolicy) -> str:
-    """Return why `new` should replace `old`, or an empty string if it should not."""
+def explain_due(
+    old: Answer, new: Answer, policy: UpdatePolicy, block_s: float = 0, wall_s: float = 0
+) -> str:
+    """Return why `new` should replace `old` at these times, or an empty string if it should not."""
     if rank(new) <= rank(old):
         return ""
     price = format_price(new.price)
@@ -105,6 +109,13 @@ def explain_due(old: Answer, new: Answer, policy: UpdatePolicy) -> str:
         return f"{price}, moved by {(new.price - old.price) / old.price:+.2%}"
     if new.round - old.round >= policy.heartbeat_s:
         return f"{price}, previous price is {format_duration(new.round - old.round)} old"
+    # A chain that is ahead adds its lead to every age. Earlier updates make up for that, at no more
+    # than twice the usual rate, and not if even a new price would look too old.
+    lead_s = max(0, block_s - wall_s)
+    early_s = min(lead_s, policy.heartbeat_s / 2) if lead_s < policy.heartbeat_s else 0
+    if min(new.round, block_s) - old.updated_at >= policy.heartbeat_s - early_s:
+        age = format_duration(int(block_s - old.updated_at))
+        return f"{price}, previous price is {age} old by block time"
     return ""
 
 
@@ -131,7 +142,7 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
                 continue
             start = document.start if situation.version > 1 else 0
             old, new = state.answers[pair], Answer(price.price, price.report.round, start)
-            if why := explain_due(old, new, policy):
+            if why := explain_due(old, new, policy, situation.block_s, situation.wall_s):
                 is_large = policy.is_large(old, new.price)
                 due.append(Update(price, document, old, new, f"{pair} {why}", is_large))
             break

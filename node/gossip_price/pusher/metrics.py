@@ -25,7 +25,8 @@ _LEFT: Final = Family(
 _AGE: Final = Family(
     "gauge",
     "gossip_price_push_price_age_seconds",
-    "Age of the pair's price in the contract, as last read, or NaN if none is known.",
+    "Age of the pair's price in the contract, as last read, or NaN if none is known. It is the"
+    " greater of the round's age and the age that consumers see by block time.",
     ("pair",),
 )
 _AGE_MAX: Final = Family(
@@ -84,7 +85,9 @@ class PushMetrics(Collector):
         pusher, status = self._loop.pusher, self._loop.status
         answers, balance, now_s = pusher.on_chain, pusher.balance, pusher.wall_s()
         ages: dict[tuple[str, ...], float] = {
-            (pair,): now_s - answer.round for pair, answer in answers.items() if answer.round
+            (pair,): max(now_s - answer.round, pusher.estimate_block_s() - answer.updated_at)
+            for pair, answer in answers.items()
+            if answer.round
         }
         unknown = {(pair,): math.nan for pair in answers or pusher.pairs}
         yield _AGE.show_all(unknown | ages)

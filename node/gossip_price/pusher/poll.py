@@ -115,6 +115,8 @@ class Pusher:
         self._has_large_move = False
         self._head: Head | None = None
         self._head_at = self._chain_checked_at = float("-inf")
+        #: The latest block's time, minus the monotonic time at which it was first seen.
+        self._block_offset_s = 0.0
         self._behind_since: float | None = None
         #: The state at `_head`, if nothing could be sent then.
         self._idle_state: ContractState | None = None
@@ -165,6 +167,10 @@ class Pusher:
         """Return the age in seconds above which an on-chain price is considered stale."""
         interval = max((document.interval for document in self._wanted.documents), default=0)
         return 2 * (self._policy.heartbeat_s + interval)
+
+    def estimate_block_s(self) -> float:
+        """Return the time that a block would have now, even if the chain is idle or unreachable."""
+        return self._mono_s() + self._block_offset_s
 
     def count_updates(self, balance: int) -> float:
         """Estimate how many updates `balance` (in wei) pays for at the maximum fee."""
@@ -283,14 +289,16 @@ class Pusher:
         version, prices = self.contract.version or 1, self.reader.prices
         excused = self._removed.retired.union(self._removed.find_frozen(state.answers))
         pairs = [pair for pair in self.pairs if pair not in excused]
-        return Situation(lineage, state, version, prices, self._wanted, pairs, now_s, self.wall_s())
+        clocks = now_s, self.wall_s(), self.estimate_block_s()
+        return Situation(lineage, state, version, prices, self._wanted, pairs, *clocks)
 
     def _read_head(self) -> Head | None:
         now = self._mono_s()
         if now - self._chain_checked_at >= _CHAIN_CHECK_S:
             self.wallet.check_chain()
             self._chain_checked_at = now
-        before, head = self._head, self._rpc.read_head()
+        before = self._head
+        head = self._rpc.read_head(before.number if before else 0)
         if before is not None and head.number < before.number:
             if self._behind_since is None:
                 self._behind_since = now
@@ -300,6 +308,8 @@ class Pusher:
             # A block that appeared since the last poll shows the chain's current time.
             lag_s = self.wall_s() - head.time - (now - self._head_at)
             self._batcher.is_clock_behind = lag_s > AHEAD_OF_BLOCK_S / 2
+        if head != before:
+            self._block_offset_s = head.time - self._mono_s()
         self._head, self._head_at, self._behind_since = head, now, None
         return head
 
@@ -331,7 +341,7 @@ class Pusher:
         """Return whether `balance` covers the smallest update. Raises RpcError."""
         if balance >= UPDATE_GAS * self.wallet.fee_max:
             return True
-        return balance >= UPDATE_GAS * (head.base_fee or self._rpc.read_gas_price())
+        return balance >= UPDATE_GAS * (head.base_fee or self.wallet.find_offer(head).fee)
 
     def _check_readiness(self, head: Head, status: Status) -> None:
         """Report what would keep the next update from being sent, even if none is due."""
@@ -428,7 +438,8 @@ class Pusher:
     def _find_fee_problem(self, head: Head) -> str:
         """Return why the wallet's own limit is too low, or an empty string if it may suffice."""
         try:
-            self.wallet.find_offer(head)
+            if self.wallet.find_offer(head).tip_max:
+                return "the suggested fee exceeds --fee-max, so other updates wait for a large move"
         except FeeLimitError as error:
             return str(error)
         return self.sender.fee_rejection

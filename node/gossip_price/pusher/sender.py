@@ -141,11 +141,11 @@ class Sender:
             self._waiting_since = None
             return False
         if sent is not None:
-            self._check_stuck(sent.hash, now, status)
+            self._check_stuck(sent.hash, now, status, limit or Limit(self._wallet.fee_max))
             is_raised = sent.versions[sent.hash] > self._wallet.fee_max
             steps = self._calls[sent.hash].steps
             is_ahead = any(name in due and due[name].new < step.new for name, step in steps.items())
-            is_outbid = is_ahead or (limit is not None and not is_raised)
+            is_outbid = is_ahead or limit not in (None, sent.limit)
             if not (self._wallet.is_stuck or (is_outbid and sent.used_at is None)):
                 useful = [  # without any, it would revert
                     due[name]
@@ -202,14 +202,15 @@ class Sender:
                 " the provider and the credentials allow eth_sendRawTransaction",
             )
 
-    def _check_stuck(self, transaction: bytes, now: float, status: Status) -> None:
+    def _check_stuck(self, transaction: bytes, now: float, status: Status, limit: Limit) -> None:
         if self._waiting_since is None:
             self._waiting_since = now
         if now - self._waiting_since >= STUCK_S:
             status.add(
                 "stuck",
                 f"no transaction was mined for {now - self._waiting_since:.0f} s, the latest being"
-                f" 0x{transaction.hex()}; check that the chain produces blocks, or raise --fee-max",
+                f" 0x{transaction.hex()}; check that the chain produces blocks, or raise"
+                f" {limit.option}",
             )
 
     def _handle_rejection(self, call: PlannedCall, error: RpcError, status: Status) -> None:

@@ -72,7 +72,7 @@ class ModelContract:
             old = answers.get(pair, NO_ANSWER)
             gas += 7_000
             if (start, round_) > (old.epoch_start, old.round):
-                answers[pair] = Answer(price, round_, start)
+                answers[pair] = Answer(price, round_, start, max(0, round_ - time))
                 gas += 7_000 if old.round else 47_000
         if answers == self.answers:
             raise RevertedError("NothingNewer")
@@ -89,7 +89,12 @@ class ModelContract:
         else:
             terms, pairs = _decode(_LISTS, data[4:])
         answers = (self.answers.get(pair.rstrip(b"\0").decode(), NO_ANSWER) for pair in pairs)
-        words = [one.price | one.round << 160 | one.epoch_start << 208 for one in answers]
+        if self.version == 1:  # It stores no update time.
+            answers = (one._replace(lag_s=max(0, one.round - time)) for one in answers)
+        words = [
+            one.price | one.updated_at << 112 | one.round << 160 | one.epoch_start << 208
+            for one in answers
+        ]
         ends = [self.left.get(one, 0) for one in terms]
         head = time, int.from_bytes(self.newest), 128, 160 + 32 * len(ends)
         return b"".join(one.to_bytes(32) for one in (*head, len(ends), *ends, len(words), *words))

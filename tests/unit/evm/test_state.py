@@ -53,3 +53,13 @@ def test_other_output_is_refused(output: bytes) -> None:
     (call,) = list_state_calls(ADDRESS, 2, [], ["ETH-USD"])
     with pytest.raises(ValueError, match="the response"):
         call.decode(output)
+
+
+def test_answer_has_the_time_of_a_block_that_is_before_its_round() -> None:
+    chain, document = Chain(time=NETWORK.round(3) - 3000), NETWORK.document
+    contract = chain.deploy_network(document)
+    row, stored_at = NETWORK.rows(NETWORK.signed(3))[1], chain.time
+    chain.send(contract, encode_update(document, [row], dict(row.signatures)))
+    (call,) = list_state_calls(contract, 3, [], [row.pair])
+    answer = call.decode(chain.run(call.to, call.data)).answers[row.pair]
+    assert (answer.round, answer.updated_at) == (NETWORK.round(3), stored_at)

@@ -173,3 +173,24 @@ def test_wallet_that_cannot_pay_the_higher_limit_is_reported_early(world: PushWo
     plain, pusher = world.start(), start(world)
     assert world.run(plain) == world.run(pusher) == set()
     assert (set(plain.status.warnings), set(pusher.status.warnings)) == (set(), {"low_balance"})
+
+
+def test_large_move_pays_a_suggested_tip_that_only_its_limit_permits(world: PushWorld) -> None:
+    chain, pusher = world.chain, start(world)
+    chain.base_fee, chain.tip, chain.block_tip_min = 7, 500 * GWEI, 500 * GWEI
+    move(world, 3030)
+    world.run(pusher)
+    move(world, 3030, FALLEN)
+    world.run(pusher)
+    assert read(world) == [3000, FALLEN]
+
+
+def test_low_tip_of_a_large_move_rises_each_minute_beyond_the_normal_limit(world) -> None:
+    chain, pusher = world.chain, start(world)
+    chain.base_fee, chain.tip, chain.block_tip_min = 7, 2 * LARGE_FEE_MAX, 150 * GWEI
+    move(world, FALLEN)
+    world.run(pusher, 10, 1)
+    assert len({one.hash for one in chain.received}) == 1
+    world.run(pusher, 4, STUCK_S)
+    assert pusher.status.problems["stuck"].endswith("raise --large-move-fee-max")
+    assert read(world) == [FALLEN, FALLEN]

@@ -201,3 +201,21 @@ async def test_stream_wakes_the_reader_while_another_node_hangs(tmp_path: Path) 
 def test_manual_explains_every_reason() -> None:
     page = (Path(__file__).parents[3] / "docs/consumers/pusher.md").read_text()
     assert set(re.findall(r"^\| `([a-z_]+)` \|", page, re.MULTILINE)) == {*PROBLEMS, *WARNINGS}
+
+
+@pytest.mark.parametrize(
+    ("version", "before_s", "after_s", "age_s"),
+    [(3, -3000, 0, 3100), (1, -3000, 0, 100), (3, -3000, -3000, 100), (3, 0, 500, 600)],
+)
+def test_age_metric_covers_what_consumers_see(
+    make_world, version, before_s, after_s, age_s
+) -> None:
+    world = make_world(version=version)
+    world.chain.now_s = lambda: world.now + before_s
+    world.chain.submit(world.prove(3000))
+    world.chain.now_s = lambda: world.now + after_s
+    world.chain.mine()
+    loop = make_loop(world, world.start())
+    loop.poll()
+    world.now += 100
+    assert measure(loop, "price_age_seconds", pair=PAIR) == age_s

@@ -285,3 +285,38 @@ def test_submitting_old_prices_does_not_hold_off_a_standby_pusher(world: PushWor
         world.chain.submit(call)
         world.run(standby, seconds=15)
     assert world.dollars() == 9000
+
+
+@pytest.mark.parametrize("base_fee", [None, 0, 7, 50 * GWEI])
+def test_suggestion_above_the_limit_is_replaced_by_a_low_tip(world: PushWorld, base_fee) -> None:
+    chain = world.chain
+    chain.base_fee, chain.tip = base_fee, 500 * GWEI
+    chain.balance = 200_000 * ((base_fee or 0) + 4 * GWEI)
+    assert (world.run(world.start(), 2), world.dollars()) == (set(), 3000)
+    assert [0 < one.tip < 4 * GWEI for one in chain.received] == [True]
+
+
+@pytest.mark.parametrize("base_fee", [None, 7, 20 * GWEI, 50 * GWEI, 95 * GWEI])
+@pytest.mark.parametrize("excess", [0, 1])
+def test_low_tip_rises_to_the_limit_and_is_reported_until_mined(world, base_fee, excess) -> None:
+    chain, pusher = world.chain, world.start(heartbeat_s=3600)
+    chain.base_fee, chain.tip = base_fee, 500 * GWEI
+    chain.block_tip_min = FEE_MAX - (base_fee or 0) + excess
+    for minute in range(11):
+        is_waiting = minute > 0 and not world.dollars()
+        world.prove(3000)
+        assert ("stuck" in world.run(pusher, seconds=STUCK_S)) is is_waiting
+    assert max(one.fee for one in chain.received) == FEE_MAX
+    assert world.dollars() == (0 if excess else 3000)
+
+
+def test_backend_that_is_one_block_behind_delays_no_update(world: PushWorld) -> None:
+    def alternate(handle, *params: object) -> object:
+        world.chain.lag ^= 1
+        return handle(*params)
+
+    world.chain.overrides["*"], pusher = alternate, world.start()
+    for dollars in range(3000, 4000, 100):
+        world.prove(dollars)
+        world.chain.mine()
+        assert (world.run(pusher, seconds=15), world.dollars()) == (set(), dollars)

@@ -57,10 +57,10 @@ class User:
         self.output, self.errors = self.capsys.readouterr()
         return code
 
-    def deploy(self, *options: str, pairs=PAIRS, known=()) -> int:
+    def deploy(self, *options: str, pairs=PAIRS, known=(), feeds=(BTC, FUTURE)) -> int:
         epochs = [json.loads(one.document.canonical) for one in known or self.networks]
         Path("network.json").write_text(json.dumps({"epochs": epochs}))
-        api = {"pythFeeds": [str(BTC), str(FUTURE)], "pythGrid": "30s"}
+        api = {"pythFeeds": list(map(str, feeds)), "pythGrid": "30s"}
         manifest = {"apiVersion": "gossip-price.io/v1alpha1", "kind": "PriceNetwork"}
         manifest |= {"metadata": {"name": "a"}, "spec": {"pairs": pairs, "api": api}}
         Path("network.yaml").write_text(json.dumps(manifest))
@@ -151,6 +151,46 @@ def test_second_pull_feed_keeps_the_ids_of_the_first(user) -> None:
     assert str(sol) in user.errors
     _name, second = user.output.split()
     user.refuse("", f"the nodes serve {ETH}, but {second} has")
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "listed"),
+    [
+        ([BTC._replace(pair="BTC-UDS"), FUTURE], [BTC], {BTC, ETH, FUTURE}),
+        ([BTC._replace(pair=ETH.pair)], [BTC], {BTC, ETH}),
+        (
+            [BTC._replace(id=FUTURE.id), FUTURE._replace(id=BTC.id)],
+            [BTC, FUTURE],
+            {BTC, ETH, FUTURE},
+        ),
+        ([BTC, ETH._replace(id=FUTURE.id)], [ETH.pair], {BTC, ETH}),
+    ],
+    ids=["mistyped", "moved", "swapped", "reset"],
+)
+def test_manifest_overrides_the_recorded_ids(user, before, after, listed) -> None:
+    assert user.deploy(feeds=before) == 0
+    first = user.output.split()[-1]
+    assert user.deploy(feeds=after) == 0
+    assert f"the PullFeed at {first} cannot be changed" in user.errors
+    assert "need a new address" in user.errors
+    second = read_record()["contracts"][-1]
+    found = {(x["pair"], bytes.fromhex(x["id"][2:]), x["decimals"]) for x in second["feeds"]}
+    assert (found, user.check(second["address"])) == (listed, 0)
+    assert (user.deploy(feeds=after), user.output) == (0, "")
+
+
+def test_record_with_the_pull_feed_of_0_3_0_is_checked_and_continued(user, monkeypatch) -> None:
+    def make_released(*arguments) -> bytes:
+        return use_release("fb3ef91", make_pull_feed_code(*arguments))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(deploy, "make_pull_feed_code", make_released)
+        assert user.deploy() == 0
+    assert (user.check(), user.deploy(), user.output) == (0, 0, "")
+    record = read_record()
+    assert user.check(record["contracts"].pop()["address"]) == 0
+    Path("record.json").write_text(json.dumps(record))
+    assert (user.deploy(), user.output.split()[::2]) == (0, ["PullFeed"])
 
 
 def test_check_without_a_node_says_what_it_omits(user, capsys) -> None:

@@ -39,10 +39,10 @@ from gossip_price.evm.contracts import (
     make_network_code,
     make_pull_feed_code,
 )
-from gossip_price.evm.fees import ETHER
+from gossip_price.evm.fees import ETHER, FeeLimitError
 from gossip_price.evm.record import Deployed, Record, describe_creation
 from gossip_price.evm.rpc import Rpc, normalize_address
-from gossip_price.evm.wallet import MinedTransaction, PendingTransaction, Wallet
+from gossip_price.evm.wallet import STUCK_S, MinedTransaction, PendingTransaction, Wallet
 from gossip_price.network.document import Document, DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError
@@ -51,7 +51,7 @@ from gossip_price.ports import SignerError
 from gossip_price.pusher.status import ProblemError
 
 _DEADLINE_S: Final = 600
-#: After this long, a failure of the endpoint ends the wait.
+#: A failure of the endpoint that lasts this long ends the wait.
 _FAILING_S: Final = 30
 _POLL_INTERVAL_S: Final = 1.0
 
@@ -155,7 +155,8 @@ def run(options: argparse.Namespace) -> int:
         return created.address
 
     try:
-        for warning in list_interval_warnings(ahead, plan.grid_s) if plan.pulled else ():
+        intervals = list_interval_warnings(ahead, plan.grid_s) if plan.pulled else ()
+        for warning in (*plan.warnings, *intervals):
             warn(warning)
         is_confirmed = check_with_nodes(options.nodes, plan, document)
         chain_id = wallet.check_chain()
@@ -223,10 +224,10 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
     gas, _ = wallet.estimate(code)
     sent = wallet.send(code, gas)
     try:
-        mined = _wait(wallet, sent)
+        mined = _wait(wallet, sent, code, gas)
     except KeyboardInterrupt:
         raise OSError(
-            f"interrupted; check whether transaction 0x{sent.hash.hex()} was mined"
+            f"interrupted; check whether {_name(wallet.sent or sent)} was mined"
         ) from None
     if not mined.succeeded or mined.address is None:
         raise OSError(f"cannot deploy {name}: transaction 0x{mined.hash.hex()} failed")
@@ -235,18 +236,33 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
     return describe_creation(code, mined.address, mined.hash)
 
 
-def _wait(wallet: Wallet, sent: PendingTransaction) -> MinedTransaction:
-    """Return the outcome of `sent`. A failed request is repeated, because it may be mined."""
-    started_at, name = time.monotonic(), f"transaction 0x{sent.hash.hex()}"
-    while time.monotonic() - started_at < _DEADLINE_S:
+def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> MinedTransaction:
+    """Return the outcome of `sent`, or of a replacement with a higher fee.
+
+    A failed request is repeated, because the transaction may be mined.
+    """
+    started_at = offered_at = working_at = time.monotonic()
+    while (now := time.monotonic()) - started_at < _DEADLINE_S:
         try:
             if (mined := wallet.find_mined()) is not None:
                 return mined
+            if now - offered_at >= STUCK_S and sent.used_at is None:
+                offered_at = now
+                warn(f"transaction 0x{sent.hash.hex()} is not mined yet; trying a higher fee")
+                sent = wallet.send(code, gas, nonce=sent.nonce)
             wallet.rebroadcast()
             failure = sent.send_error
-        except RpcError as error:
+        except (FeeLimitError, RpcError, SignerError) as error:
             failure = str(error)
-        if failure and time.monotonic() - started_at > _FAILING_S:
-            raise OSError(f"the RPC endpoint failed ({failure}); check whether {name} was mined")
+        if not failure:
+            working_at = time.monotonic()
+        elif now - working_at > _FAILING_S:
+            raise OSError(
+                f"the RPC endpoint failed ({failure}); check whether {_name(sent)} was mined"
+            )
         time.sleep(_POLL_INTERVAL_S)
-    raise OSError(f"{name} not mined within {_DEADLINE_S} s; retry with a higher --fee-max")
+    raise OSError(f"{_name(sent)} not mined within {_DEADLINE_S} s; retry with a higher --fee-max")
+
+
+def _name(sent: PendingTransaction) -> str:
+    return "transaction " + " or ".join(f"0x{one.hex()}" for one in sent.versions)

@@ -27,6 +27,7 @@ class Plan(NamedTuple):
     feeds: Sequence[tuple[str, int]]
     pulled: Sequence[PythFeed]
     grid_s: int
+    warnings: Sequence[str] = ()
 
 
 def make_plan(
@@ -61,14 +62,24 @@ def make_plan(
             grid_s = grid_s or api.pyth_grid
     if options.grid is not None and not (options.grid and (chosen or banded)):
         raise ValueError("--grid: expected at least 1s, together with --pull-feed or -f")
+    warnings = []
     if last := next((one for one in reversed(recorded) if one.name == "PullFeed"), None):
         # Consumers rely on its IDs and grid, and the nodes have one setting for all contracts.
         kept = {one.pair: one for one in last.pyth_feeds if one != make_pyth_feed(one.pair)}
         is_served = all(one == kept.get(pair, make_pyth_feed(pair)) for pair, one in chosen.items())
         if is_served and grid_s in (None, last.grid):
             return Plan(feeds, (), 0)
+        warnings.append(
+            f"the PullFeed at {last.address} cannot be changed, so the requested IDs, decimals or"
+            " grid need a new address; move its consumers there, then remove it from the record"
+        )
+        owners = {one.id: one.pair for one in chosen.values()}
+        for pair, id_, _ in last.pyth_feeds:
+            if owners.get(id_, pair) != pair:
+                warnings.append(f"ID 0x{id_.hex()} moves from {pair} to {owners[id_]}")
+                kept.pop(pair, None)
         chosen, grid_s = kept | chosen, grid_s or last.grid
-    return Plan(feeds, _fill_listings(chosen, banded), grid_s or ahead[0].interval)
+    return Plan(feeds, _fill_listings(chosen, banded), grid_s or ahead[0].interval, warnings)
 
 
 def _fill_listings(chosen: Mapping[str, PythFeed], banded: Sequence[str]) -> list[PythFeed]:
@@ -79,8 +90,8 @@ def _fill_listings(chosen: Mapping[str, PythFeed], banded: Sequence[str]) -> lis
         )
     if len({one.id for one in chosen.values()}) < len(chosen):
         raise ValueError(
-            "--pull-feed: the manifest or the record gives that ID to another pair; use a different"
-            " ID for each pair"
+            "--pull-feed: the manifest gives that ID to another pair; use a different ID for each"
+            " pair"
         )
     # A PullFeed also serves the bands that it has no room to list.
     pulled = [*chosen.values(), *(make_pyth_feed(pair) for pair in banded if pair not in chosen)]

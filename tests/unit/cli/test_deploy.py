@@ -9,12 +9,14 @@ from unittest.mock import Mock
 import httpx
 import pytest
 
+from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
 from gossip_price.cli import deploy, deploy_checks, deploy_plan, run
 from gossip_price.crypto import get_address
 from gossip_price.evm.decimals import find_loss, find_pull_fault
 from gossip_price.formats.price_json import make_price
 from gossip_price.network.bands import add_edges, name_edges
-from support.evm.evm_rpc import RpcChain, RpcError, decode_transaction, serve
+from support.evm.evm_chain import RevertedError
+from support.evm.evm_rpc import GWEI, RpcChain, RpcError, decode_transaction, serve
 from support.protocol.networks import PAIR, make_network
 
 KEY = 32 * b"\7"
@@ -54,7 +56,7 @@ def run_deploy(tmp_path: Path, monkeypatch):
 
 
 def test_passing_failure_does_not_lose_the_address(run_deploy, capsys) -> None:
-    chain = FailingChain(2)
+    chain = FailingChain(2 * READ_ATTEMPTS)
     assert run_deploy(chain, "--history") == 0
     (receipt,) = chain.receipts.values()
     assert capsys.readouterr().out.lower() == f"pricenetwork {receipt['contractAddress']}\n"
@@ -238,3 +240,45 @@ def test_pairs_with_the_same_warning_share_it(run_deploy, capsys) -> None:
     options = [f"--{kind}={pair}" for pair in pairs for kind in ("feed", "pull-feed")]
     run_deploy(RefusingChain(), *options, networks=[network])
     assert capsys.readouterr().err.count("warning: ") == 2
+
+
+class QuietChain(FailingChain):
+    """Suggests a tip of 500 gwei. It mines one of 10 gwei just as the next fee is being chosen."""
+
+    def __init__(self) -> None:
+        super().__init__(0)
+        self.auto_mine, self.base_fee = False, 7
+
+    def _eth_max_priority_fee_per_gas(self) -> str:
+        if any(one["maxPriorityFeePerGas"] >= 10 * GWEI for _, one in self.pool.values()):
+            self.mine()
+        return hex(500 * GWEI)
+
+
+def test_low_tip_rises_without_deploying_twice(run_deploy, monkeypatch) -> None:
+    monkeypatch.setattr(deploy, "STUCK_S", 0)
+    chain = QuietChain()
+    assert run_deploy(chain) == 0
+    chain.mine()
+    (receipt,) = chain.receipts.values()
+    assert 10 * GWEI <= int(receipt["effectiveGasPrice"], 16) < 15 * GWEI
+
+
+class LaggingChain(FailingChain):
+    """After serving a receipt, its latest block lacks that transaction until the next is sent."""
+
+    is_behind = False
+
+    def handle(self, method: str, params: list) -> object:
+        if method in ("eth_getTransactionReceipt", "eth_sendRawTransaction"):
+            self.is_behind = method == "eth_getTransactionReceipt"
+        if self.is_behind and params[1:] == ["latest"]:
+            if method == "eth_estimateGas":
+                raise RevertedError("")
+            return hex(len(self.receipts) - 1)
+        return super().handle(method, params)
+
+
+def test_backend_that_lacks_the_previous_contract_stops_nothing(run_deploy) -> None:
+    assert run_deploy(chain := LaggingChain(0), "--pull-feed", PAIR, networks=[BANDED]) == 0
+    assert len(chain.receipts) == 2

@@ -2,6 +2,7 @@
 
     make bench-latency                         60 rounds of 2 s with one pair
     make bench-latency ARGS='--pairs 200 --rounds 30'
+    make bench-latency ARGS='--absent dead --interval 1'
 
 One local network with a simulated feed serves all consumers at once: the Python and JavaScript
 clients, which stream from every node, and a pusher that updates a contract on anvil in each round.
@@ -25,6 +26,7 @@ from pathlib import Path
 from typing import Final
 
 import httpx
+import psutil
 from websockets.sync.client import connect
 
 ROOT: Final = Path(__file__).parents[1]
@@ -129,6 +131,17 @@ def start_pusher(stack: contextlib.ExitStack, data: Path, nodes: list[str]) -> s
     return address
 
 
+def remove_member(stack: contextlib.ExitStack, network: LiveNetwork, how: str) -> None:
+    """Kill or freeze the last member until `stack` is closed."""
+    process = network.find_node(_NODES)
+    if how == "dead":
+        process.kill()
+        # `up` starts it again, so stop the new process before it has loaded its code.
+        process = psutil.Process(network.wait_for_event("child_restarted")["pid"])
+    process.suspend()
+    stack.callback(process.kill)
+
+
 def run(options: argparse.Namespace) -> None:
     """Run the network with all consumers and print their delays."""
     interval = options.interval
@@ -140,6 +153,7 @@ def run(options: argparse.Namespace) -> None:
         arguments = (
             "--nodes", str(_NODES), "--interval", f"{interval}s", "--settle", f"{_SETTLE_S}s",
             "--pairs", ",".join(pairs), "--data", str(data), "--port", str(port),
+            "--transport", options.transport,
         )  # fmt: skip
         network = stack.enter_context(LiveNetwork(*arguments, port=port))
         network.wait_for_event("proven")
@@ -156,10 +170,13 @@ def run(options: argparse.Namespace) -> None:
             "Mined on anvil": Arrivals(partial(read_mined, chain), count),
             "Settled": Arrivals(partial(read_settled, nodes[0], pairs[0]), 1),
         }
+        if options.absent:
+            network.run_for(_WARM_UP_S)
+            remove_member(stack, network, options.absent)
         first = (int(time.time()) + _WARM_UP_S) // interval * interval
         rounds = range(first, first + options.rounds * interval, interval)
         network.run_for(rounds.stop + _SETTLE_S + 2 - time.time())
-        print(f"{_NODES} nodes, {count} pairs, {interval} s rounds")
+        print(f"{_NODES} nodes, {count} pairs, {interval} s rounds, absent: {options.absent}")
         for name, arrivals in consumers.items():
             print(f"{name:<18} {arrivals.describe(rounds)}")
 
@@ -169,4 +186,6 @@ if __name__ == "__main__":
     parser.add_argument("--pairs", type=int, default=1)
     parser.add_argument("--interval", type=int, default=2)
     parser.add_argument("--rounds", type=int, default=60)
+    parser.add_argument("--absent", choices=("dead", "frozen"), help="state of one member")
+    parser.add_argument("--transport", choices=("builtin", "py-libp2p"), default="builtin")
     run(parser.parse_args())

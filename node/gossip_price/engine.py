@@ -245,6 +245,10 @@ class Engine:
         self._inbox.append(event)
         self._wake.set()
 
+    def wake(self) -> None:
+        """Run a loop iteration soon, so that an idle node notices a peer's restart (PROP-7)."""
+        self._wake.set()
+
     async def run(self) -> None:
         """Run the loop until shutdown completes. Unexpected errors from a port propagate."""
         try:
@@ -270,7 +274,6 @@ class Engine:
         if not self._inbox:
             self._wake.clear()
         now = self._clock.now()
-        # Polling is enough: the peer set is needed for heartbeats, which are built in a step.
         peers = self._transport.get_peers()
         if peers != self._peers:
             self._peers = peers

@@ -211,6 +211,8 @@ def dispatch(watcher: Watcher, fact: Fact, at: Moment) -> None:  # noqa: PLR0912
             watcher.ended(at, node)
         case "iterated":
             watcher.iterated(at, node)
+        case "peers_changed":
+            watcher.peers_changed(at, node, frozenset(values[0]))
         case "received":
             watcher.received(at, node, *values)
         case "response_received":
@@ -239,9 +241,8 @@ def dispatch(watcher: Watcher, fact: Fact, at: Moment) -> None:  # noqa: PLR0912
         case "write_requested":
             watcher.write_requested(at, node, tuple(to_row(plain) for plain in values[0]))
         case "logged":
-            kind, pair, round_, id_, count, reason, author = values
-            watcher.logged(at, node, LoggedEvent(kind, pair, round_, id_, count, reason, author))
-            if kind == "store_up":
+            watcher.logged(at, node, LoggedEvent(*values))
+            if values[0] == "store_up":
                 watcher.connected(at, node)
         case "corrected":
             moved, put = values

@@ -110,6 +110,8 @@ class WatchedStepper(Stepper):
                 self.tracer.record("received", event.author, event.data)
             elif isinstance(event, ev.ResponseReceived):
                 self.tracer.record("response_received", event.peer, event.data)
+            elif isinstance(event, ev.PeersChanged):
+                self.tracer.record("peers_changed", sorted(event.peers))
             elif isinstance(event, ev.Observed):
                 prices = pack_prices([one.price for one in event.prices])
                 self.tracer.record("observed", event.epoch, event.round, prices)
@@ -156,7 +158,8 @@ class WatchedStepper(Stepper):
                     self.tracer.record("penalized", effect.author, effect.reason)
                 case ev.Diagnostic():
                     values = (effect.kind.value, effect.pair, effect.round, effect.id, effect.count)
-                    self.tracer.record("logged", *values, effect.reason, effect.author)
+                    subject = (effect.epoch, effect.member, effect.absent)
+                    self.tracer.record("logged", *values, effect.reason, effect.author, *subject)
 
 
 class WatchedJournal(SqliteJournal):

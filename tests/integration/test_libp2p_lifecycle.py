@@ -328,3 +328,12 @@ async def test_closing_unstarted_transport_returns_immediately() -> None:
     transport = make_transport(make_config(1), admit_all, lambda _snapshot: None)
     assert transport.get_peers() == frozenset()
     await transport.aclose()
+
+
+async def test_opened_and_closed_connections_are_announced() -> None:
+    seen = []
+    async with run_node(1) as node:
+        node.transport.on_connection = lambda: seen.append(node.transport.get_peers())
+        async with run_node(2, bootstrap=tuple(node.transport.get_addresses())):
+            await until(lambda: seen[-1:] == [{peer_id(2)}])
+        await until(lambda: seen[-1] == set())

@@ -16,8 +16,8 @@ from gossip_price.simulator.run import run_plan
 #: History hashes, identical on every host and Python version. Update them only after an intended
 #: change to the protocol or the simulator. `gossip-price simulate --seed N` prints them.
 _GOLDEN: Final = {
-    2: "6a601e57e71c1cc8df02b469562f4fa5",
-    20: "50ae22cc5a90078a9ef3d2f251194823",
+    2: "efb655b64485ad474a18d6291b2f05af",
+    20: "eb5233d6f28dbda603c4126d1325a65a",
 }
 
 _PROGRAM = """

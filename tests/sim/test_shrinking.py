@@ -16,6 +16,7 @@ from gossip_price.simulator.plan import START_MS, ByzantinePlan, Plan
 from gossip_price.simulator.run import Outcome, run_plan
 from gossip_price.simulator.shrinking import Run, list_smaller, shrink
 from gossip_price.simulator.timeline import render_plan
+from sim.seeds import FIRST_SEED_OF_MUTANT
 
 ROUND_MS = 15_000
 KILL = Fault("kill", START_MS + 2 * ROUND_MS, START_MS + 20 * ROUND_MS, 1, 0, ())
@@ -93,7 +94,7 @@ def test_renders_byzantine_member_without_behaviours() -> None:
 
 def test_shrunk_scenario_of_a_mutant_fails_and_is_minimal() -> None:
     mutant = next(one for one in MUTANTS if one.name == "forget votes on restart")
-    caught = catch(mutant, 5).outcome
+    caught = catch(mutant, 5, FIRST_SEED_OF_MUTANT.get(mutant.name, 0)).outcome
     assert caught is not None
 
     def run(plan: Plan) -> Outcome:

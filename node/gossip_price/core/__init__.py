@@ -38,6 +38,7 @@ Stateful components, from the top layer down. No component depends on its caller
     write_queue    decides when this member writes each settled report
     overflow       tracks the reports that wait in the journal for room in the write queue
     rounds         holds the state and deadlines of open rounds
+    attendance     tracks which members are absent from rounds
     round_clock    tracks the active epoch and the current round
     journal        tracks journal failures and pending journal reads
     step           collects the effects of the current step and caches the next deadline

@@ -275,6 +275,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         JumpCollector(site.get_jumps),
         HealthCollector(health.find_ready_problems, lambda: engine.dropped),
     )
+    transport.on_connection = engine.wake
     await transport.start(
         reception.watch(engine.deliver) if is_keyless else engine.deliver, engine.respond
     )

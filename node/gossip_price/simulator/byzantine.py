@@ -7,7 +7,7 @@ sign only with its own key (see `forging`).
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from itertools import combinations, islice
+from itertools import combinations, cycle, islice
 from typing import Final
 
 from msgspec.structs import replace
@@ -259,12 +259,17 @@ class ByzantineMember:
         return [one for one in proposals if one is not None]
 
     def _split(self, document: Document, round_: int) -> None:
-        """Send valid proposals built from different observations to two groups of nodes."""
-        proposals = self._list_proposals(document, round_)
-        some, others = self._split_peers()
-        if proposals:
-            self._propose(document, proposals[0], some)
-            self._propose(document, proposals[-1], others)
+        """Send valid proposals with different prices to two or three groups of nodes.
+
+        Among four members, one of two groups always has a quorum with this member's vote.
+        """
+        proposals = {one.prices: one for one in self._list_proposals(document, round_)}.values()
+        others = self._list_others()
+        groups: Sequence[list[int]] = self._split_peers()
+        if self._rng.chance(500):
+            groups = [others[first::3] for first in range(3)]
+        for group, proposal in zip(groups, cycle(proposals)):
+            self._propose(document, proposal, group)
 
     def _invent(self, document: Document, round_: int) -> None:
         """Propose wrong prices, or prices backed by repeated, forged, missing or old

@@ -71,6 +71,9 @@ class LoggedEvent(msgspec.Struct, frozen=True, array_like=True):
     signers: int
     reason: str
     author: str
+    epoch: bytes = b""
+    member: bytes = b""
+    absent: tuple[bytes, ...] = ()
 
 
 class AuditRead(NamedTuple):
@@ -164,6 +167,9 @@ class Watcher:
 
     def iterated(self, at: Moment, node: int) -> None:
         """Called at the start of a node's loop iteration."""
+
+    def peers_changed(self, at: Moment, node: int, peers: frozenset[str]) -> None:
+        """Called with the IDs of a node's connected peers when it learns of a change."""
 
     def received(self, at: Moment, node: int, author: str, data: bytes) -> None:
         """Called when a running node is about to process a gossip message."""

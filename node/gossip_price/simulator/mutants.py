@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager
 from typing import Any, Final, NamedTuple
 
 from gossip_price.simulator.mutations import (
+    absence,
     audits,
     clocks,
     days,
@@ -50,6 +51,7 @@ def _honest(*faults: str) -> Options:
 
 
 _CRASHES: Final = _only("kill", behaviours=("split", "flood"), interval=30)
+_ABSENCES: Final = _only("kill", "stop", members=4, interval=5, byzantine=False)
 _ROTATION: Final = _only(members=4, epochs=True, byzantine=False)
 
 MUTANTS: Final = (
@@ -63,7 +65,7 @@ MUTANTS: Final = (
     Mutant("use the mean instead of the median", "promise", rounds.take_mean, _only("disagree")),
     # --- propose
     Mutant("propose the leader's own observation", "blame", rounds.propose_own),
-    Mutant("propose before the leader slot", "votes", rounds.propose_before_slot),
+    Mutant("propose before the leader slot", "slots", rounds.propose_before_slot),
     Mutant("wait for every member's observation", "liveness", rounds.await_all,
            _only("sources", "slowsource", byzantine=False)),
     Mutant("disable fallback leaders", "liveness", rounds.never_follow,
@@ -76,6 +78,19 @@ MUTANTS: Final = (
            _only("kill", byzantine=False, banded=True)),
     Mutant("propose a report with only edges", "votes", rounds.propose_only_edges,
            _only("blind", "disagree", byzantine=False, banded=True)),
+    # --- absent members
+    Mutant("count a silent member as present", "slots", absence.ignore_silence, _ABSENCES),
+    Mutant("count a disconnected member as present", "slots", absence.ignore_connections,
+           _ABSENCES),
+    Mutant("judge absence by a round just proven", "slots", absence.judge_at_once,
+           _only("far", "stop", members=4, interval=1, byzantine=False)),
+    Mutant("wait for an absent member", "liveness", absence.await_absent, _ABSENCES),
+    Mutant("never stand in", "liveness", absence.never_stand_in, _ABSENCES),
+    Mutant("stand in without waiting", "slots", absence.stand_in_at_once, _ABSENCES),
+    Mutant("stand in for a leader that has observed", "slots", absence.overlook_return,
+           _only(behaviours=("withhold",), interval=5)),
+    Mutant("accept any rank as the stand-in", "slots", absence.follow_any_stand_in,
+           _only("kill", "stop", behaviours=("hurry",), interval=5)),
     # --- check, then sign
     Mutant("sign a report with only edges", "votes", rounds.sign_only_edges,
            _only(behaviours=("drop",), banded=True)),
@@ -87,7 +102,7 @@ MUTANTS: Final = (
            _only(behaviours=("invent",))),
     Mutant("accept unsigned observations", "votes", rounds.take_unsigned_observations,
            _only(behaviours=("invent",))),
-    Mutant("vote before any leader slot", "votes", rounds.sign_before_slot,
+    Mutant("vote before any leader slot", "slots", rounds.sign_before_slot,
            _only(behaviours=("hurry",))),
     Mutant("sign a second report of a round", "votes", votes.sign_fallback_too,
            _only(behaviours=("split",))),

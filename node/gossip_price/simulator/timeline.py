@@ -61,6 +61,8 @@ class Timeline(Watcher):
             parts.append(event.pair)
         if event.signers:
             parts.append(f"count={event.signers}")
+        if event.absent:
+            parts.append(f"absent={len(event.absent)}")
         if event.reason:
             parts.append(f"({event.reason})")
         self._add(at, node, " ".join(parts))

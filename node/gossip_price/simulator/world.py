@@ -409,6 +409,9 @@ class World:
                     watcher.response_received(moment, node.index, event.peer, message)
         elif isinstance(event, ev.Stored | ev.StoreRefused | ev.StoreDown):
             node.writes = 0
+        elif isinstance(event, ev.PeersChanged):
+            for watcher in self.watchers:
+                watcher.peers_changed(moment, node.index, event.peers)
         elif isinstance(event, ev.StoreUp):
             for watcher in self.watchers:
                 watcher.connected(moment, node.index)
@@ -471,6 +474,9 @@ class World:
             diagnostic.count,
             diagnostic.reason,
             diagnostic.author,
+            diagnostic.epoch,
+            diagnostic.member,
+            diagnostic.absent,
         )
         for hook in watchers:
             hook(moment, node.index, event)

@@ -27,6 +27,7 @@ REPEAT_S: Final = 60.0
 REASONS_MAX: Final = 128
 
 _LEVELS: Final[Mapping[DiagnosticKind, int]] = {
+    DiagnosticKind.ROUND_ENTERED: logging.DEBUG,
     DiagnosticKind.OBSERVED: logging.DEBUG,
     DiagnosticKind.NOT_OBSERVED: logging.WARNING,
     DiagnosticKind.PROPOSED: logging.DEBUG,
@@ -202,6 +203,8 @@ def _describe(diagnostic: Diagnostic) -> dict[str, object]:
     fields |= _describe_prices(diagnostic)
     if diagnostic.member:
         fields["member"] = diagnostic.member
+    if diagnostic.absent:
+        fields["absent"] = diagnostic.absent
     if diagnostic.count or diagnostic.needed:
         fields[_COUNT_NAMES.get(diagnostic.kind, "count")] = diagnostic.count
     if diagnostic.needed:

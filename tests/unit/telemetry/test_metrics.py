@@ -102,7 +102,7 @@ def test_every_kind_is_counted_except_recoveries_and_readiness_problems() -> Non
     ends = {DiagnosticKind.STORE_UP, DiagnosticKind.JOURNAL_RECOVERED, DiagnosticKind.KEY_IN_USE}
     ends |= {DiagnosticKind.JOURNAL_BACKDATED, DiagnosticKind.SIGNER_RECOVERED}
     with_gauge = {DiagnosticKind.SIGNER_FAILED, DiagnosticKind.FILE_OUTDATED}
-    assert set(DiagnosticKind) - counted == ends | with_gauge
+    assert set(DiagnosticKind) - counted == ends | with_gauge | {DiagnosticKind.ROUND_ENTERED}
 
 
 def test_member_and_pair_series_start_at_zero(

@@ -22,6 +22,7 @@ from gossip_price.simulator.checkers.penalties import PenaltyChecker
 from gossip_price.simulator.checkers.proof import ProofChecker
 from gossip_price.simulator.checkers.revocation import RevocationChecker
 from gossip_price.simulator.checkers.settling import SettlingChecker
+from gossip_price.simulator.checkers.slots import SlotsChecker
 from gossip_price.simulator.checkers.validity import ValidityChecker
 from gossip_price.simulator.checkers.votes import VotesChecker
 
@@ -34,6 +35,7 @@ def make_checkers(setting: Setting) -> list[Checker]:
         ProofChecker,
         ValidityChecker,
         VotesChecker,
+        SlotsChecker,
         DurabilityChecker,
         SettlingChecker,
         LivenessChecker,

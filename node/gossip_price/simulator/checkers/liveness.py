@@ -1,8 +1,9 @@
 """Liveness invariant: with a healthy honest quorum and a database, every round is stored in time.
 
 A round must also be proven as early as the leader slots allow. One member's slow source may at most
-double the time the others needed, and a dead leader may cost only its own slot. A missing edge of a
-band must cost no time. Rounds in which honest votes split are counted but are not violations.
+double the time the others needed. A dead leader may cost only its own slot, or a fifth of a
+fallback delay once its absence is known. A missing edge of a band must cost no time. Rounds in
+which honest votes split are counted but are not violations.
 
 A round is checked only if a quorum of honest members had no fault during it, as reported through
 `disturbed`. Repair recovers lost messages, but no deadline holds under arbitrary loss, so
@@ -16,7 +17,7 @@ from typing import Final, NamedTuple
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
 from gossip_price.simulator.checkers.derivation import list_row_ids, order_leaders
-from gossip_price.simulator.facts import EpochParams, Moment, Proven, Row
+from gossip_price.simulator.facts import EpochParams, LoggedEvent, Moment, Proven, Row
 
 #: Delay before the next writer takes over (docs/protocol.md).
 _WRITER_STEP_MS: Final = 3_000
@@ -48,6 +49,8 @@ class _Round:
         self.signers: dict[bytes, set[bytes]] = {}
         #: When each member published its observation.
         self.observed: dict[bytes, Moment] = {}
+        #: The members that each member counts as absent, which the slots checker verifies.
+        self.absent: dict[bytes, frozenset[bytes]] = {}
         self.proven_ms: int | None = None
 
 
@@ -55,6 +58,7 @@ class LivenessChecker(Checker):
     """Checks at the end of a run that every round with a healthy quorum was stored in time."""
 
     name = "liveness"
+    diagnostic_kinds = frozenset({"round_entered"})
     wants_bare_messages = False
 
     def __init__(self, setting: Setting) -> None:
@@ -81,6 +85,11 @@ class LivenessChecker(Checker):
 
     def poisoned(self, at: Moment, ids: tuple[bytes, ...]) -> None:
         self._poisoned.update(ids)
+
+    def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
+        if event.kind == "round_entered" and event.absent:
+            member = self.setting.addresses[node]
+            self._get_round(event.round).absent[member] = frozenset(event.absent)
 
     def published(self, at: Moment, node: int, data: bytes) -> None:
         if node in self.byzantine:
@@ -209,6 +218,10 @@ class LivenessChecker(Checker):
             due_ms = max((slot + 1) * delay_ms, seen_ms)
         else:
             due_ms = min(2 * seen_ms, max(delay_ms, seen_ms))
+        healthy = set(params.addresses) - unhealthy
+        is_silent = unhealthy.isdisjoint(set(round_.observed).union(*round_.signers.values()))
+        if is_silent and all(round_.absent.get(one) == unhealthy for one in healthy):
+            due_ms = min(due_ms, seen_ms + delay_ms // 5 * bool(slot))
         error_ms = max(abs(one.wall_ms - one.true_ms) for one in moments)
         bound_ms = due_ms + latency_max_ms + 2 * error_ms + _ITERATIONS_MS
         after_ms = round_.proven_ms - start * 1000

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
-from gossip_price.simulator.checkers.derivation import compute_slot_ms, find_prices, hash_prices
+from gossip_price.simulator.checkers.derivation import find_prices, hash_prices
 from gossip_price.simulator.checkers.evidence import DecodedReport
 from gossip_price.simulator.facts import Claim, EpochParams, LoggedEvent, Moment
 
@@ -217,8 +217,6 @@ class VotesChecker(Checker):
             add_violation("signed a report that is not derived from valid observations")
         if id_ in self._only_edges:
             add_violation("signed a report whose only prices are edges of bands")
-        if not self._is_slot_open(at, node, params, id_):
-            add_violation("signed a report before the leader slot of any of its signers")
 
     def _find_fault(self, node: int, params: EpochParams, round_: int) -> str | None:
         """Return why a node must sign nothing for this epoch and round, or None if it may."""
@@ -228,13 +226,3 @@ class VotesChecker(Checker):
         if params.protocol not in self.setting.protocols[node]:
             return f"of protocol {params.protocol}, which it does not support"
         return None
-
-    def _is_slot_open(self, at: Moment, node: int, params: EpochParams, id_: bytes) -> bool:
-        """Return whether the leader slot of any signer of the report is open on the node's clock.
-
-        The node itself counts as a signer, because it may propose the same report in its own slot.
-        """
-        round_ = self._claims[id_].round
-        signers = self._signers.get(round_, {}).get(id_, set())
-        before = signers | {self.setting.addresses[node]}
-        return any(compute_slot_ms(params, round_, one) <= at.wall_ms for one in before)

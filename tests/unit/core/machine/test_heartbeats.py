@@ -164,7 +164,8 @@ def test_silence_is_detected_after_a_restart_while_one_member_never_signs() -> N
     world = World(make_network(5), alive=[0, 1, 2, 3])
     world.run_until(START + 40)
     world.restart(0)
-    world.run_until(START + 120)
+    # The quorum ends with this member, so the network is busy only until this round settles.
+    world.run_until(START + 121)
     world.kill(3)
     world.run_until(START + 150)
     assert get_states(world, 0)[3] is State.SILENT

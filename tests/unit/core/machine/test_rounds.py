@@ -270,15 +270,18 @@ def test_fallback_does_not_propose_if_more_than_f_voted_for_another_report(
     assert bool(world.nodes[second].get_diagnostics(DiagnosticKind.PROPOSED)) is proposes
 
 
-def test_leader_proposes_despite_an_early_proposal_from_a_fallback() -> None:
-    network = make_network(3, faulty=0, minimum_signers=3)
-    first, second, third = get_leaders(network, 0)
+@pytest.mark.parametrize(
+    ("faulty", "kind"), [(1, DiagnosticKind.PROPOSED), (0, DiagnosticKind.SIGNED)]
+)
+def test_leader_follows_an_early_proposal_only_if_it_has_more_than_f_signers(faulty, kind) -> None:
+    network = make_network(4, faulty=faulty, minimum_signers=3)
+    first, second, *_ = get_leaders(network, 0)
     world = World(network, alive=[first])
     world.run_until(START + 1)
-    early = network.signed(members=(second,), observers=(first, second, third), price=PRICE + 1)
+    early = network.signed(members=(second,), price=PRICE + 1)
     world.send(second, pack(early))
     world.run_until(START + 2)
-    assert world.nodes[first].get_diagnostics(DiagnosticKind.PROPOSED)
+    assert world.nodes[first].get_diagnostics(kind)
 
 
 def test_member_that_has_voted_does_not_wake_for_its_own_slot() -> None:

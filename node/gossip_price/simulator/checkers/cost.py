@@ -10,7 +10,7 @@ time. Retries of a remote signer are bounded.
 from __future__ import annotations
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
-from gossip_price.simulator.facts import EpochParams, Moment, Row
+from gossip_price.simulator.facts import EpochParams, LoggedEvent, Moment, Row
 
 #: Each member is allowed one extra write per this period, for rows known only from receipts.
 _TRUST_MS = 3_600_000
@@ -48,6 +48,7 @@ class CostChecker(Checker):
     """Counts fetches, messages and database statements."""
 
     name = "cost"
+    diagnostic_kinds = frozenset({"round_entered"})
     wants_bare_messages = False
 
     def __init__(self, setting: Setting) -> None:
@@ -129,12 +130,16 @@ class CostChecker(Checker):
             text = f"audit statement {done} of this hour (limit {allowed}) read {count} rows"
             self.add_violation(at, node, f"{text} (limit {_PAGE_ROWS})")
 
-    def fetched(self, at: Moment, node: int, epoch: bytes, round_: int) -> None:
+    def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
+        if event.kind != "round_entered":
+            return
         # A clock that steps back can repeat a round. That allows no second vote.
         error_ms = at.wall_ms - at.true_ms
         if error_ms < self._errors_ms.get(node, error_ms) - _STEP_MS:
             self._done = {one for one in self._done if one[1] != node or one[0] in _VOTING}
         self._errors_ms[node] = error_ms
+
+    def fetched(self, at: Moment, node: int, epoch: bytes, round_: int) -> None:
         self._record_once(at, node, "fetched prices", epoch, round_)
         # Each fetch allows one observation, even if an earlier fetch ended only after the step.
         self._done.discard(("sent an observation", node, self._incarnations[node], epoch, round_))

@@ -18,6 +18,8 @@ from gossip_price.simulator.facts import LoggedEvent, Moment
 #: The minimum ages of the reference round's proof and of a stable connection (PROP-7).
 _PROVEN_MS: Final = 500
 _STABLE_MS: Final = 2_000
+#: How long a round stays open after its voting window.
+_EXPIRY_S: Final = 30
 
 
 class _Round:
@@ -82,7 +84,9 @@ class SlotsChecker(Checker):
 
     def _enter(self, at: Moment, node: int, event: LoggedEvent) -> None:
         process, params = self._processes[node], self.params_by_epoch[event.epoch]
-        if event.round + params.interval < process.highest:
+        is_rewind = event.round + params.interval < process.highest
+        self._discard_rounds(at, node, is_rewind=is_rewind)
+        if is_rewind:
             process = self._processes[node] = _Process(process.opened_ms)
         process.highest = max(process.highest, event.round)
         proven = (one for one, ms in process.proven_ms.items() if ms + _PROVEN_MS <= at.mono_ms)
@@ -101,16 +105,23 @@ class SlotsChecker(Checker):
         if wrong := sorted(self.node_by_address[one] for one in absent ^ set(event.absent)):
             self.add_violation(at, node, f"misjudged the absence of nodes {wrong}", event.round)
 
+    def _discard_rounds(self, at: Moment, node: int, *, is_rewind: bool) -> None:
+        """Forget the rounds that have expired, and those that a corrected clock has not reached."""
+        for epoch, start in tuple(self._rounds[node]):
+            params, age_s = self.params_by_epoch[epoch], at.wall_ms // 1000 - start
+            if age_s >= params.window + _EXPIRY_S or (is_rewind and age_s < -params.skew):
+                del self._rounds[node][epoch, start]
+
     def voted(self, at: Moment, node: int, round_: int, id_: bytes) -> None:
         self._voted[node].setdefault(id_, at)
 
     def published(self, at: Moment, node: int, data: bytes) -> None:
         for report in () if node in self.byzantine else self.evidence.read(data).reports:
             decided = self._voted[node].pop(report.id, None)
-            # The votes checker reports a signature without a journaled vote.
-            if decided is None:
+            round_ = self._rounds[node].get((report.claim.epoch, report.claim.round))
+            # The votes checker reports a signature without a journaled vote or an open round.
+            if decided is None or round_ is None:
                 continue
-            round_ = self._rounds[node][report.claim.epoch, report.claim.round]
             if not report.observations and not self._may_vote(decided, node, round_, report):
                 text = "voted before the leader slot of any of the report's signers"
                 self.add_violation(decided, node, text, report.claim.round)
@@ -142,11 +153,13 @@ class SlotsChecker(Checker):
         if me != first or any(seen.mono_ms < at.mono_ms for seen in round_.signed.values()):
             return False
         before_ms = at.wall_ms - params.fallback_delay * 1000 // 5
-        timely = [one for one, seen in round_.observed.items() if seen.wall_ms <= before_ms]
         # A further observation can take a pair's price away, so try each point in their order.
-        for count in range(params.quorum, len(timely) + 1):
-            held = tuple(one for one in report.observations if one.signer in timely[:count])
-            priced = params.edges.union(find_prices(params, start, held) or ())
-            if priced >= set(params.pairs) or round_.absent.union(timely) >= set(leaders):
-                return True
+        held: set[bytes] = set()
+        for member, seen in round_.observed.items():
+            held.add(member)
+            if len(held) >= params.quorum and seen.wall_ms <= before_ms:
+                used = tuple(one for one in report.observations if one.signer in held)
+                priced = params.edges.union(find_prices(params, start, used) or ())
+                if priced >= set(params.pairs) or held | round_.absent >= set(leaders):
+                    return True
         return False

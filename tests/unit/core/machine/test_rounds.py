@@ -195,12 +195,16 @@ def test_observation_is_not_journaled() -> None:
 # --- propose ----------------------------------------------------------------------------------
 
 
-def test_leader_proposes_as_soon_as_all_members_have_observed() -> None:
-    first, *_, slow = get_leaders(NETWORK, 0)
-    world = World(NETWORK)
+@pytest.mark.parametrize("price", [PRICE, None])
+def test_leader_proposes_as_soon_as_all_members_have_observed(price) -> None:
+    network = make_network(4, pairs=BOTH)
+    first, *_, slow = get_leaders(network, 0)
+    world = World(network)
+    for member in range(4):
+        world.market.price_by_pair[member, "BTC-USD"] = price
     world.fetch_ms_by_member[slow] = 200
     world.fetch_ms_by_member[first] = 150
-    # Every pair has a price at 150 ms, so the leader would wait until 300 ms at most.
+    # A quorum has observed at 150 ms, so the leader would wait until 300 ms at least.
     assert 210 <= Stopwatch(world).run_until(world.nodes[first], DiagnosticKind.PROPOSED) <= 220
 
 

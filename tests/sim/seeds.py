@@ -28,6 +28,9 @@ FAILED: Final[dict[str, str]] = {
     "--seed 12 --members 4 --interval 1s --faults kill,stop,volume,clock,disk,oldfile,slow,loss": (
         "a slow clock opens several short rounds early (checker bug)"
     ),
+    "--seed 244 --interval 2 --faults kill,stop,clock,jump,disk,slowsigner,far,sources,partition": (
+        "a vote is decided again after a clock jump has discarded its round (checker bug)"
+    ),
     "--seed 126 --faults sources,slowsource,blind,kill,stop,clock": (
         "prices that were fetched before a step back are not signed for a future round"
     ),

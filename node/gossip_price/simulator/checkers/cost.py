@@ -58,7 +58,7 @@ class CostChecker(Checker):
         #: Number of messages per round.
         self._messages: dict[int, int] = {}
         self._incarnations: dict[int, int] = {}
-        #: Each node's clock error at its latest fetch.
+        #: Each node's clock error when it last entered a round.
         self._errors_ms: dict[int, int] = {}
         #: Requests to remote signers and the time of the first, by (node, incarnation, digest).
         self._requests: dict[tuple[int, int, bytes], tuple[int, int]] = {}

@@ -56,8 +56,8 @@ class SlotsChecker(Checker):
         self._processes: dict[int, _Process] = {}
         #: By node, and then by (epoch, round).
         self._rounds: dict[int, defaultdict[tuple[bytes, int], _Round]] = {}
-        #: By node and report ID: when the node decided to vote. It may sign much later.
-        self._voted: dict[int, dict[bytes, Moment]] = {}
+        #: By node and round: when the node decided to vote. It may sign much later.
+        self._voted: dict[int, dict[int, Moment]] = {}
 
     def began(self, at: Moment, node: int, *, lost_volume: bool) -> None:
         self._processes[node] = _Process({})
@@ -111,13 +111,14 @@ class SlotsChecker(Checker):
             params, age_s = self.params_by_epoch[epoch], at.wall_ms // 1000 - start
             if age_s >= params.window + _EXPIRY_S or (is_rewind and age_s < -params.skew):
                 del self._rounds[node][epoch, start]
+                self._voted[node].pop(start, None)
 
     def voted(self, at: Moment, node: int, round_: int, id_: bytes) -> None:
-        self._voted[node].setdefault(id_, at)
+        self._voted[node].setdefault(round_, at)
 
     def published(self, at: Moment, node: int, data: bytes) -> None:
         for report in () if node in self.byzantine else self.evidence.read(data).reports:
-            decided = self._voted[node].pop(report.id, None)
+            decided = self._voted[node].pop(report.claim.round, None)
             round_ = self._rounds[node].get((report.claim.epoch, report.claim.round))
             # The votes checker reports a signature without a journaled vote or an open round.
             if decided is None or round_ is None:

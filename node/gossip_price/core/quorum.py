@@ -110,6 +110,11 @@ class Tally:
         return self.proven_ms is not None
 
     @property
+    def has_honest_signer(self) -> bool:
+        """Whether more members have signed than can be Byzantine."""
+        return len(self.signatures) > self.document.faulty
+
+    @property
     def first_signer(self) -> bytes:
         """The address of the signer with the earliest leader slot, who is usually the proposer."""
         return order_leaders(self.document, self.report.round)[self.first_rank]

@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+from functools import partial
+
 from gossip_price.core import events as ev
+from gossip_price.core.attendance import Attendance
+from gossip_price.core.consensus import Consensus
+from gossip_price.core.quorum import Tally
+from gossip_price.core.rounds import Round
+from gossip_price.proofs.leaders import compute_slot_ms
 from gossip_price.simulator.byzantine import ByzantineMember
 from gossip_price.simulator.facts import Watcher
 from gossip_price.simulator.faults import Fault
@@ -38,12 +46,45 @@ class Delivery(Watcher):
         return set(self.rounds) - self.after_ms.keys()
 
 
-class DisconnectingWorld(World):
-    """A world in which a link that is broken in both directions closes its connection."""
+def _use_older_rules():
+    """Restore the rules of 0.3.0, in which only the leader slots decide who signs when."""
+    propose, take_source_prices = Consensus._propose, Consensus.take_source_prices
 
-    def __init__(self, **arguments):
+    def wait_for_slot(self, tally):
+        return compute_slot_ms(self.document, self.start, tally.first_rank)
+
+    def lead_despite_rivals(self, round_, now):
+        is_leader = self._me == round_.leaders[0]
+        with changed(Tally, "has_honest_signer", False) if is_leader else nullcontext():
+            propose(self, round_, now)
+
+    def publish_at_once(self, event, now):
+        take_source_prices(self, event, now)
+        if round_ := self._rounds.find(event.round):
+            self._publish_observation(round_, now)
+
+    return change_all(
+        changed(Attendance, "record_proof", lambda *_: None),
+        changed(Attendance, "take_peers", lambda *_: None),
+        changed(Round, "compute_signable_ms", wait_for_slot),
+        changed(Consensus, "_propose", lead_despite_rivals),
+        changed(Consensus, "take_source_prices", publish_at_once),
+    )
+
+
+class DisconnectingWorld(World):
+    """A world in which a link that is broken in both directions closes its connection.
+
+    The nodes in `older` follow the rules of 0.3.0.
+    """
+
+    def __init__(self, plan, older, **arguments):
         super().__init__(**arguments)
+        self._older = older
         self._peers = {}
+        for fault in plan.faults:
+            for changed_ms in (fault.start_ms, fault.end_ms):
+                self.schedule(changed_ms + 1 - self.true_ms, self._update_peers)
 
     def _update_peers(self):
         for node in self.nodes:
@@ -60,7 +101,8 @@ class DisconnectingWorld(World):
         if self._peers.get((me, node.incarnation)) != peers:
             self._peers[me, node.incarnation] = peers
             events = [ev.PeersChanged(peers), *events]
-        super().take(node, events)
+        with _use_older_rules() if me in self._older else nullcontext():
+            super().take(node, events)
 
 
 def _repeat_choices(seed, method):
@@ -74,6 +116,10 @@ def _repeat_choices(seed, method):
     return changed(ByzantineMember, method, act)
 
 
+def list_honest(plan):
+    return sorted(set(range(plan.members)) - {one.node for one in plan.byzantine})
+
+
 def make_hazard(hazard, seed):
     """Return a plan in which a hazard keeps recurring, on clocks that are up to 0.4 s wrong."""
     rng = Rng(seed, hazard)
@@ -81,7 +127,7 @@ def make_hazard(hazard, seed):
     behaviours = _BEHAVIOURS if "byzantine" in hazard else ()
     options = Options(members, interval, ROUNDS, ("copies",), False, behaviours, pairs=1)
     plan = make_plan(seed, options)
-    honest = sorted(set(range(members)) - {one.node for one in plan.byzantine})
+    honest = list_honest(plan)
     longest_ms = 3_000 if "flapping" in hazard else 4_000 * interval
     faults, end_ms = [], START_MS
     while hazard != "byzantine":
@@ -101,7 +147,7 @@ def make_hazard(hazard, seed):
     return plan._replace(faults=tuple(faults))
 
 
-def simulate(plan, bug=None):
+def simulate(plan, older=()):
     """Run a plan, and return its delivery and the checkers' violations."""
     delivery = Delivery(plan)
     methods = ("_schedule_round", "_observe", "_lead")
@@ -110,8 +156,9 @@ def simulate(plan, bug=None):
             plan,
             scheme=CHEAP,
             watchers=(delivery,),
-            make_world=DisconnectingWorld,
-            bug=bug,
+            make_world=partial(DisconnectingWorld, plan, older),
             hashed=False,
         )
-    return delivery, outcome.violations
+    # Older nodes count no member as absent, which the slots checker reports.
+    violations = [x for x in outcome.violations if x.checker != "slots" or x.node not in older]
+    return delivery, violations

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from gossip_price.core.attendance import Attendance
-from gossip_price.core.rounds import Round
-from gossip_price.proofs.leaders import compute_slot_ms, rank_members
+from gossip_price.proofs.leaders import rank_members
 from gossip_price.simulator.faults import Fault
-from gossip_price.simulator.mutations.patching import change_all, changed
 from gossip_price.simulator.plan import START_MS, Options, make_plan
 from gossip_price.simulator.run import make_first, make_members
-from sim.delivery import HAZARDS, ROUNDS, make_hazard, simulate
+from sim.delivery import HAZARDS, ROUNDS, list_honest, make_hazard, simulate
 
 
 def make_absence(kind, interval, rounds, *, is_unpriced):
@@ -39,16 +36,12 @@ def test_absent_member_is_nearly_invisible(kind, is_unpriced):
     assert max(long.after_ms[one] for one in long.rounds[4:]) <= 1_000
 
 
-def only_slots():
-    """Disable stand-ins and early votes."""
-
-    def compute_signable_ms(self, tally):
-        return compute_slot_ms(self.document, self.start, tally.first_rank)
-
-    return change_all(
-        changed(Attendance, "enter", lambda *_: frozenset()),
-        changed(Round, "compute_signable_ms", compute_signable_ms),
-    )
+@pytest.mark.parametrize("kind", ["kill", "stop"])
+def test_older_voter_keeps_the_rounds_of_an_absent_leader_late_but_loses_none(kind):
+    delivery, violations = simulate(make_absence(kind, 5, 40, is_unpriced=False), older=[1])
+    assert not violations
+    assert not delivery.lost
+    assert max(delivery.after_ms[one] for one in delivery.rounds[4:]) >= 4_000
 
 
 def test_stand_ins_cost_no_rounds_in_total():
@@ -57,7 +50,7 @@ def test_stand_ins_cost_no_rounds_in_total():
         delivery, violations = simulate(plan)
         assert not violations
         lost += len(delivery.lost)
-        lost_without += len(simulate(plan, only_slots())[0].lost)
+        lost_without += len(simulate(plan, older=list_honest(plan))[0].lost)
     assert 0 < lost <= lost_without
 
 

@@ -20,8 +20,11 @@ import httpx
 import psutil
 import pytest
 
+from gossip_price.adapters.network_file import read_network
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.keys import parse_address
+from gossip_price.proofs.leaders import compute_slot_ms, order_leaders
 from support.localnet.live_network import DEADLINE_S, LiveNetwork, find_free_ports, run_command
 from support.localnet.process_state import is_gone
 
@@ -202,6 +205,32 @@ def test_duplicate_instance_reports_the_original_and_does_not_block_it(place: Pa
             finally:
                 duplicate.terminate()
         assert network.stop() == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("transport", ["builtin", "py-libp2p"])
+def test_round_of_a_frozen_leader_is_proven_before_any_fallback_slot(place, transport):
+    port = find_free_ports(5)
+    options = ("--transport", transport, "--interval", "1s", "--port", str(port))
+    with LiveNetwork(*options, "--data", str(place), port=port) as network:
+        network.wait_for_event("proven")
+        (document,) = read_network(place / "network.json").epochs
+        member, process = parse_address(network.get_member(4)), network.find_node(4)
+        process.suspend()
+        frozen_s = time.time()
+
+        def has_stand_in(event) -> bool:
+            start, after_ms = event["round"], event.get("ms", 0)
+            is_early = 0 < after_ms < compute_slot_ms(document, start, 1) - start * 1000
+            return is_early and start > frozen_s and order_leaders(document, start)[0] == member
+
+        try:
+            network.wait_for(
+                lambda events: any(x["event"] == "proven" and has_stand_in(x) for x in events),
+                "round that a stand-in led",
+            )
+        finally:
+            process.resume()
 
 
 @pytest.mark.parametrize("transport", [(), ("--transport", "builtin")], ids=["as-is", "builtin"])

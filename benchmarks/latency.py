@@ -6,7 +6,8 @@
 
 One local network with a simulated feed serves all consumers at once: the Python and JavaScript
 clients, which stream from every node, and a pusher that updates a contract on anvil in each round.
-With several pairs, a round counts when its last pair arrives. Absolute times depend on the host.
+With several pairs, a round counts when its last pair arrives. With `--absent`, one member fails
+just before the first counted round. Absolute times depend on the host.
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ from support.localnet.live_network import LiveNetwork, find_free_ports, run_comm
 _NODES: Final = 4
 _SETTLE_S: Final = 30
 _WARM_UP_S: Final = 10
+_UNPRICED: Final = "ETH-NONE"
 #: The first of anvil's funded accounts.
 _KEY: Final = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80"
 _UPDATED: Final = "0x" + keccak256(b"Updated(bytes32,uint256,uint64)").hex()
@@ -75,6 +77,7 @@ class Arrivals:
         if delays:
             p50, p90 = (delays[int(len(delays) * share)] for share in (0.5, 0.9))
             text += f", p50 {p50:,.0f} ms, p90 {p90:,.0f} ms, maximum {delays[-1]:,.0f} ms"
+            text += f", {sum(one > 1000 for one in delays)} over 1 s"
         return text if self.error is None else f"{text}; failed: {self.error!r}"
 
 
@@ -131,15 +134,33 @@ def start_pusher(stack: contextlib.ExitStack, data: Path, nodes: list[str]) -> s
     return address
 
 
-def remove_member(stack: contextlib.ExitStack, network: LiveNetwork, how: str) -> None:
-    """Kill or freeze the last member until `stack` is closed."""
-    process = network.find_node(_NODES)
-    if how == "dead":
-        process.kill()
-        # `up` starts it again, so stop the new process before it has loaded its code.
-        process = psutil.Process(network.wait_for_event("child_restarted")["pid"])
-    process.suspend()
-    stack.callback(process.kill)
+def start_feed(stack: contextlib.ExitStack) -> str:
+    """Start a simulated feed that has no price for `_UNPRICED`, and return its URL."""
+    return next(stack.enter_context(start(sys.executable, "-m", "gossip_price", "feed"))).strip()
+
+
+def kill_member(network: LiveNetwork) -> psutil.Process:
+    """Kill the last member, and return the process with which `up` replaces it."""
+    mark = network.mark()
+    network.find_node(_NODES).kill()
+    (pid,) = network.wait_for(
+        lambda events: [one["pid"] for one in events[mark:] if one["event"] == "child_restarted"],
+        "restart",
+    )
+    return psutil.Process(pid)
+
+
+def disturb(stack: contextlib.ExitStack, network: LiveNetwork, how: str, until_s: int) -> None:
+    """Keep restarting the last member until `until_s`, or remove it until `stack` is closed."""
+    if how == "restarting":
+        while time.time() < until_s:
+            kill_member(network)
+            network.run_for(_WARM_UP_S)
+    else:
+        # A replacement that is stopped before it has loaded its code opens no connection.
+        process = kill_member(network) if how == "dead" else network.find_node(_NODES)
+        process.suspend()
+        stack.callback(process.kill)
 
 
 def run(options: argparse.Namespace) -> None:
@@ -149,11 +170,12 @@ def run(options: argparse.Namespace) -> None:
     port = find_free_ports(_NODES + 1)
     nodes = [f"http://127.0.0.1:{port + number + 1}" for number in range(_NODES)]
     with contextlib.ExitStack() as stack:
+        unpriced = ("--pairs", _UNPRICED, "--feed", start_feed(stack)) if options.unpriced else ()
         data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="gp-bench-"))) / "data"
         arguments = (
             "--nodes", str(_NODES), "--interval", f"{interval}s", "--settle", f"{_SETTLE_S}s",
             "--pairs", ",".join(pairs), "--data", str(data), "--port", str(port),
-            "--transport", options.transport,
+            "--transport", options.transport, *unpriced,
         )  # fmt: skip
         network = stack.enter_context(LiveNetwork(*arguments, port=port))
         network.wait_for_event("proven")
@@ -170,13 +192,13 @@ def run(options: argparse.Namespace) -> None:
             "Mined on anvil": Arrivals(partial(read_mined, chain), count),
             "Settled": Arrivals(partial(read_settled, nodes[0], pairs[0]), 1),
         }
-        if options.absent:
-            network.run_for(_WARM_UP_S)
-            remove_member(stack, network, options.absent)
-        first = (int(time.time()) + _WARM_UP_S) // interval * interval
+        network.run_for(_WARM_UP_S)
+        first = (int(time.time()) // interval + 1) * interval
         rounds = range(first, first + options.rounds * interval, interval)
-        network.run_for(rounds.stop + _SETTLE_S + 2 - time.time())
-        print(f"{_NODES} nodes, {count} pairs, {interval} s rounds, absent: {options.absent}")
+        if options.absent:
+            disturb(stack, network, options.absent, rounds.stop)
+        network.run_for(max(0, rounds.stop + _SETTLE_S + 2 - time.time()))
+        print(f"{_NODES} nodes, {count} pairs, {interval} s rounds")
         for name, arrivals in consumers.items():
             print(f"{name:<18} {arrivals.describe(rounds)}")
 
@@ -186,6 +208,7 @@ if __name__ == "__main__":
     parser.add_argument("--pairs", type=int, default=1)
     parser.add_argument("--interval", type=int, default=2)
     parser.add_argument("--rounds", type=int, default=60)
-    parser.add_argument("--absent", choices=("dead", "frozen"), help="state of one member")
+    parser.add_argument("--absent", choices=("dead", "frozen", "restarting"))
+    parser.add_argument("--unpriced", action="store_true", help="add a pair that has no price")
     parser.add_argument("--transport", choices=("builtin", "py-libp2p"), default="builtin")
     run(parser.parse_args())

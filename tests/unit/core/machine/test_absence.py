@@ -61,6 +61,19 @@ def test_restarted_member_is_absent_until_it_can_vote(before_s, absent):
     assert prove(world).ms == PROMPT_MS + len(absent) * DELAY_MS // 5
 
 
+def test_restarted_member_publishes_no_observation_just_before_its_first_connection():
+    """A transport sends a node's recent messages to each peer that connects."""
+    world = start(without=[SECOND, THIRD, FOURTH], until=ROUND - 0.5)
+    world.kill(FIRST)
+    world.restart(FIRST)
+    world.run_until(ROUND + 1)
+    world.give(FIRST, ev.PeersChanged(frozenset({world.nodes[SECOND].peer_id})))
+    world.run_until(ROUND + 2.9)
+    assert not find(world, FIRST, DiagnosticKind.OBSERVED)
+    world.run_until(ROUND + 3.1)
+    assert find(world, FIRST, DiagnosticKind.OBSERVED)
+
+
 def test_member_whose_messages_are_forwarded_is_absent_for_one_round_only():
     world = start()
     peers = frozenset(world.nodes[one].peer_id for one in (SECOND, FOURTH))

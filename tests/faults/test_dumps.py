@@ -154,7 +154,9 @@ async def test_bad_dump_or_transfer_leaves_the_database_unchanged(pod: PodKubect
         download_checked(pod, "pod", "postgres", ("pg_dump", "-Upostgres", "absent"), hashlib.md5)
 
 
-@pytest.mark.parametrize("release", ["c496f34", "a0bdc29", "219786a", "8ddf1a7", "fb3ef91"])
+@pytest.mark.parametrize(
+    "release", ["c496f34", "a0bdc29", "219786a", "8ddf1a7", "fb3ef91", "1fec713"]
+)
 async def test_dump_of_a_release_is_migrated(pod: PodKubectl, release: str) -> None:
     query(pod, (RELEASES / release / "database.sql").read_text())
     count, dump = query(pod, "SELECT count(*) FROM prices"), make_dump(take_dump(pod))

@@ -1,0 +1,40 @@
+# Combines exchanges with Ethereum contracts. Replace the URL with your JSON-RPC endpoint.
+# docs/sources.md describes what on-chain prices can and cannot be trusted for.
+apiVersion: gossip-price.io/v1alpha1
+kind: PriceNetwork
+metadata:
+  name: prices
+spec:
+  pairs:
+    - {name: ETH-USD, sources: [kraken, coingecko, ethereum]}
+    - {name: STETH-USD, sources: [coingecko, coinmarketcap, okx]}
+    - {name: WSTETH-STETH, sources: [ethereum], minSources: 1} # only the contract has this rate
+    - WSTETH-USD
+  price:
+    minSources: 2
+    derived:
+      WSTETH-USD: [WSTETH-STETH, STETH-USD]
+    sources:
+      - name: kraken
+      - name: okx
+      - name: coingecko
+      - name: coinmarketcap
+      - name: ethereum
+        url: https://rpc.example.com
+        quotes: {USD: USDC} # ETH-USD is ETH-USDC times the other sources' USDC-USD
+        chain:
+          id: 1
+          maxBlockAge: 1m
+          markets:
+            - pair: ETH-USDC
+              uniswapV3:
+                pool: "0x88e6A0c2dDD26FEEb64F039a2c41296FcB3f5640"
+                base: "0xC02aaA39b223FE8D0A0e5C4F27eAD9083C756Cc2"
+                quote: "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+                window: 30m
+                minLiquidity: "1000000000000000000"
+            - pair: WSTETH-STETH
+              call:
+                address: "0x7f39C581F595B53c5cb19bD0b3f8dA6c935E2Ca0"
+                function: stEthPerToken()
+                decimals: 18

@@ -16,7 +16,7 @@ from contextlib import closing, suppress
 
 import pytest
 
-from gossip_price.evm import fees, wallet
+from gossip_price.evm import bidding, fees, wallet
 from gossip_price.evm.calldata import encode_follow, hash_terms
 from gossip_price.evm.rpc import Rpc
 from gossip_price.evm.state import list_state_calls
@@ -177,7 +177,10 @@ class Run:
         repeated = {one.hash for one in self.chain.received[:known]}
         for sent in self.chain.received[known:]:
             name, arguments = parse_call(sent.data)
-            if name == "update" and sent.fee > FEE_MAX and sent.hash not in repeated:
+            # test_fee_markets.py checks when a replacement may have a higher fee.
+            is_replacement = any(one.nonce == sent.nonce for one in self.chain.received[:known])
+            offered = sent.tip if is_replacement else sent.fee
+            if name == "update" and offered > FEE_MAX and sent.hash not in repeated:
                 for pair, price, _ in arguments[2]:
                     old = self.world.dollars(pair.rstrip(b"\0").decode())
                     assert 0 < old <= 20 * abs(price // E18 - old), "small move at a high fee"
@@ -222,18 +225,19 @@ def test_every_due_price_lands_although_polls_are_idle(seed: int, monkeypatch) -
 
 
 def never_resend(patch: pytest.MonkeyPatch) -> None:
-    def outbid_or_give_up(before: fees.Offer, market: fees.Offer, limit: int) -> fees.Offer:
-        if before.fee * 9 // 8 > limit:
+    choose = bidding.Bidding.choose_offer
+
+    def outbid_or_give_up(one: bidding.Bidding, rejections) -> fees.Offer | None:
+        if one.pending and fees.bump(one.pending.fee) > FEE_MAX:
             raise fees.FeeLimitError
-        return fees.outbid(before, market, limit)
+        return choose(one, rejections)
 
     patch.setattr(wallet.Wallet, "rebroadcast", lambda _: None)
-    patch.setattr(wallet, "outbid", outbid_or_give_up)
+    patch.setattr(bidding.Bidding, "choose_offer", outbid_or_give_up)
 
 
 def ignore_fee_limit(patch: pytest.MonkeyPatch) -> None:
-    outbid = wallet.outbid
-    patch.setattr(wallet, "outbid", lambda before, market, _: outbid(before, market, 10**30))
+    patch.setattr(fees.Limits, "active", property(lambda _: 10**30))
 
 
 def trust_pending_state(patch: pytest.MonkeyPatch) -> None:
@@ -242,9 +246,11 @@ def trust_pending_state(patch: pytest.MonkeyPatch) -> None:
 
 
 def require_base_fee(patch: pytest.MonkeyPatch) -> None:
-    make = wallet.make_offer
+    read = wallet.Wallet.read_market
     patch.setattr(
-        wallet, "make_offer", lambda base, *a: make(2 * FEE_MAX if base is None else base, *a)
+        wallet.Wallet,
+        "read_market",
+        lambda one, head: read(one, head._replace(base_fee=head.base_fee or 2 * FEE_MAX)),
     )
 
 
@@ -276,10 +282,10 @@ MUTANTS = {
     ignore_fee_limit: 17,
     trust_pending_state: 3,
     require_base_fee: 3,
-    sort_by_name: 78,
+    sort_by_name: 84,
     follow_only_for_known_pairs: 0,
-    forget_mistakes: 26,
-    hide_problems: 1,
+    forget_mistakes: 10,
+    hide_problems: 26,
 }
 
 

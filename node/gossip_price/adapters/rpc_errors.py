@@ -27,7 +27,9 @@ class Cause(Enum):
     REPLACEMENT_UNDERPRICED = auto()
     UNDERPRICED = auto()
     INSUFFICIENT_FUNDS = auto()
-    #: The transaction exceeds a limit on its gas, size or total fee.
+    #: The gas limit times the maximum fee exceeds what the endpoint lets a transaction cost.
+    FEE_CAP = auto()
+    #: The transaction exceeds a limit on its gas or size.
     TOO_LARGE = auto()
     GAS_TOO_LOW = auto()
     TYPE_UNSUPPORTED = auto()
@@ -55,9 +57,10 @@ _PATTERNS: Final = {
     "|overdraft|outoffunds",
     Cause.UNDERPRICED: "underpriced|feetoolow|gasprice(is)?(toolow|below)|lessthanblockbasefee"
     "|tipcap.*minimum|priorityfeebelow|belowminimum|premium(is)?(negative|toolow)",
+    Cause.FEE_CAP: "exceedstheconfiguredcap|feecapexceeded",
     Cause.TOO_LARGE: "exceedsblockgaslimit|gaslimit(is)?(toohigh|reached|exceeded|capexceeded)"
     "|gastoohigh|exceeds(max|transaction).*gaslimit|oversized|toolarge|toobig|rlptoolong"
-    "|sizeexceeded|gasrequiredexceeds|outofgas|exceedstheconfiguredcap|feecapexceeded",
+    "|sizeexceeded|gasrequiredexceeds|outofgas",
     Cause.GAS_TOO_LOW: "intrinsicgas|floordatagas",
     Cause.TYPE_UNSUPPORTED: "type(is)?not(supported|activated)|(unsupported|invalid)transactiontype"
     "|notsupportedtxtype|notsupportedbythecurrenthardfork|typedtransaction|rlpexpected",

@@ -33,6 +33,7 @@ from gossip_price.cli.deploy_checks import (
 from gossip_price.cli.deploy_plan import Plan, make_plan, parse_feed
 from gossip_price.cli.output_file import open_output
 from gossip_price.cli.parsers import parse_duration_option
+from gossip_price.evm.bidding import UnaffordableError
 from gossip_price.evm.contracts import (
     SOLC_INPUT,
     make_feed_code,
@@ -221,7 +222,7 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
 
     Raises OSError if the transaction fails or is not mined in time.
     """
-    gas, _ = wallet.estimate(code)
+    gas = wallet.estimate_gas(code)
     sent = wallet.send(code, gas)
     try:
         mined = _wait(wallet, sent, code, gas)
@@ -242,6 +243,7 @@ def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> Mi
     A failed request is repeated, because the transaction may be mined.
     """
     started_at = offered_at = working_at = time.monotonic()
+    remedy = "retry with a higher --fee-max"
     while (now := time.monotonic()) - started_at < _DEADLINE_S:
         try:
             if (mined := wallet.find_mined()) is not None:
@@ -252,7 +254,10 @@ def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> Mi
                 sent = wallet.send(code, gas, nonce=sent.nonce)
             wallet.rebroadcast()
             failure = sent.send_error
-        except (FeeLimitError, RpcError, SignerError) as error:
+        except (FeeLimitError, UnaffordableError) as error:
+            failure = ""
+            remedy = str(error)
+        except (RpcError, SignerError) as error:
             failure = str(error)
         if not failure:
             working_at = time.monotonic()
@@ -261,7 +266,7 @@ def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> Mi
                 f"the RPC endpoint failed ({failure}); check whether {_name(sent)} was mined"
             )
         time.sleep(_POLL_INTERVAL_S)
-    raise OSError(f"{_name(sent)} not mined within {_DEADLINE_S} s; retry with a higher --fee-max")
+    raise OSError(f"{_name(sent)} not mined within {_DEADLINE_S} s; {remedy}")
 
 
 def _name(sent: PendingTransaction) -> str:

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from gossip_price.adapters.rpc_errors import TRANSIENT, Cause, RpcError
 from gossip_price.crypto import keccak256
-from gossip_price.evm.fees import FeeLimitError, Limit, Offer, list_offers, make_offer, outbid
+from gossip_price.evm.bidding import TOO_HIGH, TOO_LOW, Bidding, Rejection
+from gossip_price.evm.fees import Limits, Market, Offer
 from gossip_price.evm.rpc import Head, Provider, Rpc
 from gossip_price.evm.signing import Transaction, TransactionSigner
 from gossip_price.network.keys import format_address, parse_address
@@ -63,8 +64,8 @@ class PendingTransaction:
     patience_s: int = STUCK_S
     #: Why the endpoint has not acknowledged it, or an empty string once it has.
     send_error: str = ""
-    #: The fee limit under which it was sent.
-    limit: Limit | None = None
+    #: Whether it was sent under the limit for large moves.
+    is_large_move: bool = False
 
 
 @dataclass(frozen=True)
@@ -77,13 +78,14 @@ class MinedTransaction:
     gas: int
     cost: int
     address: str | None
+    block: int
 
 
 class Wallet:
     """Signs and sends transactions from one account, paying at most `fee_max` wei per gas.
 
     It signs only for `chain_id`, or else for the first chain that it sees. Methods that take a
-    `head` read that block instead of the latest one, and a `limit` replaces `fee_max` for one call.
+    `head` read that block instead of the latest one, and `limits` replace `fee_max` for one call.
     All requests may raise RpcError.
     """
 
@@ -106,6 +108,9 @@ class Wallet:
         self.seen_chain_id: int | None = None
         self.sent: PendingTransaction | None = None
         self._is_legacy = False
+        #: The offers that were too low before a rate limit interrupted `send`, by nonce. The next
+        #: call continues from there, because it might otherwise never get further.
+        self._interrupted: dict[int, list[Rejection]] = {}
         #: The block of the last mined transaction and the nonce after it. A load balancer's backend
         #: may not have that block yet.
         self._mined_block = self._next_nonce = 0
@@ -131,27 +136,22 @@ class Wallet:
             return self._rpc.read_nonce(self.address, head.number)
         return max(self._rpc.read_nonce(self.address, "latest"), self._next_nonce)
 
-    def find_offer(self, head: Head | None = None, limit: Limit | None = None) -> Offer:
-        """Return the fees for a new transaction. Raises FeeLimitError."""
-        limit = limit or Limit(self.fee_max)
+    def read_market(self, head: Head | None = None) -> Market:
+        """Query the base fee and the suggested tip."""
         base_fee = (head or self._rpc.read_head()).base_fee
         if base_fee is None or self._is_legacy:
-            floor = base_fee or 0
-            return make_offer(None, max(self._rpc.read_gas_price(), floor), limit, floor)
+            base_fee = base_fee or 0
+            return Market(base_fee, max(0, self._rpc.read_gas_price() - base_fee), is_legacy=True)
         try:
             tip = self._rpc.read_tip()
         except RpcError as error:
             if error.cause is Cause.RATE_LIMITED:
                 raise
             tip = max(0, self._rpc.read_gas_price() - base_fee)  # the method is not standard
-        return make_offer(base_fee, tip, limit)
+        return Market(base_fee, tip)
 
-    def estimate(self, data: bytes, to: str | None = None) -> tuple[int, int]:
-        """Return the gas limit and the maximum fee per gas (wei) for sending a transaction now.
-
-        The estimate uses mined state only. Raises RpcError if the call would revert, and
-        FeeLimitError if the current fee exceeds the limit.
-        """
+    def estimate_gas(self, data: bytes, to: str | None = None) -> int:
+        """Return a gas limit, based on mined state. Raises RpcError if the call would revert."""
         try:
             gas = self._rpc.estimate_gas(self.address, to, data)
         except RpcError as error:
@@ -159,7 +159,7 @@ class Wallet:
                 raise
             # The call may need the previous transaction, which a lagging backend lacks.
             gas = self._rpc.estimate_gas(self.address, to, data, self._mined_block)
-        return gas + GAS_MARGIN, self.find_offer().fee
+        return gas + GAS_MARGIN
 
     def send(
         self,
@@ -168,50 +168,45 @@ class Wallet:
         to: str | None = None,
         *,
         head: Head | None = None,
-        market: Offer | None = None,
-        limit: Limit | None = None,
+        market: Market | None = None,
+        balance: int | None = None,
         nonce: int | None = None,
+        limits: Limits | None = None,
+        is_divisible: bool = False,
     ) -> PendingTransaction:
         """Send a transaction with gas limit `gas`, replacing any pending one.
 
-        Without `to`, the transaction deploys a contract. `market` is the result of `find_offer`.
-        With the pending transaction's `nonce`, at most one of the two is mined.
+        Without `to`, the transaction deploys a contract. `market`, `balance` and `nonce` are
+        queried unless given. With the pending transaction's `nonce`, at most one of the two is
+        mined. `is_divisible` says that the caller can send a part if the whole is unaffordable.
         Raises FeeLimitError, WrongChainError, SignerError, or RpcError if the endpoint rejects the
         transaction.
         """
-        chain_id = self._chain_id
-        if chain_id is None or chain_id != self.seen_chain_id:
-            chain_id = self.check_chain()
-        limit = limit or Limit(self.fee_max)
-        market = market or self.find_offer(head, limit)
-        recipient = b"" if to is None else parse_address(to)
-        nonce = self.read_nonce(head) if nonce is None else nonce
-        transaction = Transaction(chain_id, nonce, gas, recipient, data)
-        before = self.sent if self.sent and self.sent.nonce == transaction.nonce else None
-        first, patience_s, block = market, STUCK_S, head.number if head else None
-        if before and before.offer and not before.send_error:
-            first = outbid(before.offer, market, limit.wei)
-            if block is not None and block == before.block:
-                patience_s = before.patience_s * _HALTED_FACTOR
-        for offer in list_offers(first, limit.wei):
-            try:
-                sent = self._broadcast(transaction, offer, before)
-            except RpcError as error:
-                if error.cause is Cause.TYPE_UNSUPPORTED and not self._is_legacy:
-                    self._is_legacy = True
-                    return self.send(data, gas, to, head=head, limit=limit, nonce=nonce)
-                if error.cause not in (Cause.UNDERPRICED, Cause.REPLACEMENT_UNDERPRICED):
-                    if before and error.cause not in TRANSIENT:
-                        before.offer = None  # the raised fee itself may be the cause
-                    raise
-                rejection = str(error)
-            else:
-                sent.block, sent.patience_s, sent.limit = block, patience_s, limit
-                return sent
-        raise FeeLimitError(
-            f"no fee up to the limit is accepted ({rejection}); raise {limit.option}, or wait until"
-            " any pending transaction of this wallet is mined or dropped"
+        transaction = self._make_transaction(data, gas, to, head, nonce)
+        before = self._get_pending(transaction.nonce)
+        bidding = Bidding(
+            market=market or self.read_market(head),
+            limits=limits or Limits(self.fee_max),
+            gas=gas,
+            address=self.address,
+            balance=self.read_balance(head) if balance is None else balance,
+            pending=before.offer if before and not before.send_error else None,
+            is_divisible=is_divisible,
         )
+        try:
+            sent = self._bid(transaction, bidding)
+        except RpcError as error:
+            if error.cause is not Cause.TYPE_UNSUPPORTED or self._is_legacy:
+                raise
+            self._is_legacy = True
+            sent = self._bid(transaction, replace(bidding, market=self.read_market(head)))
+
+        sent.is_large_move = bidding.limits.is_large_move
+        if head is not None:
+            sent.block = head.number
+            if before and bidding.pending and before.block == head.number:
+                sent.patience_s = before.patience_s * _HALTED_FACTOR
+        return sent
 
     def rebroadcast(self) -> None:
         """Broadcast the pending transaction again, unless that was done recently."""
@@ -234,7 +229,7 @@ class Wallet:
         if sent is None:
             return None
         if head is not None and head.number != sent.block:
-            sent.patience_s = STUCK_S
+            sent.patience_s = 0 if self._is_overtaken(sent.offer, head) else STUCK_S
         if self.read_nonce(head) <= sent.nonce:
             sent.used_at = None
             return None
@@ -252,7 +247,13 @@ class Wallet:
                 price = fee if receipt.price is None else receipt.price
                 cost = receipt.gas * price + receipt.l1_fee
                 return MinedTransaction(
-                    hash_, sent.nonce, receipt.succeeded, receipt.gas, cost, receipt.address
+                    hash_,
+                    sent.nonce,
+                    receipt.succeeded,
+                    receipt.gas,
+                    cost,
+                    receipt.address,
+                    receipt.block,
                 )
         if self._mono_s() - sent.used_at < _RECEIPT_WAIT_S:
             return None
@@ -264,28 +265,80 @@ class Wallet:
 
     @property
     def is_stuck(self) -> bool:
-        """Whether a transaction has been pending long enough to be replaced."""
+        """Whether a transaction may be replaced, because of its age or of a rising base fee."""
         sent, now = self.sent, self._mono_s()
         return bool(sent and sent.used_at is None and now - sent.sent_at >= sent.patience_s)
+
+    def _is_overtaken(self, offer: Offer | None, head: Head) -> bool:
+        """Return whether the base fee has used up the headroom of an offer that is not final."""
+        if offer is None or offer.pool_tip >= min(offer.fee, self.fee_max):
+            return False
+        return (head.base_fee or 0) + offer.pool_tip > offer.fee
+
+    def _make_transaction(
+        self, data: bytes, gas: int, to: str | None, head: Head | None, nonce: int | None
+    ) -> Transaction:
+        chain_id = self._chain_id
+        if chain_id is None or chain_id != self.seen_chain_id:
+            chain_id = self.check_chain()
+        if nonce is None:
+            nonce = self.read_nonce(head)
+        recipient = b"" if to is None else parse_address(to)
+        return Transaction(chain_id, nonce, gas, recipient, data)
+
+    def _get_pending(self, nonce: int) -> PendingTransaction | None:
+        return self.sent if self.sent and self.sent.nonce == nonce else None
+
+    def _bid(self, transaction: Transaction, bidding: Bidding) -> PendingTransaction:
+        """Broadcast offers until the endpoint accepts one."""
+        rejections = self._interrupted.get(transaction.nonce, [])
+        self._interrupted = {}
+        bidding.market.check(bidding.limits)
+        before = self._get_pending(transaction.nonce)
+        while (offer := bidding.choose_offer(rejections)) is not None:
+            try:
+                return self._broadcast(transaction, offer, before)
+            except RpcError as error:
+                if error.cause in TOO_LOW | TOO_HIGH:
+                    rejections.append(Rejection(offer, error))
+                    continue
+                if error.cause in TRANSIENT:
+                    too_low = [one for one in rejections if one.error.cause in TOO_LOW]
+                    self._interrupted = {transaction.nonce: too_low}
+                elif before:
+                    before.offer = None  # the raised fee itself may be the cause
+                raise
+        raise bidding.explain(rejections)
 
     def _broadcast(
         self, transaction: Transaction, offer: Offer, before: PendingTransaction | None
     ) -> PendingTransaction:
         raw = self.signer.sign(transaction, offer)
-        delay_s, send_error = _REBROADCAST_S, ""
+        hash_ = keccak256(raw)
+        send_error = ""
         try:
             self._rpc.send(raw)
         except RpcError as error:
             if error.cause is Cause.UNAVAILABLE:
                 # Only the response may be lost, so track the transaction and repeat it soon.
-                delay_s, send_error = 0, str(error)
+                send_error = str(error)
             elif error.cause is not Cause.ALREADY_KNOWN:
                 raise
-        hash_, now = keccak256(raw), self._mono_s()
+            elif before and before.hash == hash_ and not before.send_error:
+                raise RpcError(Cause.REPLACEMENT_UNDERPRICED, str(error)) from None
+
+        now = self._mono_s()
+        rebroadcast_at = now if send_error else now + _REBROADCAST_S
         versions = dict(list(before.versions.items())[1 - _VERSIONS_MAX :] if before else ())
         versions[hash_] = offer.fee
-        nonce = transaction.nonce
         self.sent = PendingTransaction(
-            hash_, raw, nonce, offer, now, now + delay_s, versions, send_error=send_error
+            hash_,
+            raw,
+            transaction.nonce,
+            offer,
+            now,
+            rebroadcast_at,
+            versions,
+            send_error=send_error,
         )
         return self.sent

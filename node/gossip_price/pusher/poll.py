@@ -22,8 +22,9 @@ import httpx
 
 from gossip_price.adapters.node_transport import make_client
 from gossip_price.adapters.rpc_errors import Cause, RpcError
+from gossip_price.evm.bidding import Bidding
 from gossip_price.evm.calldata import hash_terms
-from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
+from gossip_price.evm.fees import ETHER, LARGE_OPTION, FeeLimitError, Ladder, Limits, Market
 from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address
 from gossip_price.evm.state import Answer, ContractState
 from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
@@ -60,7 +61,6 @@ _LAG_MAX_S: Final = 15
 #: How far a block's timestamp may be ahead of this host's clock without a warning.
 _SKEW_MAX_S: Final = 60
 _STARTING: Final = "the first poll has not finished"
-_LARGE_OPTION: Final = "--large-move-fee-max"
 
 
 @dataclass(frozen=True)
@@ -150,10 +150,11 @@ class Pusher:
         with self._reporting() as status:
             work = self._observe(status)
             if work is not None and work.steps:
-                with self._choosing_limit(work.steps, work.head, status) as (steps, limit):
-                    market = self.wallet.find_offer(work.head, limit)
-                    for call in self._plan(work, steps, market, status):
-                        planned.append((call, call.gas_limit * market.fee))  # noqa: PERF401  # may raise
+                with self._choosing_limit(work.steps, work.head, status) as (steps, limits):
+                    market = self.wallet.read_market(work.head)
+                    for call in self._plan(work, steps, market, limits, status):
+                        cost = self._estimate_cost(call, market, limits)
+                        planned.append((call, cost))
                 if any(cost > (self.balance or 0) for _, cost in planned):
                     self._report_funds(status)
         return planned
@@ -197,7 +198,7 @@ class Pusher:
         is_delayed = self._has_large_move and "fee_limit" in status.problems
         if is_delayed and self._policy.large_move_fee_max is None:
             status.problems["fee_limit"] += (
-                f"; a large move is waiting: set {_LARGE_OPTION} to pay more only for such moves"
+                f"; a large move is waiting: set {LARGE_OPTION} to pay more only for such moves"
             )
         self._check_nodes(status)
         is_partial = any(node.is_partial for node in self.reader.nodes)
@@ -341,7 +342,8 @@ class Pusher:
         """Return whether `balance` covers the smallest update. Raises RpcError."""
         if balance >= UPDATE_GAS * self.wallet.fee_max:
             return True
-        return balance >= UPDATE_GAS * (head.base_fee or self.wallet.find_offer(head).fee)
+        price = head.base_fee or self.wallet.read_market(head).choose_tip(self.wallet.fee_max)
+        return balance >= UPDATE_GAS * price
 
     def _check_readiness(self, head: Head, status: Status) -> None:
         """Report what would keep the next update from being sent, even if none is due."""
@@ -364,7 +366,7 @@ class Pusher:
             status.add(
                 "low_balance",
                 f"wallet {self.wallet.address} has {balance / ETHER:.6f} ether, but one update at"
-                f" {_LARGE_OPTION} needs about {cost / ETHER:.6f}; fund it",
+                f" {LARGE_OPTION} needs about {cost / ETHER:.6f}; fund it",
             )
 
     def _check_nodes(self, status: Status) -> None:
@@ -402,8 +404,9 @@ class Pusher:
                 status.add(hold.reason, hold.detail)
             elif waits[subject] >= 0:
                 ready[subject] = step
-        with self._choosing_limit(ready, work.head, status) as (steps, limit):
-            if not self.sender.check_pending(work.steps, status, limit) or not steps:
+        balance = self.balance or 0
+        with self._choosing_limit(ready, work.head, status) as (steps, limits):
+            if not self.sender.check_pending(work.steps, status, limits, balance) or not steps:
                 return
             recent = {subject for subject in steps if waits[subject] < STUCK_S}
             if recent and self.wallet.sent is None:
@@ -412,36 +415,44 @@ class Pusher:
                     if pending.get(subject, ()) >= steps[subject].new:
                         del steps[subject]
             if steps:
-                market = self.wallet.find_offer(work.head, limit)
-                calls = self._plan(work, steps, market, status)
-                self.sender.send_first(calls, work.head, market, status, limit)
+                market = self.wallet.read_market(work.head)
+                calls = self._plan(work, steps, market, limits, status)
+                self.sender.send_first(
+                    calls, work.head, status, market=market, limits=limits, balance=balance
+                )
 
     @contextmanager
     def _choosing_limit(
         self, ready: Mapping[str, Step], head: Head, status: Status
-    ) -> Iterator[tuple[dict[str, Step], Limit | None]]:
-        """Yield the steps to send, and their fee limit if it is not the wallet's.
+    ) -> Iterator[tuple[dict[str, Step], Limits]]:
+        """Yield the steps to send, and their fee limits.
 
         The higher limit applies only while the normal one is too low, and only to large moves. The
         other steps are reported afterwards, so that a problem of the large moves takes precedence.
         """
         large = {subject: step for subject, step in ready.items() if step.is_large}
-        fee_max = self._policy.large_move_fee_max
-        if not (large and fee_max and (problem := self._find_fee_problem(head))):
-            yield dict(ready), None
+        limits = Limits(self.wallet.fee_max, self._policy.large_move_fee_max)
+        problem = self._find_fee_problem(head, limits) if large and limits.large else ""
+        if not problem:
+            yield dict(ready), limits
             return
         has_others = len(large) < len(ready)
-        yield large, Limit(fee_max, _LARGE_OPTION)
+        yield large, limits._replace(is_large_move=True)
         if has_others:
             status.add("fee_limit", problem)
 
-    def _find_fee_problem(self, head: Head) -> str:
-        """Return why the wallet's own limit is too low, or an empty string if it may suffice."""
+    def _find_fee_problem(self, head: Head, limits: Limits) -> str:
+        """Return why the normal limit is too low, or an empty string if it may suffice."""
+        market = self.wallet.read_market(head)
         try:
-            if self.wallet.find_offer(head).tip_max:
-                return "the suggested fee exceeds --fee-max, so other updates wait for a large move"
+            market.check(limits)
         except FeeLimitError as error:
             return str(error)
+        if market.price > limits.normal:
+            return "the suggested fee exceeds --fee-max, so other updates wait for a large move"
+        sent = self.wallet.sent
+        if sent and sent.offer and sent.offer.pool_tip >= limits.normal and self.wallet.is_stuck:
+            return "a tip of --fee-max was not enough, so other updates wait for a large move"
         return self.sender.fee_rejection
 
     def _read_pending(self, work: _Work) -> dict[str, Rank]:
@@ -459,11 +470,19 @@ class Pusher:
         return {}
 
     def _plan(
-        self, work: _Work, ready: Mapping[str, Step], market: Offer, status: Status
+        self, work: _Work, ready: Mapping[str, Step], market: Market, limits: Limits, status: Status
     ) -> Iterator[PlannedCall]:
         """Yield the calls for the `ready` subjects: the handover first, then price updates."""
+        market.check(limits)
         if HANDOVER in ready:
             yield from self._batcher.plan_handover(work.lineage, ready[HANDOVER], work.head, status)
         updates = [update for update in work.updates if update.price.pair in ready]
-        gas_paid = (self.balance or 0) / market.fee if market.fee else float("inf")
+        fee = Ladder(market, limits, limits.active).make_first().fee
+        gas_paid = (self.balance or 0) / fee if fee else float("inf")
         yield from self._batcher.plan_updates(updates, work.head, gas_paid, status)
+
+    def _estimate_cost(self, call: PlannedCall, market: Market, limits: Limits) -> int:
+        """Return the most wei that a call's first offer can cost."""
+        bidding = Bidding(market, limits, call.gas_limit, self.wallet.address, self.balance or 0)
+        offer = bidding.choose_offer() or Ladder(market, limits, limits.active).make_first()
+        return call.gas_limit * offer.fee

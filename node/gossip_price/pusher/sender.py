@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Final
 
 from gossip_price.adapters.rpc_errors import TRANSIENT, Cause, RpcError
-from gossip_price.evm.fees import ETHER, FeeLimitError, Limit, Offer
+from gossip_price.evm.bidding import UnaffordableError
+from gossip_price.evm.fees import ETHER, FeeLimitError, Limits, Market
 from gossip_price.evm.rpc import Head, Rpc
-from gossip_price.evm.wallet import STUCK_S, NonceTakenError, Wallet
+from gossip_price.evm.wallet import STUCK_S, NonceTakenError, PendingTransaction, Wallet
 from gossip_price.ports import SignerError
 from gossip_price.pusher.attempts import Attempts, Delivery, Rank, Step
 from gossip_price.pusher.batching import Batcher, PlannedCall
@@ -76,6 +77,7 @@ class Sender:
         if mined is None:
             return
         call, self._waiting_since = self._calls[mined.hash], None
+        self._end_pause()
         self.outcomes["succeeded" if mined.succeeded else "reverted"] += 1
         self.spent += mined.cost
         ether = f"{mined.cost / ETHER:.6f}"
@@ -129,35 +131,26 @@ class Sender:
             )
         return hidden
 
-    def check_pending(self, due: Mapping[str, Step], status: Status, limit: Limit | None) -> bool:
+    def check_pending(
+        self, due: Mapping[str, Step], status: Status, limits: Limits, balance: int
+    ) -> bool:
         """Keep the pending transaction alive, and return whether another may be sent now.
 
-        `limit` is the higher limit of a large move, which waits for neither a transaction nor a
-        pause that the normal limit has caused. Nothing waits for a transaction with a later round
-        than the due one: that round came from clocks that were ahead, and would block the contract.
+        A large move waits for neither a transaction nor a pause that the normal limit has caused.
         """
-        sent, now = self._wallet.sent, self._mono_s()
         if not due:
             self._waiting_since = None
             return False
+        sent = self._wallet.sent
         if sent is not None:
-            self._check_stuck(sent.hash, now, status, limit or Limit(self._wallet.fee_max))
-            is_raised = sent.versions[sent.hash] > self._wallet.fee_max
-            steps = self._calls[sent.hash].steps
-            is_ahead = any(name in due and due[name].new < step.new for name, step in steps.items())
-            is_outbid = is_ahead or limit not in (None, sent.limit)
-            if not (self._wallet.is_stuck or (is_outbid and sent.used_at is None)):
-                useful = [  # without any, it would revert
-                    due[name]
-                    for name, step in steps.items()
-                    if name in due and due[name].epoch == step.epoch and due[name].old < step.new
-                ]
-                if any(step.is_large or not is_raised for step in useful):
+            self._check_stuck(sent, status, limits, balance)
+            if not self._is_replacement_due(sent, due, limits):
+                if self._is_still_wanted(sent, due):
                     self._wallet.rebroadcast()
                 return False
-        is_lifted = limit is not None and self.fee_rejection and not self._is_limit_raised
-        if now < self._paused_until and not is_lifted:
-            status.add(*self._rejection)
+        is_lifted = limits.is_large_move and self.fee_rejection and not self._is_limit_raised
+        if self._mono_s() < self._paused_until and not is_lifted:
+            self._report_rejection(status)
             return False
         return True
 
@@ -165,19 +158,33 @@ class Sender:
         self,
         calls: Iterable[PlannedCall],
         head: Head,
-        market: Offer,
         status: Status,
-        limit: Limit | None,
+        *,
+        market: Market,
+        limits: Limits,
+        balance: int,
     ) -> None:
         """Send the first of `calls`; only one may be pending. Raises RpcError."""
         call = next(iter(calls), None)
         if call is None:
             return
-        self._is_limit_raised = limit is not None
+        self._is_limit_raised = limits.is_large_move
         try:
             sent = self._wallet.send(
-                call.data, call.gas_limit, self._contract, head=head, market=market, limit=limit
+                call.data,
+                call.gas_limit,
+                self._contract,
+                head=head,
+                market=market,
+                balance=balance,
+                limits=limits,
+                is_divisible=len(call.steps) > 1,
             )
+        except UnaffordableError as error:
+            if len(call.steps) > 1:
+                self._batcher.shrink(len(call.steps))
+            reason = "rejected" if error.cause is Cause.FEE_CAP else "insufficient_funds"
+            self._pause(reason, str(error), status)
         except FeeLimitError as error:
             self._pause("fee_limit", str(error), status, _PAUSE_S[1] // 2)
         except SignerError as error:
@@ -185,7 +192,7 @@ class Sender:
         except RpcError as error:
             self._handle_rejection(call, error, status)
         else:
-            self._rejection, self._pause_s, self._paused_until = ("", ""), 0, float("-inf")
+            self._end_pause()
             self._calls = {one: self._calls[one] for one in sent.versions if one in self._calls}
             self._calls[sent.hash] = call
             if self._waiting_since is None:
@@ -202,35 +209,69 @@ class Sender:
                 " the provider and the credentials allow eth_sendRawTransaction",
             )
 
-    def _check_stuck(self, transaction: bytes, now: float, status: Status, limit: Limit) -> None:
+    def _is_replacement_due(
+        self, sent: PendingTransaction, due: Mapping[str, Step], limits: Limits
+    ) -> bool:
+        if sent.used_at is not None:
+            return False
+        if self._wallet.is_stuck or (limits.is_large_move and not sent.is_large_move):
+            return True
+        # A later round than the due one came from clocks that were ahead, and would block the
+        # contract.
+        steps = self._calls[sent.hash].steps
+        return any(name in due and due[name].new < step.new for name, step in steps.items())
+
+    def _is_still_wanted(self, sent: PendingTransaction, due: Mapping[str, Step]) -> bool:
+        """Return whether a transaction would not revert, and a due step justifies its fee."""
+        is_raised = sent.versions[sent.hash] > self._wallet.fee_max
+        useful = [
+            due[name]
+            for name, step in self._calls[sent.hash].steps.items()
+            if name in due and due[name].epoch == step.epoch and due[name].old < step.new
+        ]
+        return any(step.is_large or not is_raised for step in useful)
+
+    def _check_stuck(
+        self, sent: PendingTransaction, status: Status, limits: Limits, balance: int
+    ) -> None:
+        now = self._mono_s()
         if self._waiting_since is None:
             self._waiting_since = now
         if now - self._waiting_since >= STUCK_S:
+            is_funded = balance >= self._calls[sent.hash].gas_limit * limits.active
+            remedy = f"raise {limits.option}" if is_funded else "fund the wallet"
             status.add(
                 "stuck",
                 f"no transaction was mined for {now - self._waiting_since:.0f} s, the latest being"
-                f" 0x{transaction.hex()}; check that the chain produces blocks, or raise"
-                f" {limit.option}",
+                f" 0x{sent.hash.hex()}; check that the chain produces blocks, or {remedy}",
             )
 
     def _handle_rejection(self, call: PlannedCall, error: RpcError, status: Status) -> None:
         if error.cause in TRANSIENT:
             raise error
-        reason, fix = "rejected", "check the RPC endpoint and the chain's rules"
-        if error.cause is Cause.INSUFFICIENT_FUNDS:
-            reason, fix = "insufficient_funds", f"fund wallet {self._wallet.address}"
-        elif error.cause is Cause.NONCE_USED:
+        fix = "check the RPC endpoint and the chain's rules"
+        if error.cause is Cause.NONCE_USED:
             fix = "the RPC endpoint is behind, or something else sends from this wallet"
         elif error.cause is Cause.GAS_TOO_LOW:
             self._batcher.raise_gas()
-        if error.cause in (Cause.TOO_LARGE, Cause.INSUFFICIENT_FUNDS) and len(call.steps) > 1:
+        elif error.cause is Cause.TOO_LARGE and len(call.steps) > 1:
             self._batcher.shrink(len(call.steps))
         detail = f"the transaction was rejected ({error}); {fix}"
         if error.cause is Cause.REVERTED:  # sequencers and private relays simulate the call
-            self._attempts.fail(call.steps, reason, detail, self._mono_s())
-        self._pause(reason, detail, status)
+            self._attempts.fail(call.steps, "rejected", detail, self._mono_s())
+        self._pause("rejected", detail, status)
 
     def _pause(self, reason: str, detail: str, status: Status, least_s: int = _PAUSE_S[0]) -> None:
         self._pause_s = min(max(2 * self._pause_s, least_s), _PAUSE_S[1])
         self._rejection, self._paused_until = (reason, detail), self._mono_s() + self._pause_s
-        status.add(reason, detail)
+        self._report_rejection(status)
+
+    def _end_pause(self) -> None:
+        self._rejection = ("", "")
+        self._pause_s = 0
+        self._paused_until = float("-inf")
+
+    def _report_rejection(self, status: Status) -> None:
+        """Report the last rejection, whose remedy is more exact than an estimate's."""
+        reason, detail = self._rejection
+        status.problems[reason] = detail

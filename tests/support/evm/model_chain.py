@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Any
@@ -14,7 +15,6 @@ from support.evm.evm_rpc import GWEI, RpcError, decode_transaction
 from support.evm.model_contract import ModelContract
 
 CONTRACT = "0x" + "c0" * 20
-_EVICT_S = 1200
 
 
 @dataclass(frozen=True)
@@ -56,6 +56,9 @@ class ModelChain:
         self.bytes_max = 131_072
         #: The most gas of a transaction, if it is not the lower of a block's and EIP-7825's.
         self.transaction_gas_max = 0
+        #: The most wei that the endpoint lets a transaction cost, like geth's --rpc.txfeecap.
+        self.fee_cap = math.inf
+        self.evict_s = 1200
         self.has_mempool = True
         #: Transactions that show in the pending block but are not mined before they are evicted.
         self.ignored: set[str] = set()
@@ -89,7 +92,9 @@ class ModelChain:
         for transaction, _ in block.mined:
             del self.pool[transaction.sender, transaction.nonce]
         self.blocks.append(block)
-        self.pool = {key: one for key, one in self.pool.items() if block.time < one.time + _EVICT_S}
+        self.pool = {
+            key: one for key, one in self.pool.items() if block.time < one.time + self.evict_s
+        }
 
     def reorganise(self, depth: int, *, requeue: bool) -> None:
         """Replace the last blocks with empty ones. Their transactions may return to the pool."""
@@ -209,6 +214,7 @@ class ModelChain:
         gas_max = self.transaction_gas_max or min(self.gas_limit, 2**24)
         rules = {
             "transaction type not supported": self.base_fee is None and raw.startswith("0x02"),
+            "tx fee exceeds the configured cap": one.gas * one.fee > self.fee_cap,
             "already known": old and old.hash == one.hash,
             "oversized data": len(raw) // 2 > self.bytes_max,
             "exceeds block gas limit": one.gas > gas_max,

@@ -71,11 +71,12 @@ class PushWorld:
         retired: Sequence[str] = (),
         contract: str = CONTRACT,
         chain_id: int | None = None,
+        fee_max: int = FEE_MAX,
         **policy: int,
     ) -> Pusher:
         """Return a new pusher with the wallet `number`."""
         wallet = Wallet(
-            self.chain, number.to_bytes(32), FEE_MAX, lambda: self.now, chain_id=chain_id
+            self.chain, number.to_bytes(32), fee_max, lambda: self.now, chain_id=chain_id
         )
         pusher = Pusher(
             self.chain,

@@ -32,8 +32,10 @@ MESSAGES = {
     Cause.TOO_LARGE: (
         "exceeds block gas limit|oversized data: transaction size 140000, limit 131072"
         "|GasLimitExceeded|gas limit reached|transaction too large|gas limit is too high"
-        "|Transaction gas limit cap exceeded|Transaction fee cap exceeded|RLPTooLong"
-        "|tx fee (1.20 ether) exceeds the configured cap (1.00 ether)"
+        "|Transaction gas limit cap exceeded|RLPTooLong"
+    ),
+    Cause.FEE_CAP: (
+        "Transaction fee cap exceeded|tx fee (1.20 ether) exceeds the configured cap (1.00 ether)"
     ),
     Cause.GAS_TOO_LOW: "intrinsic gas too low|Intrinsic gas exceeds gas limit|IntrinsicGas",
     Cause.TYPE_UNSUPPORTED: (

@@ -92,7 +92,7 @@ class RefusingChain(FailingChain):
 
 def test_gas_limit_covers_a_large_estimate(run_deploy) -> None:
     assert run_deploy(chain := RefusingChain()) == 1
-    assert [limit >= 10**9 for limit in chain.limits] == [True]
+    assert min(chain.limits) >= 10**9
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from gossip_price.evm.calldata import hash_terms
-from gossip_price.evm.fees import GWEI, Offer, list_offers
+from gossip_price.evm.fees import GWEI
 from gossip_price.evm.wallet import STUCK_S
 from gossip_price.pusher.poll import IDLE_S
 from support.evm.evm_rpc import RpcError
@@ -212,15 +212,6 @@ def test_optional_parts_of_the_rpc_api_may_be_missing(world: PushWorld) -> None:
     pusher = world.start()
     assert not world.run(pusher, 2)
     assert (world.dollars(), pusher.sender.spent) == (3000, 99_000 * 11 * GWEI)
-
-
-@pytest.mark.parametrize("first", [Offer(0, 0), Offer(0, None), Offer(21 * GWEI, GWEI)])
-@pytest.mark.parametrize("limit", [21 * GWEI, FEE_MAX, 10**30])
-def test_offers_rise_to_the_limit_and_no_further(first: Offer, limit: int) -> None:
-    offers = list(list_offers(first, limit))
-    assert offers == sorted(offers, key=lambda one: (one.fee, one.tip or 0))
-    assert all((one.tip or 0) <= one.fee <= limit for one in offers)
-    assert offers[-1] in (Offer(limit, limit), Offer(limit, None))
 
 
 def test_price_lands_on_a_chain_that_was_idle_for_hours(world: PushWorld) -> None:

@@ -19,6 +19,7 @@ from gossip_price.evm.contracts import (
     make_network_code,
     make_pull_feed_code,
 )
+from gossip_price.evm.provider import BoundedProvider
 from gossip_price.formats.price_json import make_epochs
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
 from support.evm.evm_chain import use_release
@@ -28,6 +29,7 @@ from support.protocol.networks import make_network
 FIRST = make_network(4, start=1_500_000_000, pairs=(*list_names(ETH, BTC), "STETH-ETH"))
 FUTURE = PythFeed("NEW-USD", 32 * b"\xef", 10)
 PAIRS = [{"name": "ETH-USD", "band": True}, {"name": "BTC-USD", "band": True}, "STETH-ETH"]
+NOT_FOUND = {"result": None}
 
 
 class User:
@@ -37,6 +39,13 @@ class User:
         self.anvil, self.capsys = anvil, capsys
         self.networks, self.served, self.signers = [FIRST], [ETH, BTC], 3
         self.newest_in_file = None
+        #: Responses that replace anvil's, by RPC method.
+        self.responses = {}
+
+    def drop_index(self, response=NOT_FOUND) -> None:
+        """Find no transaction by its hash, as geth does for old ones."""
+        self.responses["eth_getTransactionReceipt"] = response
+        self.responses["eth_getTransactionByHash"] = response
 
     def respond(self, request: httpx.Request) -> httpx.Response:
         epochs = {one.document: () for one in self.networks}
@@ -86,6 +95,12 @@ def user(anvil, tmp_path, monkeypatch, capsys) -> User:
     for module in (deploy_checks, check_deployment):
         monkeypatch.setattr(module, "make_client", lambda: httpx.AsyncClient(transport=transport))
     monkeypatch.setattr(deploy, "_POLL_INTERVAL_S", 0.01)
+    request = BoundedProvider.make_request
+    monkeypatch.setattr(
+        BoundedProvider,
+        "make_request",
+        lambda one, method, params: user.responses.get(method) or request(one, method, params),
+    )
     monkeypatch.chdir(tmp_path)
     Path("key").write_text(KEY.hex())
     return user
@@ -226,6 +241,65 @@ def test_network_file_whose_epoch_has_ended_is_refused(user, start_index, code) 
     user.networks.append(FIRST.follow(start_index=start_index, seed="new keys"))
     assert user.deploy(known=[FIRST]) == code
     assert ("get the current network file" in user.errors) == (not user.output) == bool(code)
+
+
+def write_contracts(contracts) -> None:
+    Path("record.json").write_text(json.dumps(read_record() | {"contracts": contracts}))
+
+
+@pytest.mark.parametrize("response", [NOT_FOUND, {"error": "transaction indexing is in progress"}])
+def test_creation_that_left_the_index_is_read_from_its_block(user, response) -> None:
+    assert user.deploy() == 0
+    user.drop_index(response)
+    assert user.check(read_record()["contracts"][-1]["address"]) == 0
+    user.responses["eth_getLogs"] = {"error": "block range is too wide"}
+    assert (user.check(), user.errors) == (0, "")
+    assert "NOT CHECKED" not in user.output
+
+
+@pytest.mark.parametrize("block", [None, 0, 10**9])
+def test_record_without_the_right_blocks_says_how_to_supply_them(user, block) -> None:
+    assert user.deploy() == 0
+    network, *feeds, pull = read_record()["contracts"]
+    older = [one | {"block": block} for one in (network, *feeds, pull)]
+    write_contracts(older)
+    assert user.check() == 0
+    assert f'set "block": {network["block"]} for {network["address"]}' in user.errors
+    user.drop_index()
+    assert (user.check(), user.output.count("NOT CHECKED")) == (0, len(feeds))
+    for response in ({"error": "block range is too wide"}, {"result": []}):
+        user.responses["eth_getLogs"] = response
+        assert (user.check(), user.output) == (2, "")
+        assert network["transaction"] in user.errors
+        assert 'set "block": NUMBER' in user.errors
+    write_contracts([network, older[1], pull])
+    assert user.check() == 0
+    write_contracts([network, older[1] | {"decimals": 9}])
+    user.refuse("", "`decimals` differs from the record")
+
+
+def test_block_does_not_vouch_for_a_look_alike(user, anvil) -> None:
+    assert user.deploy() == 0
+    network = read_record()["contracts"][0]
+    code = make_network_code(FIRST.document)
+    false = anvil.transact(code[:1] + bytes([code[1] + 32]) + code[2:]).address
+    user.drop_index()
+    user.refuse(false, "its code is not")
+    record = read_record() | {"priceNetwork": false, "contracts": [network | {"address": false}]}
+    Path("record.json").write_text(json.dumps(record))
+    user.refuse("", "did not create it directly")
+
+
+@pytest.mark.parametrize(("field", "value", "code"), [("to", 40 * "1", 1), ("hash", 64 * "1", 2)])
+def test_transaction_in_the_block_must_be_the_recorded_creation(user, field, value, code) -> None:
+    assert user.deploy() == 0
+    network = read_record()["contracts"][0]
+    write_contracts([network])
+    sent = user.anvil.request("eth_getTransactionByHash", network["transaction"])
+    user.drop_index()
+    other = sent | {field: f"0x{value}"}
+    user.responses["eth_getTransactionByBlockNumberAndIndex"] = {"result": other}
+    assert user.check() == code
 
 
 def test_record_is_not_believed(user) -> None:

@@ -38,7 +38,7 @@ from gossip_price.cli.verify.trust import (
 )
 from gossip_price.evm.inspection import MismatchError, identify, read_view, trace_epochs
 from gossip_price.evm.record import Deployed, Record
-from gossip_price.evm.rpc import Rpc, normalize_address
+from gossip_price.evm.rpc import Location, Rpc, normalize_address
 from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.price_json import read_epochs
 from gossip_price.legacy.trust import Epochs
@@ -178,21 +178,47 @@ def _identify_all(rpc: Rpc, address: str, record: Record | None) -> list[Deploye
     """Return the PriceNetwork, then its feeds at `address` and in the record."""
     found = {}
     for claimed in record.contracts if record else ():
-        transaction = read_hex(claimed.transaction, 32) if claimed.transaction else None
-        actual = identify(rpc, normalize_address(claimed.address), transaction)
-        fields = msgspec.to_builtins(actual)
-        for name, value in msgspec.to_builtins(claimed).items():
-            if str(value).lower() != str(fields.get(name)).lower():
-                raise MismatchError(f"{actual.address}: `{name}` differs from the record")
+        actual = _check_entry(rpc, claimed)
         found[actual.address] = actual
-    found[address] = found.get(address) or identify(rpc, address, None)
+    found[address] = found.get(address) or identify(rpc, address)
     if record is None:
         address = found[address].network or address
-    network = found.pop(address, None) or identify(rpc, address, None)
+    network = found.pop(address, None) or identify(rpc, address)
     for feed in found.values():
         if feed.network != address or feed.network_id not in (None, network.network_id):
             raise MismatchError(f"{feed.address}: it is not a feed of the network at {address}")
     return [network, *found.values()]
+
+
+def _check_entry(rpc: Rpc, claimed: Deployed) -> Deployed:
+    """Identify a recorded contract, and compare it with its entry. Raises MismatchError."""
+    location = None
+    if claimed.transaction:
+        location = Location(read_hex(claimed.transaction, 32), claimed.block)
+    actual = identify(rpc, normalize_address(claimed.address), location)
+
+    claims = msgspec.to_builtins(claimed)
+    # The block only says where to look, and a reorganisation can change it after `deploy`.
+    claims.pop("block", None)
+    if claimed.transaction and not actual.transaction:
+        del claims["transaction"]
+        print(
+            f"NOT CHECKED: the recorded transaction of {actual.address}, which the endpoint does"
+            " not find; this PriceFeed was identified by its code"
+        )
+    facts = msgspec.to_builtins(actual)
+    for name, value in claims.items():
+        if str(value).lower() != str(facts.get(name)).lower():
+            raise MismatchError(f"{actual.address}: `{name}` differs from the record")
+
+    if actual.name != "PriceFeed" and actual.block != claimed.block:
+        print(
+            f'gossip-price check-deployment: warning: set "block": {actual.block} for'
+            f" {actual.address} in the record, because endpoints may not find an old transaction"
+            " without it",
+            file=sys.stderr,
+        )
+    return actual
 
 
 def _describe(

@@ -234,7 +234,7 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
         raise OSError(f"cannot deploy {name}: transaction 0x{mined.hash.hex()} failed")
     print(f"{name} {mined.address}", flush=True)
     print(f"  {mined.gas:,} gas, {mined.cost / ETHER:.6f} ether", file=sys.stderr)
-    return describe_creation(code, mined.address, mined.hash)
+    return describe_creation(code, mined.address, mined.hash, mined.block)
 
 
 def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> MinedTransaction:

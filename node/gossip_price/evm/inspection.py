@@ -8,16 +8,20 @@ signers of its own. A contract with storage is therefore identified by its creat
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from itertools import pairwise
 from typing import Final
 
-from gossip_price.adapters.rpc_errors import Cause, RpcError
+import rlp
+
+from gossip_price.adapters.rpc_errors import Cause, ResponseError, RpcError
 from gossip_price.crypto import keccak256
 from gossip_price.evm.calldata import EPOCH_TYPE, FEED_TYPE, hash_terms
 from gossip_price.evm.contracts import get_code, make_network_code, split_creation
 from gossip_price.evm.record import Deployed, describe_creation
-from gossip_price.evm.rpc import Rpc
+from gossip_price.evm.rpc import Location, Rpc
 from gossip_price.network.document import Document
+from gossip_price.network.keys import format_address
 
 #: The constructors of PriceNetwork and PullFeed emit these.
 _EVENTS: Final = (f"Followed(bytes32,{EPOCH_TYPE})", f"Listed(bytes32,{FEED_TYPE})")
@@ -29,25 +33,18 @@ class MismatchError(Exception):
     """A contract is not what it should be."""
 
 
-def identify(rpc: Rpc, address: str, transaction: bytes | None) -> Deployed:
-    """Describe the contract at `address`. Without `transaction`, search for its creation.
+def identify(rpc: Rpc, address: str, recorded: Location | None = None) -> Deployed:
+    """Describe the contract at `address`. Unless its creation is `recorded`, search for it.
 
+    A PriceFeed can be identified by its code alone, and the result then has no transaction.
     Raises MismatchError or RpcError.
     """
     if not (code := rpc.read_code(address)):
         raise MismatchError(f"{address}: this chain has no contract at that address")
     try:
-        topics = [keccak256(event.encode()) for event in _EVENTS]
-        transaction = transaction or rpc.find_first_event(address, topics)
-    except RpcError as error:
-        fix = "pass a --record with its transaction, or use an endpoint that searches all blocks"
-        raise RpcError(
-            error.cause, f"cannot find the creation of {address} ({error}); {fix}"
-        ) from None
-    try:
-        if transaction is None:
-            return describe_creation(_rebuild_feed(rpc, address, code), address, None)
-        return describe_creation(_read_creation(rpc, address, transaction), address, transaction)
+        if recorded is None:
+            return _identify_by_search(rpc, address, code)
+        return _identify_by_record(rpc, address, code, recorded)
     except ValueError as error:
         raise MismatchError(f"{address}: {error}") from None
 
@@ -92,21 +89,85 @@ def read_view(rpc: Rpc, address: str, function: str, argument: bytes = b"") -> b
         return b""
 
 
-def _read_creation(rpc: Rpc, address: str, transaction: bytes) -> bytes:
-    name = f"transaction 0x{transaction.hex()}"
-    if (receipt := rpc.read_receipt(transaction)) is None:
-        raise RpcError(Cause.BEHIND, f"the endpoint lacks {name}; use one with the whole history")
-    if not receipt.succeeded or receipt.address != address:
-        raise ValueError(f"{name} did not create it directly, so its constructor is unknown")
-    return rpc.read_input(transaction)
-
-
-def _rebuild_feed(rpc: Rpc, address: str, code: bytes) -> bytes:
-    """Return the data that creates `code` as a PriceFeed, which has neither events nor storage."""
-    words = [read_view(rpc, address, f"{name}()") for name in ("network", "pair", "decimals")]
-    data = get_code("PriceFeed") + b"".join(words)
-    if any(len(word) != 32 for word in words) or (
-        rpc.call(None, data, "latest")[:-_METADATA_BYTES] != code[:-_METADATA_BYTES]
-    ):
+def _identify_by_search(rpc: Rpc, address: str, code: bytes) -> Deployed:
+    event = _find_first_event(rpc, address)
+    if event is None:
+        if feed := _rebuild_feed(rpc, address, code):
+            return feed
         raise ValueError("it is not a PriceFeed, and has no event of a PriceNetwork or PullFeed")
-    return data
+    if found := _read_creation(rpc, address, event):
+        return found
+    raise _explain_missing(address, event, "use an endpoint with the whole history")
+
+
+def _identify_by_record(rpc: Rpc, address: str, code: bytes, recorded: Location) -> Deployed:
+    if found := _read_creation(rpc, address, recorded) or _rebuild_feed(rpc, address, code):
+        return found
+    # The record lacks the right block, but the constructor's event may show it.
+    with suppress(RpcError):
+        event = _find_first_event(rpc, address)
+        if event and (found := _read_creation(rpc, address, recorded._replace(block=event.block))):
+            return found
+    raise _explain_missing(
+        address,
+        recorded,
+        'look up its block in a block explorer and set "block": NUMBER beside that "transaction" in'
+        " the record, or use an endpoint with the whole history",
+    )
+
+
+def _find_first_event(rpc: Rpc, address: str) -> Location | None:
+    try:
+        return rpc.find_first_event(address, [keccak256(event.encode()) for event in _EVENTS])
+    except RpcError as error:
+        fix = "pass a --record with its transaction, or use an endpoint that searches all blocks"
+        raise RpcError(
+            error.cause, f"cannot find the creation of {address} ({error}); {fix}"
+        ) from None
+
+
+def _read_creation(rpc: Rpc, address: str, location: Location) -> Deployed | None:
+    """Describe a contract by its creation, or return None if the endpoint does not find that."""
+    hash_, block = location
+    unknown = (
+        f"transaction 0x{hash_.hex()} did not create it directly, so its constructor is unknown"
+    )
+    try:
+        receipt = rpc.read_receipt(hash_)
+    except ResponseError:  # geth reports an error while it indexes transactions
+        if block is None:
+            raise
+        receipt = None
+    if receipt is not None:
+        if not receipt.succeeded or receipt.address != address:
+            raise ValueError(unknown)
+        return describe_creation(rpc.read_input(hash_), address, hash_, receipt.block)
+
+    transaction = None if block is None else rpc.read_from_block(hash_, block)
+    if transaction is None:
+        return None
+    # Only this sender and nonce can create the address, so code there proves the success.
+    created = keccak256(rlp.encode([transaction.sender, transaction.nonce]))[-20:]
+    if transaction.to is not None or format_address(created) != address:
+        raise ValueError(unknown)
+    return describe_creation(transaction.data, address, hash_, block)
+
+
+def _explain_missing(address: str, location: Location, remedy: str) -> RpcError:
+    place = "by its hash" if location.block is None else f"by its hash or in block {location.block}"
+    return RpcError(
+        Cause.BEHIND,
+        f"cannot check {address}: the endpoint does not find transaction"
+        f" 0x{location.transaction.hex()} {place}; {remedy}",
+    )
+
+
+def _rebuild_feed(rpc: Rpc, address: str, code: bytes) -> Deployed | None:
+    """Describe the contract if `code` is a PriceFeed's, which has neither events nor storage."""
+    words = [read_view(rpc, address, f"{name}()") for name in ("network", "pair", "decimals")]
+    if any(len(word) != 32 for word in words):
+        return None
+    data = get_code("PriceFeed") + b"".join(words)
+    if rpc.call(None, data, "latest")[:-_METADATA_BYTES] != code[:-_METADATA_BYTES]:
+        return None
+    return describe_creation(data, address, None)

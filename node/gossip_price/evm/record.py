@@ -37,6 +37,8 @@ class Deployed(msgspec.Struct, omit_defaults=True, rename="camel"):
     name: str
     address: _Address
     transaction: _Hash | None = None
+    #: The block with that transaction. An endpoint may find only recent transactions by hash.
+    block: Annotated[int, msgspec.Meta(ge=0)] | None = None
     network: _Address | None = None
     network_id: _Hash | None = None
     first_epoch: _Hash | None = None
@@ -73,13 +75,15 @@ def read_record(path: Path) -> Record:
         raise ValueError(f"{path}: {error}; expected a file from `deploy --record`") from None
 
 
-def describe_creation(data: bytes, address: str, transaction: bytes | None) -> Deployed:
+def describe_creation(
+    data: bytes, address: str, transaction: bytes | None, block: int | None = None
+) -> Deployed:
     """Describe the contract that the transaction data `data` creates.
 
     Raises ValueError if the code or the arguments are not such as `deploy` sends.
     """
     name, arguments = split_creation(data)
-    found = Deployed(name, address, constructor_arguments=_format_hex(arguments))
+    found = Deployed(name, address, block=block, constructor_arguments=_format_hex(arguments))
     found.transaction = _format_hex(transaction) if transaction else None
     try:
         if name == "PriceFeed":

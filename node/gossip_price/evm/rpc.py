@@ -52,6 +52,23 @@ class Receipt:
     block: int
 
 
+class BlockTransaction(NamedTuple):
+    """A transaction of a block. `to` is None if it creates a contract."""
+
+    hash: bytes
+    sender: bytes
+    nonce: int
+    to: str | None
+    data: bytes
+
+
+class Location(NamedTuple):
+    """A transaction's hash and, if known, its block."""
+
+    transaction: bytes
+    block: int | None
+
+
 class Provider(Protocol):
     """Carries JSON-RPC requests to the endpoint at `url`."""
 
@@ -104,11 +121,21 @@ class Rpc:
         method = "eth_getTransactionByHash"
         return self._request(method, lambda found: _parse_bytes(found["input"]), f"0x{hash_.hex()}")
 
+    def read_from_block(self, hash_: bytes, block: int) -> BlockTransaction | None:
+        """Return a transaction without using the endpoint's index, or None if `block` lacks it."""
+        # A block with whole transactions can exceed the limit on a response's size.
+        hashes = self._request("eth_getBlockByNumber", _parse_hashes, hex(block), False)
+        if hashes is None or hash_ not in hashes:
+            return None
+        method = "eth_getTransactionByBlockNumberAndIndex"
+        found = self._request(method, _parse_transaction, hex(block), hex(hashes.index(hash_)))
+        return found if found.hash == hash_ else None
+
     def read_code(self, address: str) -> bytes:
         """Return the code at an address, which is empty if there is no contract."""
         return self._request("eth_getCode", _parse_bytes, address, "latest")
 
-    def find_first_event(self, address: str, topics: Sequence[bytes]) -> bytes | None:
+    def find_first_event(self, address: str, topics: Sequence[bytes]) -> Location | None:
         """Return the transaction in which a contract first emitted one of these events."""
         wanted = [[f"0x{topic.hex()}" for topic in topics]]
         query = {"address": address, "topics": wanted, "fromBlock": "0x0", "toBlock": "latest"}
@@ -202,8 +229,24 @@ def _parse_bytes(value: Any) -> bytes:
     return bytes.fromhex(value.removeprefix("0x"))
 
 
-def _parse_first_transaction(logs: Any) -> bytes | None:
-    return _parse_bytes(logs[0]["transactionHash"]) if logs else None
+def _parse_first_transaction(logs: Any) -> Location | None:
+    if not logs:
+        return None
+    return Location(_parse_bytes(logs[0]["transactionHash"]), _parse_number(logs[0]["blockNumber"]))
+
+
+def _parse_hashes(block: Any) -> list[bytes] | None:
+    return None if block is None else [_parse_bytes(hash_) for hash_ in block["transactions"]]
+
+
+def _parse_transaction(transaction: Any) -> BlockTransaction:
+    return BlockTransaction(
+        hash=_parse_bytes(transaction["hash"]),
+        sender=_parse_bytes(transaction["from"]),
+        nonce=_parse_number(transaction["nonce"]),
+        to=transaction.get("to"),
+        data=_parse_bytes(transaction["input"]),
+    )
 
 
 def _parse_head(block: Any) -> Head:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import time
+from itertools import count
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -262,6 +264,16 @@ def test_low_tip_rises_without_deploying_twice(run_deploy, monkeypatch) -> None:
     chain.mine()
     (receipt,) = chain.receipts.values()
     assert 10 * GWEI <= int(receipt["effectiveGasPrice"], 16) < 15 * GWEI
+
+
+def test_deadline_names_the_limit_that_replaces_the_transaction(run_deploy, monkeypatch, capsys):
+    clock = count(step=20)
+    monkeypatch.setattr(deploy, "time", Mock(wraps=time, monotonic=lambda: next(clock)))
+    chain = FailingChain(0)
+    chain.auto_mine = False
+    chain.base_fee = 95 * GWEI
+    assert run_deploy(chain) == 1
+    assert "raise --fee-max to 111 gwei" in capsys.readouterr().err
 
 
 class LaggingChain(FailingChain):

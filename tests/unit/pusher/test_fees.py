@@ -171,6 +171,17 @@ def test_affordable_replacement_is_sent(world, bound) -> None:
     assert world.dollars() == 3030
 
 
+@pytest.mark.parametrize("bound", ["balance", "fee_cap"])
+def test_replacement_below_the_market_does_not_displace_an_affordable_one(world, bound) -> None:
+    pusher = world.start()
+    setattr(world.chain, bound, GAS * 95 * GWEI)
+    set_fees(world, 30, needed=2)
+    world.run(pusher)
+    set_fees(world, 92)
+    wait(world, pusher, 1)
+    assert world.dollars() == 3030
+
+
 def test_small_wallet_leaves_room_for_when_it_is_funded(world) -> None:
     pusher = world.start()
     world.chain.balance = GAS * 95 * GWEI

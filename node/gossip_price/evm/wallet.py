@@ -205,7 +205,7 @@ class Wallet:
         if head is not None:
             sent.block = head.number
             if before and bidding.pending and before.block == head.number:
-                sent.patience_s = before.patience_s * _HALTED_FACTOR
+                sent.patience_s = max(before.patience_s, STUCK_S) * _HALTED_FACTOR
         return sent
 
     def rebroadcast(self) -> None:

@@ -91,6 +91,19 @@ def test_offer_that_the_base_fee_overtakes_is_replaced_at_once(world) -> None:
     assert world.dollars() == 3030
 
 
+def test_overtaken_offer_is_replaced_once_if_that_block_is_undone(world) -> None:
+    pusher = world.start()
+    world.chain.auto_mine = False
+    world.run(pusher)
+    set_fees(world, 130)
+    world.chain.mine()
+    world.run(pusher)
+    world.chain.blocks.pop()
+    set_fees(world, 10)
+    world.run(pusher, 12)
+    assert {one.tip / GWEI for one in world.chain.received} == {1, 1.5}
+
+
 def test_next_update_does_not_wait_once_a_final_offer_is_mined(world) -> None:
     pusher = world.start()
     set_fees(world, 99.6)

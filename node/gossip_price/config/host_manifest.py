@@ -44,13 +44,15 @@ class HostManifest:
     def __init__(self, path: Path, environ: Mapping[str, str]) -> None:
         self._path, self._environ = path, environ
         self._credentials = environ.get("CREDENTIALS_DIRECTORY")
+        is_copy = self._credentials and path.is_relative_to(self._credentials)
+        #: Whether reading the path again shows the user's edits.
+        self.is_live = os.path.isfile(path) and not is_copy  # noqa: PTH113  # never raises
+        #: The file's text. It is read first, so that an edit during parsing shows as a change.
+        self.text = self.read_text() if self.is_live else None
         resource = read_resource(path)
         self.spec = parse_shared(resource, path, review=False)
         self._written = list(_list_paths(resource["spec"]))
         self._differences: list[str] = []
-        is_copy = self._credentials and path.is_relative_to(self._credentials)
-        #: Whether reading the path again shows the user's edits.
-        self.is_live = path.is_file() and not is_copy
 
     def read_text(self) -> str | None:
         """Return what the file holds now, or None if it cannot be read."""

@@ -33,11 +33,31 @@ class Step(Struct, array_like=True, gc=False):
     quotes: list[Quote | None]
 
 
-def trace(outcome: Combination) -> dict[str, Step]:
+def trace(*outcomes: Combination) -> dict[str, Step]:
     """Return the steps of an observation. The key of a price or component is its pair.
 
-    A rate has another key, because it follows other rules than the price of the same pair.
+    A rate has another key, because it follows other rules than the price of the same pair. For the
+    same reason, several outcomes do not share the keys of their inputs.
     """
+    if len(outcomes) == 1:
+        return _trace_one(outcomes[0])
+    merged = {}
+    for index, outcome in enumerate(outcomes):
+        steps = _trace_one(outcome)
+        own_keys = {pair: pair for pair in outcome.plan.pairs}
+        for key, step in steps.items():
+            for name, input_key in step.inputs.items():
+                step.inputs[name] = own_keys.get(input_key, f"{input_key}#{index}")
+            merged[own_keys.get(key, f"{key}#{index}")] = step
+    return merged
+
+
+def is_rate(key: str) -> bool:
+    """Return whether the step with this key is a conversion rate."""
+    return "/" in key
+
+
+def _trace_one(outcome: Combination) -> dict[str, Step]:
     steps: dict[str, Step] = {}
     for pair in outcome.plan.pairs:
         _add_step(steps, outcome, pair, 0)

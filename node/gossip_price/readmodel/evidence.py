@@ -24,7 +24,7 @@ from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.network.bands import compute_confidence
 from gossip_price.network.document import Document
 from gossip_price.pricing.quotes import HIGHEST, LOWEST, to_units
-from gossip_price.pricing.trace import Step
+from gossip_price.pricing.trace import Step, is_rate
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import PRICE_BYTES
 
@@ -121,7 +121,7 @@ def _describe_steps(steps: Mapping[str, Raw], pair: str) -> Iterator[EvidenceSte
         rates = {name: decode(one).price for name, one in step.inputs.items() if one in steps}
         yield EvidenceStep(
             pair=step.pair,
-            role="price" if key == pair else "component" if key == step.pair else "rate",
+            role="price" if key == pair else "rate" if is_rate(key) else "component",
             price=_format_price(step.price),
             reason=step.reason or None,
             detail=step.detail[:DETAIL_CHARS_MAX] or None,

@@ -9,7 +9,7 @@ from typing import Final
 
 from gossip_price.markets.price_policy import UNBOUNDED
 from gossip_price.network.status_response import OUTLIER_AFTER_S, StatusOutlier
-from gossip_price.pricing.aggregation import list_outliers
+from gossip_price.pricing.aggregation import Aggregate, list_outliers
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.quotes import get_live_quote
 from gossip_price.proofs.types import PRICE_DECIMALS, Prices
@@ -30,14 +30,17 @@ class SourceWatch:
         self._distances: dict[str, deque[float]] = defaultdict(lambda: deque(maxlen=SAMPLES))
         self._sampled = 0
 
-    def track(self, round_: int, outcome: Combination) -> None:
+    def track(self, round_: int, *outcomes: Combination) -> None:
         """Update the outliers with a round's quotes."""
-        for pair, found in outcome.aggregated.items():
-            for name in list_outliers(found, outcome.bounds.get(pair, UNBOUNDED)):
-                first, _ = self._outliers.get((name, pair), (round_, round_))
-                self._outliers[name, pair] = min(first, round_), round_
+        aggregated: dict[str, Aggregate] = {}
+        for outcome in outcomes:
+            aggregated.update(outcome.aggregated)
+            for pair, found in outcome.aggregated.items():
+                for name in list_outliers(found, outcome.bounds.get(pair, UNBOUNDED)):
+                    first, _ = self._outliers.get((name, pair), (round_, round_))
+                    self._outliers[name, pair] = min(first, round_), round_
         for (name, pair), (_, last) in tuple(self._outliers.items()):
-            result = known.results.get(name) if (known := outcome.aggregated.get(pair)) else None
+            result = known.results.get(name) if (known := aggregated.get(pair)) else None
             # A failed request does not show that the source is right again.
             is_unknown = result is not None and get_live_quote(result) is None
             if last != round_ and not (is_unknown and 0 < round_ - last < OUTLIER_AFTER_S // 2):

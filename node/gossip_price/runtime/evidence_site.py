@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from gossip_price.adapters.evidence.recorder import WRITE_DELAY_S, EvidenceRecorder
 from gossip_price.core.events import Diagnostic, DiagnosticKind, Fetch
@@ -12,22 +12,22 @@ from gossip_price.readmodel.source_watch import SourceWatch
 
 
 class EvidenceSite:
-    """The engine's callbacks. `get_outcome` returns the sources' latest observation."""
+    """The engine's callbacks. `get_outcomes` returns the sources' latest observation."""
 
     def __init__(
-        self, recorder: EvidenceRecorder, get_outcome: Callable[[], Combination | None]
+        self, recorder: EvidenceRecorder, get_outcomes: Callable[[], Sequence[Combination]]
     ) -> None:
         self.recorder, self.watch = recorder, SourceWatch()
-        self._get_outcome = get_outcome
-        self._fetched: tuple[Fetch, Combination] | None = None
+        self._get_outcomes = get_outcomes
+        self._fetched: tuple[Fetch, Sequence[Combination]] | None = None
         self._proven: Diagnostic | None = None
 
     def take_fetch(self, fetch: Fetch) -> None:
         """Take the quotes that the sources have just returned."""
-        if outcome := self._get_outcome():
-            self.recorder.take_quotes(fetch.epoch, fetch.round, outcome)
-            _call_after_vote(self.watch.track, fetch.round, outcome)
-            self._fetched = fetch, outcome
+        if outcomes := self._get_outcomes():
+            self.recorder.take_quotes(fetch.epoch, fetch.round, *outcomes)
+            _call_after_vote(self.watch.track, fetch.round, *outcomes)
+            self._fetched = fetch, outcomes
             self._compare()
 
     def observe(self, event: Diagnostic) -> None:
@@ -40,10 +40,10 @@ class EvidenceSite:
     def _compare(self) -> None:
         """Compare a round's quotes with its report, whichever came first."""
         if self._fetched and (proven := self._proven):
-            fetch, outcome = self._fetched
+            fetch, outcomes = self._fetched
             if (fetch.epoch, fetch.round) == (proven.epoch, proven.round):
                 _call_after_vote(
-                    self.watch.compare, fetch.round, outcome, proven.prices, fetch.pairs
+                    self.watch.compare, fetch.round, outcomes[0], proven.prices, fetch.pairs
                 )
 
 

@@ -10,7 +10,7 @@ import asyncio
 import logging
 import os
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -181,6 +181,9 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         if source:
             source.poll()
 
+    def find_manifest_problems() -> Iterable[tuple[str, str]]:
+        return manifest.find_problems(watch.chain, _read_wall_s()) if manifest and source else ()
+
     watch = NetworkWatch(
         settings.network_file,
         network,
@@ -198,7 +201,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         find_proven=machine.find_proven,
         clock=clock,
     )
-    evidence = EvidenceSite(recorder, lambda: source.outcome if source else None)
+    evidence = EvidenceSite(recorder, lambda: source.outcomes if source else ())
     site = NodeSite(
         NodeContext(
             Self(
@@ -218,8 +221,8 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         restored=restored,
         database_url=database_url,
         has_database=has_database,
-        get_source=(lambda: source.current) if source else None,
-        is_manifest_invalid=lambda: bool(manifest and manifest.is_invalid),
+        get_sources=(lambda: source.used) if source else None,
+        find_manifest_problems=find_manifest_problems,
         is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,
         streams_max=settings.max_streams,
@@ -259,7 +262,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         backlog,
         price_age,
         EvidenceCollector(
-            lambda: source.current.get_failing_since() if source else (),
+            lambda: source.get_failing_since() if source else (),
             evidence.watch,
             recorder.describe,
         ),
@@ -422,12 +425,11 @@ def _apply_epochs(
 def _make_source_collector(source: SourceSwitch | None, pairs: Sequence[str]) -> SourceCollector:
     if source is None:
         return SourceCollector(lambda: ({}, {}), dict)
-    # Each call looks up `current`, which can change.
     return SourceCollector(
-        lambda: source.current.get_counters(),  # noqa: PLW0108
-        lambda: source.current.get_failing_since(),  # noqa: PLW0108
-        lambda: source.current.list_outcomes(),  # noqa: PLW0108
-        lambda pair: source.current.count_expected(pair),  # noqa: PLW0108
+        lambda: source.current.get_counters(),  # noqa: PLW0108  # `current` can change
+        source.get_failing_since,
+        source.list_outcomes,
+        source.count_expected,
         pairs,
     )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
 from starlette.routing import BaseRoute
 
@@ -48,9 +48,9 @@ class NodeSite:
     """The read models and HTTP routes of a member or listener. Call `aclose` at shutdown.
 
     `database_url` returns the current Postgres URL, and always fails unless `has_database`.
-    `restored` is the state loaded from the journal at startup. `get_source` and `evidence` are None
-    without a signing key, and `is_simulated` then says whether the members' prices are simulated,
-    if that is known.
+    `restored` is the state loaded from the journal at startup. `get_sources` returns the sources of
+    the latest observation. It and `evidence` are None without a signing key, and `is_simulated`
+    then says whether the members' prices are simulated, if that is known.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class NodeSite:
         journal: SqliteJournal,
         restored: RestoredState,
         database_url: Callable[[], str],
-        get_source: Callable[[], HttpPriceSource] | None,
+        get_sources: Callable[[], Sequence[HttpPriceSource]] | None,
         has_database: bool = True,
         is_simulated: bool | None = None,
         first_epoch: int = 1,
@@ -69,7 +69,7 @@ class NodeSite:
         pyth_feeds: Sequence[PythFeed] = (),
         pyth_grid_s: int | None = None,
         evidence: EvidenceSite | None = None,
-        is_manifest_invalid: Callable[[], bool] = lambda: False,
+        find_manifest_problems: Callable[[], Iterable[tuple[str, str]]] = tuple,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -104,7 +104,8 @@ class NodeSite:
         self.get_jumps = jumps.get_counts
 
         def get_seen() -> Collection[SourcePrice]:
-            return () if get_source is None else get_source().seen
+            sources = () if get_sources is None else get_sources()
+            return [price for source in sources for price in source.seen]
 
         summaries = self._summaries = HistorySite(
             journal,
@@ -122,7 +123,7 @@ class NodeSite:
                 context,
                 machine,
                 live.get_deviations(),
-                is_simulated=is_simulated if get_source is None else get_source().simulated,
+                is_simulated=is_simulated if get_sources is None else get_sources()[0].simulated,
                 describe_observations=live.describe_observations,
                 disagreement=live.get_disagreement(),
             )
@@ -131,12 +132,8 @@ class NodeSite:
         self.describe_file = network.describe_file
 
         def find_degraded() -> Iterator[Mapping[str, str]]:
-            if is_manifest_invalid():
-                yield {
-                    "member": context.me.address or "",
-                    "problem": "has an invalid manifest, and observes no new pair",
-                    "detail": "(see manifest_invalid in its log)",
-                }
+            for problem, detail in find_manifest_problems():
+                yield {"member": context.me.address or "", "problem": problem, "detail": detail}
             yield from network.find_degraded()
 
         status = self._status = make_status(
@@ -180,7 +177,7 @@ class NodeSite:
             *summaries.routes,
             *make_round_routes(live),
             *make_event_routes(self._events, live.list_pairs),
-            *make_source_routes(get_source, live.list_pairs),
+            *make_source_routes(get_sources, live.list_pairs),
             *make_evidence_routes(
                 evidence.recorder if evidence else None,
                 get_chain,

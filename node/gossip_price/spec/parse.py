@@ -90,14 +90,21 @@ def find_unpriced(spec: NetworkSpec) -> list[Problem]:
     return make_source_problems(list_excluded(pairs, sources, spec.price.derived))
 
 
+def find_unlisted(spec: NetworkSpec, epochs: Iterable[Document]) -> set[str]:
+    """Return the pairs of these epochs that `spec.pairs` lacks, if the spec has that list."""
+    if not spec.names_pairs:
+        return set()
+    return {pair for epoch in epochs for pair in epoch.listed_pairs}.difference(spec.listed_pairs)
+
+
 def describe_unlisted(spec: NetworkSpec, epochs: Iterable[Document]) -> str | None:
     """Return a warning if epochs that come from elsewhere have pairs that `spec.pairs` lacks."""
-    pairs = {pair for one in epochs for pair in one.listed_pairs}.difference(spec.listed_pairs)
-    if not (pairs and spec.names_pairs):
+    pairs = find_unlisted(spec, epochs)
+    if not pairs:
         return None
     return (
-        f"the network prices {format_pairs(sorted(pairs))}, which the manifest does not list, so no"
-        " per-pair limits apply; complete spec.pairs"
+        f"the network prices {format_pairs(sorted(pairs))}, which the manifest does not list, so"
+        " per-pair limits may be missing; complete spec.pairs"
     )
 
 

@@ -183,7 +183,7 @@ class ApiNode:
             *make_round_routes(self.board),
             *make_event_routes(self.ring, self.board.list_pairs),
             *make_source_routes(
-                cache(lambda: make_source(PRESETS["coinbase"])), self.board.list_pairs
+                cache(lambda: [make_source(PRESETS["coinbase"])]), self.board.list_pairs
             ),
             *_get_docs_routes(),
         ]

@@ -26,7 +26,7 @@ class RecordingMember:
             find_proven=self._proven.get,
             clock=self.clock,
         )
-        self.site = EvidenceSite(self.recorder, lambda: None)
+        self.site = EvidenceSite(self.recorder, tuple)
         routes = make_evidence_routes(
             self.recorder, lambda: self.chain, lambda: self.clock.wall_ms, lambda: self.network_file
         )

@@ -39,7 +39,7 @@ def make_site(node: ApiNode, database_url: Any) -> NodeSite:
         restored=node.journal.load(),
         database_url=database_url,
         has_database=database_url is not _refuse_database,
-        get_source=cache(lambda: make_source(PRESETS["coinbase"])),
+        get_sources=cache(lambda: [make_source(PRESETS["coinbase"])]),
     )
 
 

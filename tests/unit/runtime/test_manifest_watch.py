@@ -5,13 +5,16 @@ from __future__ import annotations
 import asyncio
 import json
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
+from gossip_price.adapters.sources.source_json import describe_together
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.network.bands import add_edges
 from gossip_price.network.epochs import EpochChain
+from gossip_price.pricing.trace import trace
 from gossip_price.runtime.manifest_watch import ManifestWatch
 from gossip_price.runtime.source_switch import SourceSwitch
 from gossip_price.spec.parse import make_resource
@@ -24,6 +27,13 @@ BOTH = EpochChain([FIRST.document, SECOND.document])
 GIVEN = dict.fromkeys(("GP_NETWORK_FILE", "GP_IDENTITYKEY_FILE", "GP_SIGNINGKEY_FILE"), "any")
 GIVEN["GP_JOURNAL_FILE"] = "journal"
 PAIRS = ["ETH-USD", {"name": "BTC-USD", "band": True}]
+THIRD = SECOND.follow(start_index=4)
+LAST = THIRD.follow(start_index=4, pairs=["ETH-USD"])
+MISSING = "has no rules for pairs that its manifest lacks (BTC-USD); add them to spec.pairs"
+KEPT = (
+    "keeps the rules of pairs that its manifest lacks only until a restart (BTC-USD); keep them in"
+    " spec.pairs until their last round"
+)
 
 
 class Member:
@@ -36,9 +46,11 @@ class Member:
         Path("any").write_text("any")
         self.write()
 
-    def write(self, source="old", pairs=("ETH-USD",), fields=None, **spec):
+    def write(self, source="old", pairs=("ETH-USD",), fields=None, derived=None, **spec):
         own = {"name": source, "url": f"{self.url}/{source}", "path": ["{pair}"], **(fields or {})}
-        spec |= {"pairs": pairs, "price": {"sources": [own]}}
+        spec |= {"pairs": pairs, "price": {"sources": [own], "derived": derived or {}}}
+        if pairs is None:
+            del spec["pairs"]
         self.path.write_text(json.dumps(make_resource(spec)))
 
     def start(self, **environ):
@@ -58,6 +70,10 @@ class Member:
         self.watch.poll(self.chain, self.now_s, self.switch, self.make_source)
         self.switch.poll()
         return [one.message for one in self.caplog.records if one.message != "manifest_differs"]
+
+    def find_problems(self):
+        self.poll()
+        return [" ".join(one) for one in self.watch.find_problems(self.chain, self.now_s)]
 
     async def observe(self, now_s):
         """Return the prices of ETH-USD and, if the epoch has it, of BTC-USD."""
@@ -173,4 +189,111 @@ async def test_released_unit_says_that_it_needs_a_restart(member):
     member.start(CREDENTIALS_DIRECTORY=str(member.path.parent))
     member.chain = BOTH
     assert (member.poll(), member.poll()) == (["manifest_needs_restart"], [])
+    assert member.find_problems() == [f"{MISSING}, and restart the node"]
     assert await member.observe(START + 60) == [1, 1]
+
+
+def adopt(member, epoch):
+    member.chain = EpochChain([*member.chain.documents, epoch.document])
+
+
+def start_with_both_pairs(member, pairs=PAIRS, **spec):
+    member.chain, member.now_s = BOTH, START + 60
+    member.write("old", pairs, **spec)
+    member.start()
+
+
+async def test_forgotten_pair_is_named_from_adoption_until_it_is_listed(member):
+    member.start()
+    assert member.find_problems() == []
+    member.chain = BOTH
+    assert member.find_problems() == [MISSING]
+    member.write(pairs=PAIRS)
+    assert member.find_problems() == []
+
+
+async def test_every_forgotten_pair_is_named(member):
+    pairs = [f"C{number:02}-USD" for number in range(30)]
+    member.start()
+    adopt(member, FIRST.follow(start_index=4, pairs=pairs))
+    assert ", ".join(pairs) in member.find_problems()[0]
+
+
+async def test_forgotten_pair_gets_its_rules_without_waiting_for_a_pending_epoch(member):
+    start_with_both_pairs(member, ["ETH-USD"])
+    adopt(member, THIRD)
+    member.write("new", PAIRS)
+    assert await member.observe(START + 75) == [1, 2]
+    assert await member.observe(START + 120) == [2, 2]
+
+
+async def test_entry_that_is_deleted_between_epochs_is_named(member):
+    start_with_both_pairs(member)
+    member.write("new")
+    assert member.find_problems() == [KEPT]
+    assert await member.observe(START + 75) == [1, 1]
+
+
+async def test_removed_pair_keeps_its_source_and_band_through_an_intermediate_epoch(member):
+    start_with_both_pairs(member)
+    member.write("new")
+    adopt(member, THIRD)
+    assert member.find_problems() == [KEPT]
+    assert await member.observe(START + 120) == [2, 1]
+    prices = await member.switch.observe(THIRD.document.pairs, 30, 30, 100)
+    assert [round(one.price / 10**18) for one in prices] == [1, 1, 1, 2]
+
+    adopt(member, LAST)
+    assert await member.observe(START + 165) == [2, 1]
+    assert await member.observe(START + 180) == [2]
+    assert member.find_problems() == []
+    old, closed = member.sources[0], asyncio.Event()
+    close = old.aclose
+    old.aclose = lambda: (closed.set(), close())[1]
+    await member.observe(START + 300)
+    assert closed.is_set()
+
+
+async def test_kept_pair_shows_in_the_sources_the_metrics_and_the_evidence(member):
+    pairs = ["ETH-USD", "USD-ETH"]
+    first = make_network(4, pairs=tuple(pairs))
+    member.chain = EpochChain([first.document])
+    member.write("old", pairs, derived={"USD-ETH": ["ETH-USD"]})
+    member.start()
+    member.write("new")
+    adopt(member, first.follow(start_index=4))
+    await member.observe(START + 60)
+
+    switch = member.switch
+    assert describe_together(switch.used, None)["counted"] == dict.fromkeys(pairs, 1)
+    for pair, source in zip(pairs, ("new", "old"), strict=True):
+        answers = describe_together(switch.used, pair)["answers"]
+        assert [one["source"] for one in answers] == [source]
+    assert switch.get_failing_since() == {"old": 0, "new": 0}
+    assert [one.pair for one in switch.list_outcomes()] == pairs
+    assert list(map(switch.count_expected, pairs)) == [1, None]
+    steps = trace(*switch.outcomes)
+    component = steps[steps["USD-ETH"].inputs["ETH-USD"]]
+    assert (steps["ETH-USD"].price, steps["USD-ETH"].price, component.price) == (2, 1, 1)
+
+
+async def test_dead_market_of_a_kept_pair_gets_no_time_beyond_the_deadline(member):
+    start_with_both_pairs(member)
+    member.write("new")
+    adopt(member, THIRD)
+    await member.observe(START + 120)
+    for source in member.sources:
+        source.observe = AsyncMock(return_value=())
+    await member.switch.observe(THIRD.document.pairs, 2, 30, 100)
+    assert [source.observe.call_args.args[1:3] for source in member.sources] == [(2, 2), (2, 30)]
+
+
+@pytest.mark.parametrize(("epochs", "price"), [([THIRD], 2), ([THIRD, LAST], 1)])
+async def test_without_a_list_of_pairs_only_a_leaving_one_keeps_its_source(member, epochs, price):
+    shared = {"documentRef": {"name": "shared"}}
+    start_with_both_pairs(member, None, **shared)
+    member.write("new", None, **shared)
+    for epoch in epochs:
+        adopt(member, epoch)
+    assert await member.observe(START + 120) == [2, price]
+    assert member.find_problems() == []

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
@@ -58,15 +58,15 @@ class EvidenceRecorder:
         self._clock = clock
         self._thread = ThreadPoolExecutor(1, "evidence")
         self._pending: dict[_Key, Entry] = {}
-        self._fetched: dict[_Key, Combination] = {}
+        self._fetched: dict[_Key, Sequence[Combination]] = {}
         self._changed = asyncio.Event()
         self._problem: str | None = None
         self._shown_until_ms = self._quiet_until_ms = self._failures = 0
 
-    def take_quotes(self, epoch: bytes, round_: int, outcome: Combination) -> None:
+    def take_quotes(self, epoch: bytes, round_: int, *outcomes: Combination) -> None:
         """Record what the sources returned for a round."""
         if self._get_entry(epoch, round_):
-            self._fetched[round_, epoch] = outcome
+            self._fetched[round_, epoch] = outcomes
 
     def observe(self, event: Diagnostic) -> None:
         """Record an observation, a vote or an outcome."""
@@ -123,10 +123,12 @@ class EvidenceRecorder:
         except Exception as error:  # noqa: BLE001  # even a bug here must not stop the signing
             self._report(f"internal error: {error!r}")
 
-    def _write(self, entries: dict[_Key, Entry], fetched: dict[_Key, Combination]) -> None:
+    def _write(
+        self, entries: dict[_Key, Entry], fetched: dict[_Key, Sequence[Combination]]
+    ) -> None:
         encode = msgspec.msgpack.encode
-        for key, outcome in fetched.items():
-            steps = trace(outcome).items()
+        for key, outcomes in fetched.items():
+            steps = trace(*outcomes).items()
             entries[key].steps = {name: msgspec.Raw(encode(step)) for name, step in steps}
         self.file.append([(round_, encode(one)) for (round_, _), one in entries.items()])
 

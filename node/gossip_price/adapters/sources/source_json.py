@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from gossip_price.adapters.sources import HttpPriceSource, SourceAnswer
@@ -19,6 +19,18 @@ def describe_sources(source: HttpPriceSource, pair: str | None = None) -> Mappin
         "counted": {one.pair: len(one.sources) for one in source.seen if pair in (None, one.pair)},
         "warnings": source.warnings,
     }
+
+
+def describe_together(sources: Sequence[HttpPriceSource], pair: str | None) -> Mapping[str, Any]:
+    """Like `describe_sources`, for several sets of settings that each price some of the pairs."""
+    parts = [describe_sources(source, pair) for source in sources]
+    first, *others = [part for part in parts if part["counted"]] or parts[:1]
+    merged = dict(first)
+    for part in others:
+        for field in ("answers", "warnings"):
+            merged[field] = [*merged[field], *part[field]]
+        merged["counted"] = merged["counted"] | part["counted"]
+    return merged
 
 
 def _describe(answer: SourceAnswer) -> dict[str, Any]:

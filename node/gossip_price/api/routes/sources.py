@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
 import msgspec
@@ -11,7 +11,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.adapters.sources import HttpPriceSource
-from gossip_price.adapters.sources.source_json import describe_sources
+from gossip_price.adapters.sources.source_json import describe_together
 from gossip_price.api.http.parameters import Parameters
 
 #: The response of a node without sources. It has every field that released clients require.
@@ -23,29 +23,31 @@ _NO_SOURCES: Final = msgspec.json.encode(
 class SourcesPage:
     """Caches the `/api/v1/sources` response for each pair until the sources are queried again."""
 
-    def __init__(self, get_source: Callable[[], HttpPriceSource]) -> None:
-        self._get_source = get_source
-        self._queried_ms: int | None = None
+    def __init__(self, get_sources: Callable[[], Sequence[HttpPriceSource]]) -> None:
+        self._get_sources = get_sources
+        self._queried_ms: list[int | None] = []
         self._bodies: dict[str | None, bytes] = {}
 
     def read(self, pair: str | None) -> bytes:
         """Return the JSON body for `pair`, or for all pairs if it is None."""
-        source = self._get_source()
-        if source.observed_ms != self._queried_ms:
-            self._queried_ms = source.observed_ms
+        sources = self._get_sources()
+        queried_ms = [source.observed_ms for source in sources]
+        if queried_ms != self._queried_ms:
+            self._queried_ms = queried_ms
             self._bodies.clear()
         body = self._bodies.get(pair)
         if body is None:
-            described = {**describe_sources(source, pair), "available": True}
+            described = {**describe_together(sources, pair), "available": True}
             body = self._bodies[pair] = msgspec.json.encode(described)
         return body
 
 
 def make_source_routes(
-    get_source: Callable[[], HttpPriceSource] | None, list_pairs: Callable[[], Collection[str]]
+    get_sources: Callable[[], Sequence[HttpPriceSource]] | None,
+    list_pairs: Callable[[], Collection[str]],
 ) -> list[BaseRoute]:
-    """Return the `/api/v1/sources` route. `get_source` is None without a signing key."""
-    page = None if get_source is None else SourcesPage(get_source)
+    """Return the `/api/v1/sources` route. `get_sources` is None without a signing key."""
+    page = None if get_sources is None else SourcesPage(get_sources)
 
     async def sources(request: Request) -> Response:
         pair = Parameters(request, ("pair",)).get_pair(list_pairs())

@@ -68,7 +68,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         restored=node.journal.load(),
         database_url=refuse,
         has_database=False,
-        get_source=cache(lambda: make_source(PRESETS["coinbase"])),
+        get_sources=cache(lambda: [make_source(PRESETS["coinbase"])]),
         evidence=member.site,
     )
     node.settle(REPORT)

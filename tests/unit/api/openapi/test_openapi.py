@@ -183,7 +183,7 @@ async def test_sources_response_matches_schema_and_is_cached_until_next_query() 
             Source("b", server.serve("/b", blocked), ("price",)),
             clock=clock,
         )
-        client = connect(make_app(make_source_routes(lambda: source, lambda: [PAIR])))
+        client = connect(make_app(make_source_routes(lambda: [source], lambda: [PAIR])))
         before = (await client.get("/api/v1/sources")).json()
         await source.observe([PAIR], 20)
         first = (await client.get(f"/api/v1/sources?pair={PAIR}")).json()

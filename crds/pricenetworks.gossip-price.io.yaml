@@ -1023,6 +1023,23 @@ spec:
                     - rule: type(self) in [int] || (double(self.replace('%', '')) > 0.0 && double(self.replace('%',
                         '')) <= 100.0)
                       message: must be a percentage from 0.01% to 100%, or basis points from 1 to 10000
+                  maxRolloutChange:
+                    x-kubernetes-int-or-string: true
+                    anyOf:
+                    - type: integer
+                    - type: string
+                    description: How far an edit may move a price, such as `5%`. The operator stops a
+                      rollout while an updated member is further than this from both the last signed price
+                      and the outdated members' prices. By default, it only warns, beyond 5%. Changing
+                      this field restarts no node.
+                    pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
+                    minimum: 1
+                    maximum: 10000
+                    maxLength: 8
+                    x-kubernetes-validations:
+                    - rule: type(self) in [int] || (double(self.replace('%', '')) > 0.0 && double(self.replace('%',
+                        '')) <= 100.0)
+                      message: must be a percentage from 0.01% to 100%, or basis points from 1 to 10000
                 default:
                   sources:
                   - name: coinbase
@@ -4408,6 +4425,10 @@ spec:
                 type: string
                 description: The `pod-template-hash` label of the operator pod that wrote this status.
                   It changes with the operator's image and settings, including the default images.
+              nodeRevision:
+                type: string
+                description: A hash of the image and the pricing rules that all nodes last had in common.
+                  The operator uses it to recognise the revert of an unfinished rollout.
               conditions:
                 type: array
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,

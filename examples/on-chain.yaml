@@ -12,6 +12,7 @@ spec:
     - WSTETH-USD
   price:
     minSources: 2
+    maxRolloutChange: 5% # an edit that moves a price further stops at the first member
     derived:
       WSTETH-USD: [WSTETH-STETH, STETH-USD]
     sources:

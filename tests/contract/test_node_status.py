@@ -99,6 +99,30 @@ async def test_operator_learns_why_a_pair_that_the_network_prices_fails(has_coun
     assert health.unpriced == ({"BTC-USD", "ETH-USD"} if has_counts else {"ETH-USD"})
 
 
+async def test_operator_reads_observations_and_failing_sources_if_the_node_has_them() -> None:
+    seen = [SourcePrice("A-USD", 1), SourcePrice("B-USD", 2**96 - 1), SourcePrice("C-USD", 0)]
+    board = make_board(get_seen=lambda: seen, get_source_errors=lambda: {"own": "x" * 900})
+    health = parse_health(await read(board))
+    assert health.observations == {
+        "A-USD": "0.000000000000000001",
+        "B-USD": "79228162514.264337593543950335",
+    }
+    assert health.failing_sources == {"own": "x" * 500}
+
+    status = board.describe()
+    del status["sources"]["observations"], status["sources"]["failing"]
+    health = parse_health(json.dumps(status).encode())
+    assert (health.observations, health.failing_sources) == ({}, {})
+
+
+@pytest.mark.parametrize("price", ["0", "0.00", "NaN", "-1", "1e999", ""])
+def test_operator_rejects_an_observation_that_it_could_not_compare(price) -> None:
+    status = make_board().describe()
+    status["sources"]["observations"] = {"ETH-USD": price}
+    with pytest.raises(HealthError, match="observations"):
+        parse_health(json.dumps(status).encode())
+
+
 async def test_operator_reads_source_results_and_member_problems() -> None:
     wrong = {"member": ME.address, "problem": "is silent", "detail": "for 60 s"}
     health = parse_health(

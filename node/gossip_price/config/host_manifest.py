@@ -166,6 +166,8 @@ class HostManifest:
                 yield path
         if self.spec.transport is TransportChoice.MIXED:
             yield "spec.transport: Mixed"
+        if self.spec.price.max_rollout_change is not None:
+            yield "spec.price.maxRolloutChange"
 
     def _compare(self, chain: EpochChain, now_s: int) -> Iterator[str]:
         spec, newest = self.spec, chain.newest

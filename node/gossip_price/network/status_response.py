@@ -124,6 +124,14 @@ class StatusSources(ResponseBody):
     ]
     counted: SourceCounts = None
     available: SourcesAvailable = None
+    observations: Annotated[
+        dict[str, Decimal] | None,
+        Meta(description="This node's own, unsigned price of each pair for which it has one."),
+    ] = None
+    failing: Annotated[
+        dict[str, str] | None,
+        Meta(description="For each source that failed for all pairs, one of its errors."),
+    ] = None
 
 
 class StatusOutlier(ResponseBody):

@@ -73,8 +73,8 @@ class StatusBoard:
     prices from before a restart.
 
     The callbacks run on every request. `get_seen` returns the latest results of the price sources,
-    `find_degraded` returns the members' problems, `get_disagreement` returns the pairs on which
-    they disagree, and `wall_s` is the clock.
+    `get_source_errors` the errors of those that failed for all pairs, `find_degraded` the members'
+    problems, and `get_disagreement` the pairs on which they disagree. `wall_s` is the clock.
     """
 
     def __init__(
@@ -87,6 +87,7 @@ class StatusBoard:
         wall_s: Callable[[], int],
         settled: Iterable[FoundPrice] = (),
         get_seen: Callable[[], Collection[SourcePrice]] = tuple,
+        get_source_errors: Callable[[], Mapping[str, str]] = dict,
         find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
         get_disagreement: Callable[[], Disagreement | None] = lambda: None,
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
@@ -99,6 +100,7 @@ class StatusBoard:
         self._find_problems = find_problems
         self._wall_s = wall_s
         self._get_seen = get_seen
+        self._get_source_errors = get_source_errors
         self._find_degraded = find_degraded
         self._get_disagreement = get_disagreement
         self._list_outliers = list_outliers
@@ -243,6 +245,10 @@ class StatusBoard:
             problem=problem,
             counted={one.pair: len(one.sources) for one in seen},
             available=self._me.address is not None,
+            observations={one.pair: format_price(one.price) for one in seen if one.price},
+            failing={
+                name: error[:PROBLEM_CHARS_MAX] for name, error in self._get_source_errors().items()
+            },
         )
 
     def _find_duplicate(self) -> Iterator[Mapping[str, str]]:

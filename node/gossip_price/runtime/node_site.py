@@ -140,6 +140,7 @@ class NodeSite:
             context,
             newest,
             get_seen=get_seen,
+            get_source_errors=lambda: get_sources()[0].get_errors() if get_sources else {},
             find_degraded=find_degraded,
             get_disagreement=live.get_disagreement,
             evidence=evidence,

@@ -200,6 +200,13 @@ class PricePart(Part):
         " percentage (`1%`) or in basis points (`100`) of that median. A pair gets a price only if"
         " `minimumSigners` members are within it. A value above 20% causes a warning.",
     )
+    max_rollout_change: Deviation | None = Field(
+        default=None,
+        description="How far an edit may move a price, such as `5%`. The operator stops a rollout"
+        " while an updated member is further than this from both the last signed price and the"
+        " outdated members' prices. By default, it only warns, beyond 5%. Changing this field"
+        " restarts no node.",
+    )
 
 
 class ConsensusPart(Part):

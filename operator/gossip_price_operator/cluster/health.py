@@ -23,6 +23,7 @@ from gossip_price.network.status_response import (
     StatusSources,
     make_status_decoder,
 )
+from gossip_price.parsing.fields import SOURCES_MAX
 from gossip_price_operator.cluster.causes import classify, classify_readiness, read_member_problem
 from gossip_price_operator.cluster.pusher_health import parse_pusher_health
 from gossip_price_operator.model.conditions import shorten
@@ -30,8 +31,8 @@ from gossip_price_operator.model.values import HTTP_PORT, LastPrice, NodeHealth,
 
 #: A healthy node responds from memory within milliseconds.
 REQUEST_TIMEOUT_S: Final = 3.0
-#: The status of a four-member network with the maximum of 12,500 pairs is 2 MB.
-RESPONSE_BYTES_MAX: Final = 4 * 1024 * 1024
+#: The status of a four-member network with the maximum of 12,500 pairs is under 4 MB.
+RESPONSE_BYTES_MAX: Final = 6 * 1024 * 1024
 PUSHER_BYTES_MAX: Final = 1024 * 1024
 #: Maximum concurrent requests, across all networks.
 CONCURRENT_REQUESTS_MAX: Final = 64
@@ -39,6 +40,7 @@ CONCURRENT_REQUESTS_MAX: Final = 64
 #: Allows several problems for each of 256 members.
 _DEGRADED_MAX: Final = 2048
 
+_PRICE: Final = r"[0-9]{1,11}(\.[0-9]{1,18})?"
 _PROBLEM: Final = Meta(max_length=PROBLEM_CHARS_MAX)
 _DECODER: Final = make_status_decoder(
     (
@@ -59,6 +61,8 @@ _DECODER: Final = make_status_decoder(
         "sources.priced",
         "sources.problem",
         "sources.counted",
+        "sources.observations",
+        "sources.failing",
         "database",
         "degraded.member",
         "degraded.problem",
@@ -73,9 +77,13 @@ _DECODER: Final = make_status_decoder(
         "peers.ids": Meta(max_length=PEER_IDS_MAX),
         "problems.*": _PROBLEM,
         "prices": Meta(max_length=MEMBER_PAIRS_MAX),
-        "prices.price": Meta(pattern=r"^[0-9]{1,11}(\.[0-9]{1,18})?$"),
+        "prices.price": Meta(pattern=f"^{_PRICE}$"),
         "sources.problem": _PROBLEM,
         "sources.counted": Meta(max_length=MEMBER_PAIRS_MAX),
+        "sources.observations": Meta(max_length=MEMBER_PAIRS_MAX),
+        "sources.observations.*": Meta(pattern=rf"^(?=.*[1-9]){_PRICE}$"),  # not zero
+        "sources.failing": Meta(max_length=SOURCES_MAX),
+        "sources.failing.*": _PROBLEM,
         "database.problem": _PROBLEM,
         "networkFile.superseded": Meta(pattern=HASH_PATTERN),
         "degraded": Meta(max_length=_DEGRADED_MAX),
@@ -127,6 +135,8 @@ def parse_health(raw: bytes) -> NodeHealth:
         degraded=tuple(read_member_problem(one.member, one.problem) for one in status.degraded),
         superseded=None if file is None else file.superseded,
         awaits_database=file is not None and file.awaits_database,
+        observations=status.sources.observations or {},
+        failing_sources=status.sources.failing or {},
     )
 
 

@@ -70,6 +70,11 @@ _VOLUMES: Final = ("nodes.storage", "postgres.managed.storage", "backup.storage"
 POD_PARTS: Final = (
     "nodes", "bootstrap", "postgres.managed", "migration", "backup", "pushers[]", "readReplicas",
 )  # fmt: skip
+_PERCENTAGE_RULE: Final = _rule(
+    "type(self) in [int] || (double(self.replace('%', '')) > 0.0 &&"
+    " double(self.replace('%', '')) <= 100.0)",
+    "must be a percentage from 0.01% to 100%, or basis points from 1 to 10000",
+)
 _DURATION_RULE: Final = _rule(
     "type(self) in [int] || (self.endsWith('d') ? self == '1d' :"
     " self.endsWith('h') || self.endsWith('m') || self.endsWith('s') ?"
@@ -240,13 +245,8 @@ RULES: Final[Mapping[str, list[Schema]]] = {
         )
     ],
     "price.interval": [_DURATION_RULE],
-    "price.maxDeviation": [
-        _rule(
-            "type(self) in [int] || (double(self.replace('%', '')) > 0.0 &&"
-            " double(self.replace('%', '')) <= 100.0)",
-            "must be a percentage from 0.01% to 100%, or basis points from 1 to 10000",
-        )
-    ],
+    "price.maxDeviation": [_PERCENTAGE_RULE],
+    "price.maxRolloutChange": [_PERCENTAGE_RULE],
     "consensus.settle": [_DURATION_RULE],
     "history": [
         _rule(

@@ -44,6 +44,10 @@ def make_status_schema() -> Schema:
                 "The `pod-template-hash` label of the operator pod that wrote this status. It"
                 " changes with the operator's image and settings, including the default images."
             ),
+            "nodeRevision": _text(
+                "A hash of the image and the pricing rules that all nodes last had in common. The"
+                " operator uses it to recognise the revert of an unfinished rollout."
+            ),
             "conditions": {
                 "type": "array",
                 "description": "Ready, Reconciling and Stalled follow the kstatus convention."

@@ -91,6 +91,27 @@ def _parse(pricing: Pricing) -> _Rules | None:
         return None
 
 
+def is_simulated(pricing: Pricing) -> bool:
+    """Return whether any source provides simulated prices."""
+    try:
+        sources = parse_sources(dict(pricing).get("GP_SOURCES", ""))
+    except ValueError:
+        return False
+    return any(source.simulated for source in sources)
+
+
+def list_restricted(pricing: Pricing, pairs: Collection[str]) -> list[str]:
+    """Return those of the pairs that have limits, or that `keep_rules` left without a source."""
+    rules = _parse(pricing) if pairs else None
+    if rules is None:
+        return []
+    return [
+        pair
+        for pair in pairs
+        if pair in rules.bounds or not (pair in rules.derived or rules.find_quotes(pair))
+    ]
+
+
 def list_changed(running: Pricing, wanted: Pricing, pairs: Collection[str]) -> list[str]:
     """Return those of the pairs whose rules differ, or cannot be compared."""
     if not pairs or running == wanted:

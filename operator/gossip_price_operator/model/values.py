@@ -6,7 +6,7 @@ fetched is absent or None rather than False, so that the status can report Unkno
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 from types import MappingProxyType
@@ -34,6 +34,8 @@ READER_KEY: Final = "reader-url"
 READER_MISSING: Final = "ReaderMissing"
 #: The reason for the warning that a supplied epoch has a pair whose rules some nodes lack.
 RULES_PENDING: Final = "RulesPending"
+#: The reason for the warning that a rollout moves a price, which the spec does not limit.
+PRICE_MOVED: Final = "PriceMoved"
 #: The key of the read replicas among the image checks. No pusher can have this name.
 REPLICAS_FIELD: Final = "spec.readReplicas"
 #: Default base URL of the alert runbooks. A release replaces it with its own.
@@ -259,6 +261,8 @@ class Workload:
     #: The node signs format 1 reports, so it shares no quorum with nodes of later releases.
     is_format1: bool = False
     pricing: Pricing = ()
+    #: Identifies a node's image and `pricing`. Unlike the template's hash, nodes can share it.
+    revision: str = ""
 
     @property
     def is_ready(self) -> bool:
@@ -340,6 +344,21 @@ class NodeHealth:
     superseded: str | None = None
     #: The node has a new journal, and has not looked for such a handover yet.
     awaits_database: bool = False
+    #: The prices of the last source poll by pair, as decimal text. Older images report none.
+    observations: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+    #: The error of each source that failed for all pairs in that poll.
+    failing_sources: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+
+
+def find_newest_prices(responses: Iterable[NodeHealth]) -> dict[str, LastPrice]:
+    """Return each pair's newest price across all nodes, preferring more signers on a tie."""
+    newest: dict[str, LastPrice] = {}
+    for health in responses:
+        for price in health.prices:
+            held = newest.get(price.pair)
+            if held is None or (price.round, price.signers) > (held.round, held.signers):
+                newest[price.pair] = price
+    return newest
 
 
 class JobState(Enum):
@@ -395,6 +414,14 @@ class Observed:
     journal_volumes: Mapping[int, Volume] = field(default_factory=lambda: MappingProxyType({}))
     blockers: tuple[Blocker, ...] = ()
     image_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
+    #: The last revision that all nodes had at the same time, if it is known.
+    completed_revision: str = ""
+    #: The message of the Stalled condition that the previous reconciliation wrote.
+    stall_message: str = ""
+
+    def is_edited(self, number: int) -> bool:
+        """Return whether a node has its image or rules from a rollout that has not finished."""
+        return self.nodes[number].revision != self.completed_revision
 
     def is_up(self, number: int) -> bool:
         """Return whether a node's Deployment is ready and its status, if available, agrees."""

@@ -35,6 +35,8 @@ class Desired:
     #: Identifies the templates, so that the user can force this rollout without forcing the next.
     rollout_id: str = ""
     is_forced: bool = False
+    #: The `Workload.revision` of the templates.
+    revision: str = ""
 
     @property
     def spec(self) -> NetworkSpec:
@@ -45,6 +47,11 @@ class Desired:
     def numbers(self) -> range:
         """The numbers of the desired nodes."""
         return range(self.spec.nodes.count)
+
+    @property
+    def limits_prices(self) -> bool:
+        """Whether a rollout stops if it moves a price too far."""
+        return self.spec.price.max_rollout_change is not None
 
     def list_pairs(self, recorded: NetworkFile) -> tuple[str, ...]:
         """Return the pairs that the network is to price, without the edges of bands."""

@@ -8,7 +8,8 @@ needs no special handling. It enforces these sequences:
 - Scaling down: remove the member in a new epoch. Once that epoch has a proven round and earlier
   rounds have settled, stop admitting the peer and delete its node.
 - Rolling update: replace all unready nodes first, since they are already unavailable. Replace the
-  others one at a time, each only when all nodes are ready, and stop if an updated one loses a pair.
+  others one at a time, each only when all nodes are ready, and stop if an updated one loses a pair
+  or moves a price too far.
 - Key rotation: replace the node like any other, wait until it is ready with the new key, and then
   replace its member in new epochs. The next rotation waits until the old member has left.
 - Protocol upgrade or new band: update all pods, and then create the epoch that needs it.
@@ -108,7 +109,7 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
         apply=rollout.apply,
         remove=removal.remove,
         remind=delivery.remind,
-        waits=(*pending, *_find_unreachable(desired.inputs)),
+        waits=(*trial.warnings, *pending, *_find_unreachable(desired.inputs)),
         recheck_s=min(rechecks, default=None),
     )
 
@@ -229,7 +230,8 @@ def _find_joining_wait(
     is_rotating = count_retired(desired.inputs, [newest]) or any(
         identities[number].retired for number in joining
     )
-    if joining and trial.holds_joining and not is_rotating:
+    is_held = trial.holds_new_keys if is_rotating else trial.holds_joining
+    if joining and is_held:
         when = "once updated, and once a member has shown that the new settings give prices"
         return Wait("NewNodesNotReady", f"{format_nodes(joining)}: will join an epoch {when}")
     return None

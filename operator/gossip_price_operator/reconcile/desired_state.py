@@ -6,12 +6,13 @@ from dataclasses import replace
 
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
+from gossip_price.spec.parse import find_unlisted
 from gossip_price_operator.model import names
-from gossip_price_operator.model.pair_rules import keep_rules, list_changed
-from gossip_price_operator.model.values import Inputs, Manifest
+from gossip_price_operator.model.pair_rules import keep_rules, list_changed, list_restricted
+from gossip_price_operator.model.values import Inputs, Manifest, Pricing
 from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.reconcile.context import Context
-from gossip_price_operator.reconcile.observing import list_nodes, read_pricing
+from gossip_price_operator.reconcile.observing import list_nodes, read_pricing, read_revision
 from gossip_price_operator.resources.bootstrap import make_bootstrap_addresses
 from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
 from gossip_price_operator.resources.node import make_node
@@ -36,11 +37,9 @@ def make_desired(
     # A rollout reaches the highest number last, so that node has the rules of the current prices.
     last = max(live.keys() & desired.numbers, default=None)
     if ctx.file is not None and last is not None:
-        running, staying = read_pricing(live[last]), desired.list_pairs(ctx.file)
-        ahead = EpochChain(ctx.file.epochs).list_ahead(now)
-        removed = {pair for one in ahead for pair in one.listed_pairs}.difference(staying)
-        if inputs.spec.names_pairs:  # with documentRef, the spec may still have the pair's rules
-            removed.difference_update(inputs.spec.listed_pairs)
+        running = read_pricing(live[last])
+        removed = _find_removed(desired, ctx.file, running, now)
+        staying = set(desired.list_pairs(ctx.file)) - removed
         if retiring := list_changed(running, desired.pricing, sorted(removed)):
             spec = keep_rules(
                 inputs.spec, running, desired.pricing, removed=retiring, staying=staying
@@ -53,9 +52,25 @@ def make_desired(
     rollout_id = compute_hash([*templates.values()], length=8)
     forced = (ctx.resource["metadata"].get("annotations") or {}).get(names.FORCE_ROLLOUT)
     desired = replace(
-        desired, templates=templates, rollout_id=rollout_id, is_forced=forced == rollout_id
+        desired,
+        templates=templates,
+        rollout_id=rollout_id,
+        is_forced=forced == rollout_id,
+        revision=next(map(read_revision, deployments.values()), ""),
     )
     return desired, deployments
+
+
+def _find_removed(desired: Desired, file: NetworkFile, running: Pricing, now: int) -> set[str]:
+    """Return the current and pending pairs that are being removed, or whose entries are gone."""
+    ahead = EpochChain(file.epochs).list_ahead(now)
+    pairs = {pair for epoch in ahead for pair in epoch.listed_pairs}
+    removed = pairs.difference(desired.list_pairs(file))
+    if not desired.spec.names_pairs:
+        return removed
+    # With documentRef, a pair can leave the spec after it leaves the newest epoch, or before.
+    unlisted = find_unlisted(desired.spec, ahead)
+    return (removed & unlisted).union(list_restricted(running, unlisted - removed))
 
 
 def _make_nodes(inputs: Inputs) -> dict[int, Manifest]:

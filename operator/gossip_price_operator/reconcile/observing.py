@@ -37,7 +37,7 @@ from gossip_price_operator.model.values import (
     Workload,
 )
 from gossip_price_operator.reconcile.context import Context
-from gossip_price_operator.resources.metadata import get_template_hash
+from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
 from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.resources.network_file import (
     read_network_file,
@@ -89,6 +89,25 @@ def read_pricing(deployment: Manifest) -> Pricing:
     return tuple((name, given[name]) for name in wanted if name in given)
 
 
+def read_revision(deployment: Manifest) -> str:
+    """Return a hash of the image and the variables that decide a node's prices."""
+    return compute_hash([read_workload(deployment).image, read_pricing(deployment)])
+
+
+def _find_completed_revision(ctx: Context, nodes: Mapping[int, Workload]) -> str:
+    """Return the revision of all nodes or, during a rollout, the one that the status recorded."""
+    wanted = (nodes.keys() & range(ctx.inputs.spec.nodes.count)) - ctx.lost
+    revisions = {nodes[number].revision for number in wanted}
+    if len(revisions) == 1:
+        return revisions.pop()
+    return str((ctx.resource.get("status") or {}).get("nodeRevision", ""))
+
+
+def _read_stall_message(resource: Manifest) -> str:
+    conditions = (resource.get("status") or {}).get("conditions") or ()
+    return next((item["message"] for item in conditions if item["type"] == "Stalled"), "")
+
+
 def find_outdated_image(
     network: PriceNetwork, gathered: Gathered, file: NetworkFile | None
 ) -> Blocker | None:
@@ -115,15 +134,19 @@ def observe(ctx: Context) -> Observed:
     job = gathered.get(k.JOB, get_migration_name(ctx.inputs))
     refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
     problem = refusal or find_migration_problem(get_migration_name(ctx.inputs), gathered.pods)
+    nodes = {
+        number: replace(
+            read_workload(live, pods.get(number, ())),
+            is_format1=_is_format1(live, ctx.file),
+            pricing=read_pricing(live),
+            revision=read_revision(live),
+        )
+        for number, live in list_nodes(gathered)
+    }
     return Observed(
-        nodes={
-            number: replace(
-                read_workload(live, pods.get(number, ())),
-                is_format1=_is_format1(live, ctx.file),
-                pricing=read_pricing(live),
-            )
-            for number, live in list_nodes(gathered)
-        },
+        nodes=nodes,
+        completed_revision=_find_completed_revision(ctx, nodes),
+        stall_message=_read_stall_message(ctx.resource),
         bootstrap=_read_stateful_set(ctx, names.bootstrap(name), names.BOOTSTRAP),
         postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
         migration=read_job(job),

@@ -28,9 +28,14 @@ from gossip_price.spec.parse import (
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import format_time
-from gossip_price_operator.model.values import RULES_PENDING, Manifest, Plan
+from gossip_price_operator.model.values import PRICE_MOVED, RULES_PENDING, Manifest, Plan
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
+from gossip_price_operator.status.degraded import (
+    PAIRS_UNLISTED,
+    SOURCE_FAILING,
+    read_failing_sources,
+)
 from gossip_price_operator.status.history import DATA_CONDITIONS
 from gossip_price_operator.status.pusher import PUSHERS_READY
 from gossip_price_operator.status.replica import REPLICAS_READY
@@ -57,11 +62,13 @@ _PARTS: Final = (PUSHERS_READY, ROUTE_READY, REPLICAS_READY)
 _FALSE_IS_GOOD: Final = frozenset({"Stalled", "Degraded"})
 #: Conditions that also produce an event when only the reason for a failure changes, as the user
 #: must act.
-_REASON_MATTERS: Final = ("Stalled", PUSHERS_READY, REPLICAS_READY)
+_REASON_MATTERS: Final = ("Stalled", "Degraded", PUSHERS_READY, REPLICAS_READY)
 #: Reasons that indicate normal progress and so produce no Warning event.
 _PROGRESS_REASONS: Final = frozenset({"Creating", "Starting", "Migrating"})
 #: Reasons of Reconciling for which a node is expected to be unready.
-_NODE_CHANGES: Final = frozenset({"RollingOut", "RollingWithoutSpare", "NewNodesNotReady"})
+_NODE_CHANGES: Final = frozenset(
+    {"RollingOut", "RollingWithoutSpare", "NewNodesNotReady", PRICE_MOVED}
+)
 
 
 @dataclass(frozen=True)
@@ -125,12 +132,23 @@ def make_rule_events(
         return
     warnings = {wait.reason: wait.message for wait in plan.waits if wait.reason == RULES_PENDING}
     if unlisted := describe_unlisted(spec, EpochChain(epochs).list_ahead(now)):
-        warnings["PairsUnlisted"] = unlisted
+        warnings[PAIRS_UNLISTED] = unlisted
     for reason, message in warnings.items():
         since = f"{generation} {epochs[-1].epoch}"
         yield _make_event(
             resource, _EventData(reason, message, since, format_time(now), is_warning=True)
         )
+
+
+def make_price_events(
+    resource: Manifest, plan: Plan, rollout_id: str, now: int
+) -> Iterator[Manifest]:
+    """Yield the Event for a rollout that moves a price and goes on. It has one name per rollout."""
+    for wait in plan.waits:
+        if wait.reason == PRICE_MOVED:
+            since = f"{resource['metadata']['generation']} {rollout_id}"
+            event = _EventData(wait.reason, wait.message, since, format_time(now), is_warning=True)
+            yield _make_event(resource, event)
 
 
 def _find_events(
@@ -159,6 +177,8 @@ def _find_condition_events(
         old = known.get(item["type"], {})
         if item["type"] in _HEALTHY_STATUS and _is_notable(item, old):
             yield _describe_change(item, old, after)
+        elif item["type"] == "Degraded":
+            yield from _warn_about_sources(item, old)
     for item in after:
         if item["type"] == STORAGE_SUFFICIENT and item["status"] == "False":
             yield from _warn_about_storage(resource, item, known.get(STORAGE_SUFFICIENT, {}))
@@ -171,7 +191,7 @@ def _find_condition_events(
 def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
     """Return whether a condition's change from `old`, which may be empty, needs an event."""
     name, status = item["type"], item["status"]
-    if status == "Unknown":
+    if status == "Unknown" or item["reason"] == PAIRS_UNLISTED:  # see `make_rule_events`
         return False
     is_good = status == _HEALTHY_STATUS[name]
     if status == old.get("status"):
@@ -206,6 +226,14 @@ def _announce_epoch(resource: Manifest, epoch: Mapping[str, Any], quorum: object
     # The first epoch starts on a round boundary, which can precede the resource's creation.
     at = max(epoch["start"], resource["metadata"].get("creationTimestamp") or "")
     return _EventData("EpochInForce", message, epoch["hash"], at)
+
+
+def _warn_about_sources(item: Mapping[str, Any], old: Mapping[str, Any]) -> Iterator[_EventData]:
+    """Announce the sources that start to fail while the network is already degraded."""
+    added = read_failing_sources(item["message"]) - read_failing_sources(old.get("message", ""))
+    if added:
+        since = f"{item['lastTransitionTime']} {item['observedGeneration']} {sorted(added)}"
+        yield _EventData(SOURCE_FAILING, item["message"], since, None, is_warning=True)
 
 
 def _warn_about_storage(

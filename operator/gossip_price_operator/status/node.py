@@ -1,4 +1,4 @@
-"""The conditions about nodes and bootstraps: readiness, peers, the quorum and degraded members."""
+"""The conditions about nodes and bootstraps: readiness, peers and the quorum."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from gossip_price.network.document import Document
-from gossip_price.network.keys import shorten as shorten_address
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import (
@@ -23,7 +22,6 @@ from gossip_price_operator.model.conditions import (
 )
 from gossip_price_operator.model.rotation import list_addresses, list_retired
 from gossip_price_operator.model.values import (
-    MemberProblem,
     NodeHealth,
     Observed,
     Workload,
@@ -34,9 +32,6 @@ from gossip_price_operator.status.view import View
 _CLAIMS_MAX: Final = 6
 #: Readiness problems that are normal for a node that has just started.
 _TRANSIENT_PROBLEMS: Final = frozenset({"peers"})
-#: How long after an epoch's start a member's first heartbeat may take.
-_UNSEEN_S: Final = 60
-_ROLLOUT_REASONS: Final = frozenset({"RollingOut", "RollingWithoutSpare"})
 
 
 def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
@@ -205,42 +200,3 @@ def _find_absence(workload: Workload | None, health: NodeHealth | None) -> Probl
         return None
     lasting = health is not None and not health.problems.keys() <= _TRANSIENT_PROBLEMS
     return _find_problem(workload, health if lasting else None)
-
-
-def _awaits_heartbeats(view: View, document: Document | None, now: int) -> bool:
-    """Return whether nodes may not have received a working member's first heartbeat yet."""
-    waits = () if view.plan is None else view.plan.waits
-    if document is None or any(wait.reason in _ROLLOUT_REASONS for wait in waits):
-        return True
-    return now < max(document.start, view.created) + _UNSEEN_S
-
-
-def check_members(
-    view: View, document: Document | None, responses: Mapping[int, NodeHealth], now: int
-) -> Condition:
-    """Compute Degraded from problems reported by a member itself or by most other nodes."""
-    condition = make_condition_factory("Degraded")
-    if not responses:
-        return condition(Truth.UNKNOWN, "NodesNotAsked", "no node responded to the status request")
-    numbers = {one.running_address: number for number, one in view.identities.items()}
-    retired = list_retired(view.identities.values())
-    reporters: dict[MemberProblem, set[int]] = {}
-    for reporter, health in responses.items():
-        for problem in health.degraded:
-            reporters.setdefault(problem, set()).add(reporter)
-    detail = []
-    for problem, by in sorted(reporters.items()):
-        address = problem.address
-        number = numbers.get(address, -1)
-        workload = view.observed.nodes.get(number)
-        if problem.is_unseen and number >= 0 and _awaits_heartbeats(view, document, now):
-            continue
-        # NodesReady already reports unready nodes, and a replaced key is offline on purpose.
-        is_up = address not in retired and (workload is None or workload.ready > 0)
-        if is_up and (number in by or 2 * len(by) > len(responses.keys() - {number})):
-            subject = f"member {shorten_address(address)}" if number < 0 else f"node {number}"
-            detail.append(f"{subject} {problem.text}")
-    if not detail:
-        return condition(Truth.FALSE, "MembersAgree", "no member is degraded")
-    more = f" (and {len(detail) - 2} more)" if len(detail) > 2 else ""
-    return condition(Truth.TRUE, "MembersDegraded", "; ".join(detail[:2]) + more)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from gossip_price.network.disagreement import format_disagreement, may_affect
@@ -18,9 +18,9 @@ from gossip_price_operator.model.conditions import (
     shorten,
 )
 from gossip_price_operator.model.values import (
-    LastPrice,
     NodeHealth,
     Observed,
+    find_newest_prices,
 )
 from gossip_price_operator.status.node import find_lost_quorum, list_members
 from gossip_price_operator.status.view import View
@@ -169,7 +169,7 @@ def _find_late(
     if not staying:
         is_current = any((one.settled_round or 0) >= bound for one in responses.values())
         return [] if is_current else list(document.listed_pairs)
-    newest = _find_newest(responses.values())
+    newest = find_newest_prices(responses.values())
     return [pair for pair in staying if pair not in newest or newest[pair].round < bound]
 
 
@@ -195,17 +195,6 @@ def _check_agreement(
 # --- Last price ---
 
 
-def _find_newest(responses: Iterable[NodeHealth]) -> dict[str, LastPrice]:
-    """Return each pair's newest price across all nodes, preferring more signers on a tie."""
-    newest: dict[str, LastPrice] = {}
-    for health in responses:
-        for price in health.prices:
-            held = newest.get(price.pair)
-            if held is None or (price.round, price.signers) > (held.round, held.signers):
-                newest[price.pair] = price
-    return newest
-
-
 def compute_last_price(
     observed: Observed, document: Document | None, before: object
 ) -> dict[str, Any] | None:
@@ -216,7 +205,7 @@ def compute_last_price(
     held = dict(before) if isinstance(before, Mapping) else None
     if document is None:
         return held
-    price = _find_newest(observed.health.values()).get(document.pairs[0])
+    price = find_newest_prices(observed.health.values()).get(document.pairs[0])
     if price is None:
         return held
     if held is not None and held.get("pair") == price.pair and held.get("round", 0) >= price.round:

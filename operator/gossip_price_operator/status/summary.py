@@ -32,6 +32,7 @@ from gossip_price_operator.status.backup import (
     describe_backup,
     mark_backup_unchecked,
 )
+from gossip_price_operator.status.degraded import check_degraded
 from gossip_price_operator.status.history import (
     HISTORY_INTACT,
     check_claims,
@@ -40,7 +41,6 @@ from gossip_price_operator.status.history import (
 )
 from gossip_price_operator.status.node import (
     check_bootstrap,
-    check_members,
     check_nodes,
     check_peers,
 )
@@ -133,6 +133,8 @@ def compute_status(
         status["networkId"] = document.network_id
     if "networkId" in previous and (document is None or observed.blockers):
         status["networkId"] = previous["networkId"]  # what a lost or foreign record must match
+    if observed.completed_revision:
+        status["nodeRevision"] = observed.completed_revision
     if price is not None:
         status["lastPrice"] = price
     if pushers:
@@ -314,5 +316,5 @@ def _compute_conditions(
         check_nodes(view, spec, document),
         check_peers(observed, responses),
         check_prices(view, document, responses, last_price, now),
-        check_members(view, document, responses, now),
+        check_degraded(view, document, responses, now),
     ]

@@ -1,6 +1,7 @@
 """A fake cluster whose nodes price pairs with the real settings and rules of their Deployments.
 
 Only the exchange is imitated: it has the `MARKETS` at `/<source>/<market>`, under the key `price`.
+Each market also has a `volume`.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ MARKETS = {
     "TOKEN2-USD": 50,
     "TOK-ETH": 4,
 }
+VOLUME = 98_808
 
 
 def make_source(name="a", **fields):
@@ -51,6 +53,8 @@ def _quote(source, pair):
     request = source.expand(pair)
     (reading,) = request.readings
     price = MARKETS.get(request.url.rpartition("/")[2])
+    if reading.path == ("volume",):
+        return Quote(Decimal(VOLUME), 0)
     if price is None or reading.path != ("price",):
         return SourceError("request", "no such market or path")
     return Quote(Decimal(price) * (reading.scale or 1), 0)
@@ -163,6 +167,13 @@ class PricingCluster(KeyCluster):
             self.prices[pair].update(filter(None, prices))
             if sum(map(bool, prices)) < active.minimum_signers:
                 self.lost.add(pair)
+
+    def force(self):
+        """Run the command that the status gives."""
+        command = self.conditions["Stalled"]["message"].rpartition("continue with ")[2].split()
+        assert command[:-1] == ["kubectl", "annotate", "--overwrite", "-n", "prices", "pn/eth"]
+        name, _, value = command[-1].partition("=")
+        self.server.objects[k.NETWORK, "eth"]["metadata"]["annotations"] = {name: value}
 
     def list_events(self, reason):
         events = (self.server.objects[k.EVENT, name] for name in self.server.find(k.EVENT))

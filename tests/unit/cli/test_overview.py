@@ -357,7 +357,7 @@ def test_strips_terminal_escapes_from_untrusted_text(
         (200, b"<html>", "did not return a valid gossip-price response"),
         (200, b"{}", "did not return a valid gossip-price response"),
         (200, b"[" * 100_000, "did not return a valid gossip-price response"),
-        (200, b" " * (RESPONSE_BYTES_MAX + 1), "exceeds the limit of 4 MiB"),
+        (200, b" " * (RESPONSE_BYTES_MAX + 1), "exceeds the limit of 6 MiB"),
     ],
     ids=["not found", "rate limited", "no JSON", "other JSON", "deep JSON", "too large"],
 )

@@ -68,6 +68,8 @@ class Failures:
         self._states = {name: _FailureState() for name in names}
         #: The number of results so far, by source and outcome.
         self.outcomes: Counter[tuple[str, str]] = Counter()
+        #: An error of each source that failed for all pairs in the latest observation.
+        self.errors: dict[str, str] = {}
 
     def find_since(self, name: str, pair: str) -> int | None:
         """Return when a source began failing for a pair (Unix ms), or None if it is not failing."""
@@ -125,8 +127,12 @@ class Failures:
                     del state.logged[pair]  # the pair is no longer observed
             if quotes[name] or not failing:
                 state.failing_since_ms = 0
-            elif not state.failing_since_ms:
-                state.failing_since_ms = now.wall_ms
+                self.errors.pop(name, None)
+            else:
+                state.failing_since_ms = state.failing_since_ms or now.wall_ms
+                # A pair that the source does not list says nothing about why the others fail.
+                shown = min(failing.values(), key=_lacks_market)
+                self.errors[name] = f"{shown.reason}: {shown.detail}"
             _log_recovered(name, state, good, now.mono_ms)
             _log_failing(name, state, failing, now.mono_ms)
 

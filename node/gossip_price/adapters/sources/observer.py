@@ -230,6 +230,10 @@ class HttpPriceSource:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return self._failures.get_failing_since()
 
+    def get_errors(self) -> Mapping[str, str]:
+        """Return an error of each source that failed for all pairs in the latest observation."""
+        return self._failures.errors
+
     async def aclose(self) -> None:
         """Close all streams and HTTP connections."""
         for stream in self._streams.values():

@@ -17,7 +17,7 @@ from gossip_price.cli.node_requests import BlockingNode
 from gossip_price.network.status_response import Status, make_status_decoder
 
 #: Maximum response size. A network of 256 members produces about 1 MB.
-RESPONSE_BYTES_MAX: Final = 4 << 20
+RESPONSE_BYTES_MAX: Final = 6 << 20
 TIMEOUT_S: Final = 5.0
 #: The current round, which may still be collecting observations, and two finished ones.
 _ROUNDS: Final = 3

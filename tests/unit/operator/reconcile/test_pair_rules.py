@@ -293,4 +293,29 @@ async def test_supplied_pair_that_the_spec_does_not_list_causes_one_warning(spec
     await cluster.run(3)
     warnings = cluster.list_events("PairsUnlisted")
     assert ["prices BTC-USD, which the manifest" in one for one in warnings] == [True] * count
+    assert (cluster.conditions["Degraded"]["reason"] == "PairsUnlisted") == bool(count)
     assert cluster.restarts == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", ["minPrice", "own source"])
+async def test_supplied_pair_keeps_its_limits_if_its_entry_goes_before_its_epoch(kind):
+    before, right = make_rules("OLD")[kind]
+    cluster = await start_member(before, [ETH, "OLD-USD"])
+    cluster.edit(PLAIN, nodes={"image": "node:new"})
+    if (await cluster.run(4)).is_stalled:  # the pair has lost its only source
+        cluster.force()
+    await cluster.run(8)
+    assert cluster.restarts == [[0], [1], [2], [3]]
+    assert cluster.prices["OLD-USD"] == right
+    supply(cluster, [ETH])
+    await cluster.run(8, 2000)
+    assert cluster.prices["OLD-USD"] == right
+    assert not any("OLD" in str(one) for one in read_settings(cluster))
+
+
+async def test_supplied_pair_that_was_never_listed_follows_new_sources():
+    cluster = await start_member(PLAIN, [ETH, "BTC-USD"])
+    cluster.edit(make_spec([ETH], make_source("c")))
+    await cluster.run(6)
+    assert (len(cluster.restarts), cluster.lost) == (4, set())

@@ -27,14 +27,6 @@ async def stop(bad=NO_SOL, **spec):
     return cluster
 
 
-def force(cluster):
-    """Run the command that the status gives."""
-    command = cluster.conditions["Stalled"]["message"].rpartition("continue with ")[2].split()
-    assert command[:-1] == ["kubectl", "annotate", "--overwrite", "-n", "prices", "pn/eth"]
-    name, _, value = command[-1].partition("=")
-    cluster.server.objects[k.NETWORK, "eth"]["metadata"]["annotations"] = {name: value}
-
-
 @pytest.mark.parametrize(
     ("bad", "named"),
     [
@@ -160,7 +152,7 @@ async def test_new_node_with_bad_settings_does_not_raise_the_quorum():
 
 async def test_override_applies_to_one_rollout():
     cluster = await stop()
-    force(cluster)
+    cluster.force()
     await cluster.run()
     assert cluster.restarts == ONE_BY_ONE[1:]
     cluster.edit(NO_PRICE)

@@ -1,0 +1,136 @@
+"""Find the members whose prices an edit has moved.
+
+An observation is suspicious only if it is far from both the last signed price and the observations
+of members without the edit. Either one alone can be out of date: a restarted member observes in
+the middle of a round, and nothing is signed while the members disagree.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from decimal import Decimal
+from statistics import median_low
+from typing import Final, NamedTuple
+
+from gossip_price_operator.model.pair_rules import is_simulated
+from gossip_price_operator.model.values import Observed, find_newest_prices
+from gossip_price_operator.plan.desired import Desired
+
+#: Without `price.maxRolloutChange`, a larger change than this, in basis points, causes a warning.
+WARNING_BP: Final = 500
+
+#: The pairs to check, with the other members' median, or None to use the signed price alone.
+_Medians = Mapping[str, Decimal | None]
+
+
+class Gap(NamedTuple):
+    """A member's observation of a pair, and the prices from which it is far."""
+
+    node: int
+    pair: str
+    price: Decimal
+    signed: Decimal | None
+    others: Decimal | None
+
+    @property
+    def ratio(self) -> Decimal:
+        """The factor between the observation and the nearer of those prices, or 1 without any."""
+        references = filter(None, (self.signed, self.others))
+        ratios = [max(self.price, other) / min(self.price, other) for other in references]
+        return min(ratios, default=Decimal(1))
+
+
+class PriceCheck:
+    """Compares the observations of `pairs` by the `updated` and the `outdated` members."""
+
+    def __init__(
+        self,
+        desired: Desired,
+        observed: Observed,
+        pairs: Collection[str],
+        *,
+        updated: Collection[int],
+        outdated: Collection[int],
+    ) -> None:
+        self._desired = desired
+        self._observed = observed
+        self._pairs = pairs
+        self.updated = updated
+        self.outdated = outdated
+        limit_bp = desired.spec.price.max_rollout_change or WARNING_BP
+        self._ratio_max = 1 + Decimal(limit_bp) / 10_000
+        newest = find_newest_prices(observed.health.values())
+        self._signed = {pair: Decimal(last.price) for pair, last in newest.items()}
+        #: The observations of the ready members that have reported a query of their sources.
+        self._reports: dict[int, Mapping[str, str]] = {}
+        for node in (*updated, *outdated):
+            health = observed.health.get(node)
+            if observed.is_up(node) and health is not None and health.priced is not None:
+                self._reports[node] = health.observations
+
+    def find_suspects(self) -> dict[int, list[Gap]]:
+        """Return the outdated members whose prices an earlier, unfinished rollout may have moved.
+
+        Those with the widest gap come first, and those that have not reported last.
+        """
+        edited = [node for node in self.outdated if self._observed.is_edited(node)]
+        if not edited:
+            return {}
+        unedited = [node for node in self._reports if not self._observed.is_edited(node)]
+        medians = dict.fromkeys(self._pairs) | self._compute_medians(unedited)
+        suspects: dict[int, list[Gap]] = {}
+        for gap in self._find_gaps(edited, medians):
+            suspects.setdefault(gap.node, []).append(gap)
+        return suspects | {node: [] for node in edited if node not in self._reports}
+
+    def find_moved(self, suspects: Collection[int]) -> list[Gap]:
+        """Return the updated members' gaps in the pairs that outdated ones price, widest first."""
+        comparable = self._omit_simulated(self.outdated)
+        trusted = [node for node in comparable if node not in suspects]
+        medians: dict[str, Decimal | None] = {}
+        if all(node in self._reports for node in comparable):
+            medians.update(self._compute_medians(comparable))
+        else:
+            # A member without a report may price any pair, so it must not release the rollout.
+            medians.update(dict.fromkeys(self._pairs))
+        # An earlier mistake must not confirm a repetition of itself.
+        medians.update(self._compute_medians(trusted))
+        return self._find_gaps(self.updated, medians)
+
+    def lacks_evidence(self, pair: str) -> bool:
+        """Return whether a pair may have no gap only because observations are missing."""
+        if pair not in self._pairs or not self.outdated:
+            return False
+        if pair not in self._compute_medians(self.updated):
+            return True
+        if pair in self._compute_medians(self.outdated):
+            return False
+        return pair not in self._signed or bool(self._find_gaps(self.updated, {pair: None}))
+
+    def _omit_simulated(self, nodes: Iterable[int]) -> list[int]:
+        """Leave out the nodes with simulated prices, if the spec asks for real ones."""
+        if any(source.simulated for source in self._desired.spec.price.sources):
+            return list(nodes)
+        return [node for node in nodes if not is_simulated(self._observed.nodes[node].pricing)]
+
+    def _read_prices(self, node: int) -> dict[str, Decimal]:
+        report = self._reports.get(node, {})
+        return {pair: Decimal(price) for pair, price in report.items() if pair in self._pairs}
+
+    def _compute_medians(self, nodes: Iterable[int]) -> dict[str, Decimal]:
+        by_pair: dict[str, list[Decimal]] = {}
+        for node in nodes:
+            for pair, price in self._read_prices(node).items():
+                by_pair.setdefault(pair, []).append(price)
+        return {pair: median_low(prices) for pair, prices in by_pair.items()}
+
+    def _find_gaps(self, nodes: Iterable[int], medians: _Medians) -> list[Gap]:
+        gaps = []
+        for node in nodes:
+            for pair, price in self._read_prices(node).items():
+                if pair not in medians:
+                    continue
+                gap = Gap(node, pair, price, self._signed.get(pair), medians[pair])
+                if gap.ratio > self._ratio_max:
+                    gaps.append(gap)
+        return sorted(gaps, key=lambda gap: gap.ratio, reverse=True)

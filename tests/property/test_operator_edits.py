@@ -84,7 +84,8 @@ class Story:
         cluster.silent, cluster.starting = set(), set()
 
 
-@pytest.mark.parametrize("seed", range(8))
+# In 228, two members with different edits are silent when a third edit arrives.
+@pytest.mark.parametrize("seed", [*range(8), 228])
 async def test_wrong_edit_reaches_no_further_member_and_a_revert_needs_no_override(seed):
     rng = random.Random(seed)  # noqa: S311  # seeded
     cluster = await start(nodes={"count": rng.choice([3, 4, 5])})

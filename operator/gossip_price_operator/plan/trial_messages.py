@@ -25,7 +25,7 @@ class PriceStop(NamedTuple):
 
 
 def make_report_wait(desired: Desired, silent: Sequence[int], outdated: Sequence[int]) -> Wait:
-    """Describe the updated members that have yet to report a query of their sources."""
+    """Describe the members that have yet to report a query of their sources."""
     message = (
         f"{format_nodes(outdated)}: will be updated after a report of prices from"
         f" {format_nodes(silent)}; to continue without one, run {_format_override(desired)}"

@@ -102,6 +102,13 @@ def test_a_source_that_fails_every_other_round_does_not_flood_the_log(rounds: Ro
     assert failures[-1]["repeated"] == LOG_INTERVAL_MS // ROUND_MS // 2 - 1
 
 
+def test_error_is_kept_while_all_pairs_fail_and_is_not_that_of_an_unlisted_pair(rounds) -> None:
+    rounds.observe(ABC=UNLISTED, ETH=DOWN)
+    assert rounds.failures.errors == {"kraken": f"{DOWN.reason}: {DOWN.detail}"}
+    rounds.observe(ABC=UNLISTED, ETH=GOOD)
+    assert rounds.failures.errors == {}
+
+
 def test_failing_since_starts_when_all_pairs_fail(
     rounds: Rounds,
 ) -> None:

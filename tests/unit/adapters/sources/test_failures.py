@@ -103,7 +103,7 @@ def test_a_source_that_fails_every_other_round_does_not_flood_the_log(rounds: Ro
 
 
 def test_error_is_kept_while_all_pairs_fail_and_is_not_that_of_an_unlisted_pair(rounds) -> None:
-    rounds.observe(ABC=UNLISTED, ETH=DOWN)
+    rounds.observe(ABC=SourceError("unlisted", "excluded"), ETH=DOWN)
     assert rounds.failures.errors == {"kraken": f"{DOWN.reason}: {DOWN.detail}"}
     rounds.observe(ABC=UNLISTED, ETH=GOOD)
     assert rounds.failures.errors == {}

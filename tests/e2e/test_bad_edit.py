@@ -34,8 +34,7 @@ def network(cluster: Cluster, release: Release, request) -> Iterator[Network]:
     name = f"edits-{next(NUMBERS)}"
     network = Network(cluster, name, name)
     network.make_namespace()
-    price = {"interval": request.param, "maxRolloutChange": "5%"}
-    network.apply(make_network(name, pairs=PAIRS, price=price))
+    network.apply(make_network(name, pairs=PAIRS, price={"interval": request.param}))
     network.wait()
     yield network
     network.kubectl("delete", "namespace", name, "--wait=false")

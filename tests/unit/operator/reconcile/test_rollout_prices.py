@@ -211,6 +211,21 @@ async def test_pair_that_no_outdated_member_prices_is_not_compared():
     assert (await cluster.run(5)).is_ready
 
 
+async def test_edit_that_changes_neither_image_nor_rules_is_no_revert():
+    cluster = await start()
+    cluster.edit(nodes=RESTART)
+    await cluster.run(1)
+    cluster.query(0)
+    cluster.observations[0]["ETH-USD"] *= 2
+    assert (await cluster.run(2)).is_stalled
+
+
+async def test_stop_does_not_carry_over_to_the_next_edit():
+    cluster = await stop()
+    cluster.edit(CORRECTED)
+    assert (await cluster.run(5)).is_ready
+
+
 async def test_new_members_wait():
     cluster = await start()
     cluster.edit(NAMESAKE, nodes={"count": 6})

@@ -211,6 +211,16 @@ async def test_pair_that_no_outdated_member_prices_is_not_compared():
     assert (await cluster.run(5)).is_ready
 
 
+async def test_pair_that_an_unfinished_rollout_has_repaired_is_compared():
+    cluster = await start(make_edit(aliases={"SOL": "SLO"}))
+    cluster.signed["SOL-USD"] = Decimal(20)
+    cluster.edit(GOOD)
+    await cluster.run(2)
+    cluster.edit(NAMESAKE)
+    assert (await cluster.run(3)).is_stalled
+    assert cluster.restarts == [[0], [1], [0]]
+
+
 async def test_edit_that_changes_neither_image_nor_rules_is_no_revert():
     cluster = await start()
     cluster.edit(nodes=RESTART)

@@ -51,12 +51,12 @@ def make_loss_stop(
 
 
 def make_price_stop(desired: Desired, gaps: Sequence[Gap], outdated: Collection[int]) -> Wait:
-    """Describe the gaps that exceed the spec's limit."""
+    """Describe the gaps that exceed the spec's limit. `read_price_stop` parses the message."""
     message = (
         f"{_format_gaps(gaps)}; this exceeds spec.price.maxRolloutChange, so the rollout has"
         f" stopped before {format_nodes(outdated)}; remedy: revert or correct the edit, or wait a"
-        " round if the market has moved; if the edit corrects a wrong price, commit this annotation"
-        f" (with GitOps) or continue with {_format_override(desired)}"
+        " round if the market has moved; if the edit corrects a wrong price, commit the following"
+        f" annotation if you deploy from Git, or else continue with {_format_override(desired)}"
     )
     return Wait("RolloutStopped", message, is_stalled=True)
 

@@ -179,6 +179,16 @@ def restore_and_fork(scene, backup):
     acme.run(f"{check} --url http://127.0.0.1:8080\n")
 
 
+def complete_manifest(scene, host):
+    """List the pairs that the members adopted without editing their manifests."""
+    pairs = ("ADA-USD", "BTC-USD", "SOL-USD")
+    scene.wait_for_status(
+        host, f"has no rules for pairs that its manifest lacks ({', '.join(pairs)})"
+    )
+    entries = "".join(f"    - {{name: {pair}}}\n" for pair in pairs)
+    (host.directory / "manifest.yaml").write_text(read_file(host, "manifest.yaml") + entries)
+
+
 def test_consumers_continue_after_each_mistake_is_repaired(anvil, postgres_server, tmp_path):
     with Hosts(tmp_path, postgres_server) as hosts, start_anvil() as chain:
         chain.compiled = anvil.compiled
@@ -206,6 +216,7 @@ def test_consumers_continue_after_each_mistake_is_repaired(anvil, postgres_serve
             split(scene, 2, "ADA-USD")
             acme.run("cp network.json known.json\n")
             restore_and_fork(scene, backup)
+        complete_manifest(scene, acme)
         # A restart brings forward the audit that quarantines the rival epoch's prices.
         hosts.start(acme, read_block(HOST, "Restart the member"))
         hosts.check(acme)

@@ -132,9 +132,10 @@ class NodeSite:
         self.describe_file = network.describe_file
 
         def find_degraded() -> Iterator[Mapping[str, str]]:
+            # A fork comes first, because no manifest may be edited until it is understood.
+            yield from network.find_degraded()
             for problem, detail in find_manifest_problems():
                 yield {"member": context.me.address or "", "problem": problem, "detail": detail}
-            yield from network.find_degraded()
 
         status = self._status = make_status(
             context,

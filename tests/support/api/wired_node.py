@@ -16,7 +16,7 @@ from gossip_price.runtime.site import NodeContext
 from support.api.api_node import ApiNode, make_diagnostic, make_source
 
 
-def make_site(node: ApiNode, database_url: Any) -> NodeSite:
+def make_site(node: ApiNode, database_url: Any, **options: Any) -> NodeSite:
     """Return the site of a process that starts with the node's journal."""
     transport: Any = SimpleNamespace(get_peers=tuple, get_connections=tuple)
     machine: Any = SimpleNamespace(
@@ -40,6 +40,7 @@ def make_site(node: ApiNode, database_url: Any) -> NodeSite:
         database_url=database_url,
         has_database=database_url is not _refuse_database,
         get_sources=cache(lambda: [make_source(PRESETS["coinbase"])]),
+        **options,
     )
 
 

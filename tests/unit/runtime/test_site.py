@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.api import make_app
+from gossip_price.api import NetworkPage, make_app
 from gossip_price.runtime import node_site
 from gossip_price.runtime import site as common_site
 from support.api.api_node import ApiNode, connect
@@ -58,3 +58,17 @@ async def test_status_shows_no_price_with_an_empty_journal(tmp_path: Path) -> No
     node = ApiNode(NETWORK, tmp_path)
     assert await read_status_prices(node) == []
     node.journal.close()
+
+
+async def test_status_reports_a_fork_before_it_advises_an_edit_of_the_manifest(
+    tmp_path, monkeypatch
+):
+    fork = {"member": "0x01", "problem": "has a different epoch", "detail": ""}
+    monkeypatch.setattr(NetworkPage, "find_degraded", lambda _page: [fork])
+    node = ApiNode(NETWORK, tmp_path)
+    site = make_site(node, pytest.fail, find_manifest_problems=lambda: [("has no rules", "")])
+    response = await connect(make_app(site.routes)).get("/api/v1/status")
+    await site.aclose()
+    node.journal.close()
+    problems = [one["problem"] for one in response.json()["degraded"]]
+    assert problems == ["has a different epoch", "has no rules"]

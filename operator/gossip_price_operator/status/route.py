@@ -23,6 +23,9 @@ _condition: Final = make_condition_factory(ROUTE_READY)
 #: The conditions that a Gateway's controller sets on each route that names the Gateway.
 _REQUIRED: Final = ("Accepted", "ResolvedRefs")
 _SEE_REPLICAS: Final = "; remedy: if this lasts, see the ReplicasReady condition"
+_NO_REPLICA: Final = _condition(
+    Truth.FALSE, AWAITING_REPLICAS, f"no read replica is ready, so requests fail{_SEE_REPLICAS}"
+)
 
 
 @dataclass(frozen=True)
@@ -52,14 +55,13 @@ def check_routes(
     spec: NetworkSpec, routes: Sequence[ObservedRoute], replicas_ready: int
 ) -> list[Condition]:
     """Return RouteReady, or nothing for a network without routes."""
-    problems = [one for route in routes for one in _find_problems(route.found)]
+    problems = [one for route in routes for one in _find_problems(route, replicas_ready)]
     backends = {route.backend for route in routes}
     if spec.read_replicas is not None and names.NODE in backends:
         message = f"the route points to the members until a read replica is ready{_SEE_REPLICAS}"
         problems.append(_condition(Truth.FALSE, AWAITING_REPLICAS, message))
     elif spec.read_replicas is not None and routes and not replicas_ready:
-        message = f"no read replica is ready, so requests fail{_SEE_REPLICAS}"
-        problems.append(_condition(Truth.FALSE, AWAITING_REPLICAS, message))
+        problems.append(_NO_REPLICA)
     if problems:
         return [min(problems, key=lambda one: one.truth is not Truth.FALSE)]
     urls = " and ".join(dict.fromkeys(route.url for route in routes))
@@ -77,12 +79,13 @@ def describe_routes(routes: Sequence[ObservedRoute]) -> dict[str, str]:
     return next(({"url": one.url} for one in routes if not isinstance(one.found, Blocker)), {})
 
 
-def _find_problems(found: Manifest | Blocker) -> Iterator[Condition]:
+def _find_problems(route: ObservedRoute, replicas_ready: int) -> Iterator[Condition]:
+    found = route.found
     if isinstance(found, Blocker):
         yield _condition(Truth.FALSE, found.reason, found.message, cause=found.cause)
     elif found["kind"] == "HTTPRoute":
         for parent in found["spec"].get("parentRefs") or ():
-            yield from _check_parent(found, parent)
+            yield from _check_parent(found, parent, route.backend, replicas_ready)
     elif not ((found.get("status") or {}).get("loadBalancer") or {}).get("ingress"):
         yield _condition(
             Truth.UNKNOWN,
@@ -92,30 +95,52 @@ def _find_problems(found: Manifest | Blocker) -> Iterator[Condition]:
         )
 
 
-def _check_parent(live: Manifest, parent: Manifest) -> Iterator[Condition]:
-    namespace, generation = live["metadata"]["namespace"], live["metadata"].get("generation")
+def _read_reported(live: Manifest, parent: Manifest) -> dict[str, Manifest]:
+    """Return the conditions that a Gateway has set on this generation of a route, by type."""
+    namespace = live["metadata"]["namespace"]
+    generation = live["metadata"].get("generation")
 
     def identify(reference: Manifest) -> list[object]:
         rest = (reference.get(key) for key in ("name", "sectionName", "port"))
         return [reference.get("namespace") or namespace, *rest]
 
-    reported = {
+    return {
         one.get("type"): one
         for entry in (live.get("status") or {}).get("parents") or ()
         if identify(entry.get("parentRef") or {}) == identify(parent)
         for one in entry.get("conditions") or ()
         if one.get("observedGeneration", generation) == generation
     }
-    gateway = f"Gateway {parent.get('namespace') or namespace}/{parent['name']}"
+
+
+def _check_parent(
+    live: Manifest, parent: Manifest, backend: str, replicas_ready: int
+) -> Iterator[Condition]:
+    reported = _read_reported(live, parent)
+    namespace = parent.get("namespace") or live["metadata"]["namespace"]
+    gateway = f"Gateway {namespace}/{parent['name']}"
     route = f"HTTPRoute {live['metadata']['name']}"
-    for one in (reported.get(name, {}) for name in _REQUIRED):
-        if one.get("status") == "False":
-            cause = shorten(make_printable(f"{one.get('reason')}: {one.get('message')}"))
-            yield _condition(
-                Truth.FALSE,
-                "NotAccepted",
-                f"{gateway} does not serve {route} ({cause}); remedy: compare spec.httpRoute with"
-                " the hostname and allowedRoutes of the Gateway's listeners",
+    for name in _REQUIRED:
+        entry = reported.get(name, {})
+        if entry.get("status") != "False":
+            continue
+        cause = shorten(make_printable(f"{entry.get('reason')}: {entry.get('message')}"))
+        detail = f"{gateway} does not serve {route} ({cause})"
+        refusal = _condition(Truth.FALSE, "NotAccepted", detail)
+        # The route's only reference is to its backend's Service.
+        is_about_backend = name == "ResolvedRefs" or entry.get("reason") == "BackendNotFound"
+        if not is_about_backend:
+            yield refusal.with_remedy(
+                "compare spec.httpRoute with the hostname and allowedRoutes of the Gateway's"
+                " listeners"
+            )
+        elif backend == names.REPLICA and not replicas_ready:
+            yield _NO_REPLICA
+        else:
+            related = "ReplicasReady" if backend == names.REPLICA else "Ready"
+            yield refusal.with_remedy(
+                "check that the route's Service exists and has ready pods, and see the"
+                f" {related} condition"
             )
     if reported.get("Accepted", {}).get("status") != "True":
         yield _condition(

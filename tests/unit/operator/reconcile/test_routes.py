@@ -13,8 +13,10 @@ from gossip_price.spec.parse import SpecError
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Memory
 from gossip_price_operator.cluster.kube import Kind, RefusedError
+from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Manifest
 from gossip_price_operator.resources.ingress import FILES, PREFIXES
+from gossip_price_operator.status.route import ObservedRoute, check_routes
 from support.kube.access_cases import BAD_HOSTS, HTTP_ROUTE, INGRESS
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import make_inputs
@@ -159,3 +161,30 @@ async def test_removal_survives_a_pause_a_restart_and_a_refusal() -> None:
     await cluster.reconcile()
     assert not cluster.server.find(k.INGRESS)
     assert "eth-allow-route" not in cluster.server.find(k.NETWORK_POLICY)
+
+
+@pytest.mark.parametrize(
+    ("backend", "ready", "failing", "cause", "reason", "remedy"),
+    [
+        (names.REPLICA, 0, "ResolvedRefs", "BackendNotFound", "AwaitingReplicas", "ReplicasReady"),
+        (names.REPLICA, 0, "Accepted", "BackendNotFound", "AwaitingReplicas", "ReplicasReady"),
+        (names.REPLICA, 1, "ResolvedRefs", "BackendNotFound", "NotAccepted", "Service exists"),
+        (names.NODE, 0, "ResolvedRefs", "EndpointsNotFound", "NotAccepted", "the Ready condition"),
+        (names.REPLICA, 0, "Accepted", "NotAllowedByListeners", "NotAccepted", "allowedRoutes"),
+    ],
+)
+def test_absent_backend_is_not_blamed_on_the_listeners(
+    backend: str, ready: int, failing: str, cause: str, reason: str, remedy: str
+) -> None:
+    parent = {"name": "public"}
+    conditions = [{"type": failing, "status": "False", "reason": cause}]
+    live = {
+        "kind": "HTTPRoute",
+        "metadata": {"name": NAME, "namespace": "prices"},
+        "spec": {"parentRefs": [parent]},
+        "status": {"parents": [{"parentRef": parent, "conditions": conditions}]},
+    }
+    spec = make_inputs({"httpRoute": HTTP_ROUTE, "readReplicas": {"count": 2}}).spec
+    (found,) = check_routes(spec, [ObservedRoute("https://a.example/", live, backend)], ready)
+    assert found.reason == reason
+    assert remedy in found.message

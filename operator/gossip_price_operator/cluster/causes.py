@@ -16,6 +16,23 @@ from gossip_price_operator.model.database_roles import GETENV
 from gossip_price_operator.model.postgres_log import BAD_PARAMETER, DISK_FULL, OTHER_MAJOR
 from gossip_price_operator.model.values import MemberProblem
 
+#: Introduces the output of a migration container that ran some other program.
+FOREIGN_IMAGE: Final = "the image does not run gossip-price"
+#: Failures of the pod itself, by the reason with which Kubernetes starts their text.
+_POD_PATTERNS: Final = {
+    Cause.BAD_IMAGE: re.compile(
+        r"(ImagePullBackOff|ErrImage\w+|InvalidImageName|ImageInspectError|RegistryUnavailable"
+        r"|SignatureValidationFailed)\b"
+        rf"|\w*Error: ({FOREIGN_IMAGE}|.*(executable file .*not found|exec format error))"
+    ),
+    Cause.UNSCHEDULABLE: re.compile(r"(Unschedulable|SchedulingGated)\b"),
+    Cause.POD_REFUSED: re.compile(r"FailedCreate\b"),
+    Cause.OUT_OF_MEMORY: re.compile(r"OOMKilled\b"),
+}
+#: Only the reason `Error` is followed by the output of a program that exited by itself.
+_OTHER_REASON: Final = re.compile(r"(?!Error:)[A-Z][a-z][\w./-]*(:|$)")
+#: The causes in `_PATTERNS` that Kubernetes reports, as opposed to a program.
+_POD_DETAILS: Final = Cause.VOLUME_BOUND | Cause.DENIED
 _PATTERNS: Final = {
     Cause.DNS: re.compile(r"name resolution|cannot resolve|Errno -3", re.IGNORECASE),
     # Depending on the network plugin, a policy drops packets or refuses the connection.
@@ -51,8 +68,26 @@ _REWORDED: Final = {
 
 
 def classify(text: str | None) -> Cause:
-    """Return every cause that an error's text suggests."""
-    return Cause(sum(one.value for one, pattern in _PATTERNS.items() if pattern.search(text or "")))
+    """Return every cause that an error's text suggests.
+
+    A failure of the pod itself excludes the causes that a program reports. For example, a timeout
+    or a full disk during an image pull says nothing about the database.
+    """
+    text = text or ""
+    suggested = Cause(sum(one.value for one, pattern in _PATTERNS.items() if pattern.search(text)))
+    for cause, pattern in _POD_PATTERNS.items():
+        if pattern.match(text):
+            return cause | (suggested & _POD_DETAILS)
+    return suggested
+
+
+def classify_pod(problem: str | None) -> Cause:
+    """Return the causes of a pod's problem. An unknown reason is a failure of the pod itself."""
+    cause = classify(problem)
+    is_known = any(one in cause for one in _POD_PATTERNS)
+    if not is_known and _OTHER_REASON.match(problem or ""):
+        return Cause.POD_FAILED
+    return cause
 
 
 def classify_readiness(problems: Mapping[str, str]) -> Cause:

@@ -134,8 +134,9 @@ def find_owners_missing_pods(gathered: Gathered) -> list[str]:
 
 
 def read_pod_error(events: Iterable[Manifest]) -> str:
-    """Return the error in the newest event's message, without the controller's prefix."""
+    """Return the error in the newest event's message, in the form that a Deployment reports."""
     newest = max(events, key=lambda event: str(event.get("lastTimestamp") or ""))
     message = str(newest.get("message") or "")
     _, found, cause = message.partition(" error: ")
-    return " ".join((cause if found else message).split())[:_REFUSAL_CHARS_MAX]
+    error = " ".join((cause if found else message).split())
+    return f"FailedCreate: {error[:_REFUSAL_CHARS_MAX]}"

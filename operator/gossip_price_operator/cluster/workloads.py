@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from gossip_price_operator.cluster.causes import classify, find_volume_major
+from gossip_price_operator.cluster.causes import FOREIGN_IMAGE, classify_pod, find_volume_major
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import PROBLEM_LENGTH_MAX, shorten
 from gossip_price_operator.model.postgres_log import find_crash_cause
@@ -23,6 +23,8 @@ PROBE_FAILURE: Final = "probeFailure"
 _STOPPED_CODES: Final = (0, 137, 143)
 #: How older releases reject a newer setting. The end of that log is a list of names.
 _UNKNOWN_SETTING: Final = re.compile(r"^(GP_\w+): an unknown name", re.MULTILINE)
+#: Every error of a migration names the command, or the package in a traceback.
+_MIGRATION_OUTPUT: Final = re.compile(r"gossip-price[ :]|\bgossip_price/")
 
 
 def get_labels(live: Mapping[str, Any]) -> Mapping[str, str]:
@@ -64,7 +66,7 @@ def read_workload(
         ready=status.get("readyReplicas", 0),
         is_current=status.get("observedGeneration", 0) >= metadata.get("generation", 1),
         problem=problem,
-        cause=classify(problem),
+        cause=classify_pod(problem),
         volume_major=find_volume_major(problem),
         machine=placed[0] if placed else None,
         lost_machine=lost[0] if lost else None,
@@ -132,11 +134,14 @@ def find_pod_problem(pod: Manifest, since: str = "") -> str | None:
     Failed container runs that started before the Kubernetes timestamp `since` are ignored.
     """
     status = pod.get("status") or {}
-    for name in ("initContainerStatuses", "containerStatuses"):
-        for container in status.get(name) or ():
-            problem = _find_container_problem(container, since)
-            if problem is not None:
-                return problem
+    for container in status.get("initContainerStatuses") or ():
+        if problem := _find_container_problem(container, since):
+            # As in kubectl, the prefix sets this output apart from the main program's.
+            is_postgres = container.get("name") == names.PARAMETERS_CHECK
+            return problem if is_postgres else shorten(f"Init:{problem}")
+    for container in status.get("containerStatuses") or ():
+        if problem := _find_container_problem(container, since):
+            return problem
     for condition in status.get("conditions") or ():
         if condition.get("type") == "PodScheduled" and condition.get("status") == "False":
             return _format_reason(condition)
@@ -165,21 +170,29 @@ def _find_container_problem(container: Mapping[str, Any], since: str) -> str | N
     if ended.get("exitCode"):
         if since and str(ended.get("startedAt") or since) < since:
             return None
-        log, why = str(ended.get("message") or ""), str(ended.get("reason") or "Error")
-        is_postgres = container.get("name") in (names.POSTGRES, names.PARAMETERS_CHECK)
-        if is_postgres and why != "StartError":
-            detail = find_crash_cause(log)
-        elif unknown := _UNKNOWN_SETTING.search(log):
-            detail = (
-                f"the image does not support {unknown[1]}; use a newer image, or remove the spec"
-                " field that sets it"
-            )
-        else:
-            detail = _keep_end(log, PROBLEM_LENGTH_MAX - len(f"{why}: "))
-        return _format_reason(
-            {"reason": why, "message": detail or f"exit code {ended['exitCode']}"}
-        )
+        return _describe_exit(container.get("name"), ended)
     return _format_reason(waiting) if reason and reason not in _STARTING_REASONS else None
+
+
+def _describe_exit(container: str | None, ended: Mapping[str, Any]) -> str:
+    """Summarise the `terminated` state of the named container, which has failed."""
+    log = str(ended.get("message") or "")
+    reason = str(ended.get("reason") or "Error")
+    room = PROBLEM_LENGTH_MAX - len(f"{reason}: ")
+    has_migration_log = container == names.MIGRATION_CONTAINER and reason == "Error" and log
+    if container in (names.POSTGRES, names.PARAMETERS_CHECK) and reason != "StartError":
+        detail = find_crash_cause(log)
+    elif unknown := _UNKNOWN_SETTING.search(log):
+        detail = (
+            f"the image does not support {unknown[1]}; use a newer image, or remove the spec"
+            " field that sets it"
+        )
+    elif has_migration_log and not _MIGRATION_OUTPUT.search(log):
+        prefix = f"{FOREIGN_IMAGE}: "
+        detail = prefix + _keep_end(log, room - len(prefix))
+    else:
+        detail = _keep_end(log, room)
+    return _format_reason({"reason": reason, "message": detail or f"exit code {ended['exitCode']}"})
 
 
 def _keep_end(log: str, length_max: int) -> str:

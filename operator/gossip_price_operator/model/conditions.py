@@ -45,6 +45,14 @@ class Cause(Flag):
     VOLUME_BOUND = auto()
     #: An admission policy, built in or in a webhook, refuses an object or pod.
     DENIED = auto()
+    #: A pod's image cannot be pulled, or does not run the expected program.
+    BAD_IMAGE = auto()
+    UNSCHEDULABLE = auto()
+    #: The API server refuses to create a pod, for example because of a quota.
+    POD_REFUSED = auto()
+    OUT_OF_MEMORY = auto()
+    #: Kubernetes cannot start a pod's program, or has stopped it, for any other reason.
+    POD_FAILED = auto()
 
 
 @dataclass(frozen=True)

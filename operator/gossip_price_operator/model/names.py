@@ -75,6 +75,7 @@ BACKUP: Final = "backup"
 NETWORK: Final = "network"
 #: The init container that checks the managed database's parameters.
 PARAMETERS_CHECK: Final = "check-parameters"
+MIGRATION_CONTAINER: Final = "migrate"
 
 
 def nodes(network: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from gossip_price_operator.cluster import kube as k
-from gossip_price_operator.cluster.causes import classify
+from gossip_price_operator.cluster.causes import classify_pod
 from gossip_price_operator.cluster.gather import Gathered
 from gossip_price_operator.cluster.workloads import (
     find_pod_problem,
@@ -51,7 +51,7 @@ def observe_backup(
         last_success=success,
         job=job.get("metadata", {}).get("name", ""),
         problem=problem,
-        cause=classify(problem),
+        cause=classify_pod(problem),
         has_ended=has_failed(job),
         is_suspended=bool(cron_job.get("spec", {}).get("suspend")),
         is_restoring=names.RESTORING in (network["metadata"].get("annotations") or {}),

@@ -17,7 +17,7 @@ from gossip_price.spec.parts import NetworkSpec
 from gossip_price.spec.pods import PodPart
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
-from gossip_price_operator.cluster.causes import classify
+from gossip_price_operator.cluster.causes import classify_pod
 from gossip_price_operator.cluster.workloads import (
     find_migration_problem,
     get_labels,
@@ -85,7 +85,7 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
         refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
         if problem := refusal or find_migration_problem(key[1], ctx.gathered.pods):
             message += f": {problem}"
-        waits[check.key] = Wait("CheckingImage", message, cause=classify(problem))
+        waits[check.key] = Wait("CheckingImage", message, cause=classify_pod(problem))
     return waits
 
 

@@ -13,7 +13,7 @@ from gossip_price.spec.node_settings import SETTINGS
 from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
-from gossip_price_operator.cluster.causes import classify
+from gossip_price_operator.cluster.causes import classify_pod
 from gossip_price_operator.cluster.drift import is_drifted
 from gossip_price_operator.cluster.gather import (
     Gathered,
@@ -151,7 +151,7 @@ def observe(ctx: Context) -> Observed:
         postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
         migration=read_job(job),
         migration_problem=problem,
-        migration_cause=classify(problem),
+        migration_cause=classify_pod(problem),
         health=ctx.health,
         file=ctx.file,
         is_file_published=_is_file_published(gathered, name),

@@ -64,7 +64,7 @@ def make_migration(inputs: Inputs) -> Manifest:
         _make_override(inputs),
         component=names.MIGRATION,
         container={
-            "name": "migrate",
+            "name": names.MIGRATION_CONTAINER,
             "image": inputs.node_image,
             "imagePullPolicy": inputs.defaults.image_pull_policy,
             "args": ["migrate"],

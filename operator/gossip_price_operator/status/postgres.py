@@ -27,9 +27,11 @@ from gossip_price_operator.model.values import (
 )
 
 _CHECK_URL: Final = "check the URL in the Secret, the database and its NetworkPolicies"
-_PARAMETERS: Final = "spec.postgres.managed.parameters"
+_MANAGED: Final = "spec.postgres.managed"
+_PARAMETERS: Final = f"{_MANAGED}.parameters"
 #: A connection error names the server before it gives the cause and the remedy.
 _STORE_PROBLEM_MAX: Final = 400
+_condition: Final = make_condition_factory("PostgresReady")
 
 
 def check_postgres(
@@ -70,15 +72,14 @@ def describe_full_database(spec: NetworkSpec, observed: Observed) -> str:
 
 def _check_server(managed: Managed, workload: Workload | None) -> Condition | None:
     """Return PostgresReady for a managed server that is not ready."""
-    condition = make_condition_factory("PostgresReady")
     if workload is None:
-        return condition(Truth.FALSE, "Creating", "the database is being created")
+        return _condition(Truth.FALSE, "Creating", "the database is being created")
     if workload.is_ready:
         return None
     if not workload.problem:
-        return condition(Truth.FALSE, "Starting", "the database is starting")
+        return _condition(Truth.FALSE, "Starting", "the database is starting")
     if major := workload.volume_major:
-        return condition(
+        return _condition(
             Truth.FALSE,
             "PostgresVersionDiffers",
             f"the volume was created by Postgres {major} and cannot be opened by {workload.image}",
@@ -87,18 +88,38 @@ def _check_server(managed: Managed, workload: Workload | None) -> Condition | No
         )
     if managed.parameters and Cause.BAD_PARAMETER in workload.cause:
         detail = f"Postgres does not start ({workload.problem})"
-        return condition(Truth.FALSE, "ParameterInvalid", detail).with_remedy(
+        return _condition(Truth.FALSE, "ParameterInvalid", detail).with_remedy(
             f"correct {_PARAMETERS}"
         )
-    remedy = "run kubectl describe and kubectl logs on the database pod"
-    if managed.parameters:  # such as a library that is missing, or buffers that exceed the memory
+    pod_remedy = _find_pod_remedy(workload.cause, _MANAGED, f"{_MANAGED}.image")
+    remedy = pod_remedy or "run kubectl describe and kubectl logs on the database pod"
+    has_run = not pod_remedy or Cause.OUT_OF_MEMORY in workload.cause
+    if managed.parameters and has_run:  # a library may be missing, or buffers exceed the memory
         remedy += f", and check {_PARAMETERS}"
     if workload.lost_machine:
         remedy = format_machine_remedy([workload.lost_machine])
     elif Cause.OLD_ROLES_SCRIPT in workload.cause:
         remedy = "delete the database's Secret, which the operator recreates with new passwords"
     detail = f"the database pod is not ready ({workload.problem})"
-    return condition(Truth.FALSE, "NotReady", detail, cause=workload.cause).with_remedy(remedy)
+    return _condition(Truth.FALSE, "NotReady", detail, cause=workload.cause).with_remedy(remedy)
+
+
+def _find_pod_remedy(cause: Cause, section: str, image_field: str) -> str | None:
+    """Return the remedy if the pod itself fails. `section` of the spec configures that pod."""
+    if Cause.BAD_IMAGE in cause:
+        return (
+            f"check {image_field} or, if it is unset, the operator's default image, and that the"
+            " Kubernetes nodes can pull and run it"
+        )
+    if Cause.UNSCHEDULABLE in cause:
+        return f"provide what the scheduler lacks, or change the pod's requirements in {section}"
+    if Cause.POD_REFUSED in cause:
+        return f"check the namespace's quotas and admission policies, and the settings in {section}"
+    if Cause.OUT_OF_MEMORY in cause:
+        return f"raise the memory limit in {section}.resources"
+    if Cause.POD_FAILED in cause:
+        return f"run kubectl describe on the pod, and check its settings in {section}"
+    return None
 
 
 def _find_remedy(spec: NetworkSpec, cause: Cause) -> str:
@@ -115,33 +136,41 @@ def _find_remedy(spec: NetworkSpec, cause: Cause) -> str:
 
 
 def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHealth]) -> Condition:
-    condition = make_condition_factory("PostgresReady")
     if is_database_full(observed):
         detail = describe_full_database(spec, observed)
-        return replace(condition(Truth.FALSE, "VolumeFull", detail), has_remedy=True)
+        return replace(_condition(Truth.FALSE, "VolumeFull", detail), has_remedy=True)
     managed = spec.postgres.managed
     if managed is not None and (unready := _check_server(managed, observed.postgres)):
         return unready
-    problem = f" ({observed.migration_problem})" if observed.migration_problem else ""
-    match observed.migration:
-        case JobState.MISSING | JobState.RUNNING if problem:
-            return condition(
-                Truth.FALSE,
-                "MigrationFailing",
-                f"the schema migration is failing{problem} and will be retried",
-                cause=observed.migration_cause,
-            ).with_remedy(
-                "" if spec.postgres.managed else _find_remedy(spec, observed.migration_cause)
-            )
-        case JobState.MISSING | JobState.RUNNING:
-            return condition(Truth.FALSE, "Migrating", "the schema migration is in progress")
-        case JobState.DONE:
-            pass
+    if observed.migration is not JobState.DONE:
+        return _describe_migration(spec, observed)
+    return _check_connections(spec, responses)
+
+
+def _describe_migration(spec: NetworkSpec, observed: Observed) -> Condition:
+    """Return PostgresReady while the migration has not finished."""
+    problem = observed.migration_problem
+    cause = observed.migration_cause
+    if not problem:
+        return _condition(Truth.FALSE, "Migrating", "the schema migration is in progress")
+    if remedy := _find_pod_remedy(cause, "spec.migration", "spec.nodes.image"):
+        detail = f"the migration's pod cannot run ({problem})"
+    else:
+        detail = f"the schema migration is failing ({problem}) and will be retried"
+        remedy = "" if spec.postgres.managed else _find_remedy(spec, cause)
+    return _condition(Truth.FALSE, "MigrationFailing", detail, cause=cause).with_remedy(remedy)
+
+
+def _check_connections(spec: NetworkSpec, responses: Mapping[int, NodeHealth]) -> Condition:
+    """Return PostgresReady for a migrated database, by the nodes that can reach it."""
     store_states = [health.store_up for health in responses.values() if health.store_up is not None]
     if store_states and all(store_states):
-        return condition(Truth.TRUE, "Reachable", "the database is migrated and nodes can reach it")
+        return _condition(
+            Truth.TRUE, "Reachable", "the database is migrated and nodes can reach it"
+        )
     if store_states:
-        why, cause = "", Cause.NONE
+        why = ""
+        cause = Cause.NONE
         if failing := next((health for health in responses.values() if health.store_problem), None):
             why = f" ({shorten(failing.store_problem or '', _STORE_PROBLEM_MAX)})"
             cause = failing.store_cause
@@ -150,10 +179,12 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
                 number for number in responses if responses[number].store_up is False
             )
             detail = f"{disconnected}: cannot reach the database{why}; other nodes store the prices"
-            return condition(Truth.TRUE, "PartlyReachable", detail)
-        return condition(
+            return _condition(Truth.TRUE, "PartlyReachable", detail)
+        return _condition(
             Truth.FALSE, "NotReachable", f"no node can reach the database{why}", cause=cause
         ).with_remedy(_find_remedy(spec, cause))
     if spec.postgres.managed is not None:
-        return condition(Truth.TRUE, "Running", "the database is running and migrated")
-    return condition(Truth.UNKNOWN, "NodesNotAsked", "no node has reported its database connection")
+        return _condition(Truth.TRUE, "Running", "the database is running and migrated")
+    return _condition(
+        Truth.UNKNOWN, "NodesNotAsked", "no node has reported its database connection"
+    )

@@ -105,6 +105,13 @@ async def postgres_url(
 
 
 @pytest.fixture
+async def copy_url(postgres_server: EmbeddedPostgres, migrated_template: str) -> AsyncIterator[str]:
+    """A second database with the store ID of `postgres_url`, as after a recovery."""
+    async for url in _make_database(postgres_server, migrated_template):
+        yield url
+
+
+@pytest.fixture
 async def sql(postgres_url: str) -> AsyncIterator[asyncpg.Connection]:
     """A superuser connection to the test's database."""
     connection = await asyncpg.connect(postgres_url, user="postgres")

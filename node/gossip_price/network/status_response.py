@@ -108,6 +108,13 @@ class StatusDatabase(ResponseBody):
             " preserves. Null while the database is unreachable."
         ),
     ] = None
+    location: Annotated[
+        Hash | None,
+        Meta(
+            description="A hash of the hosts, the ports and the database's name in the URL with"
+            " which the node is connected. Null while the database is unreachable."
+        ),
+    ] = None
 
 
 class StatusSources(ResponseBody):

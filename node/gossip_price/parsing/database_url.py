@@ -7,6 +7,8 @@ may belong to the password, and reprs omit the password and options.
 
 from __future__ import annotations
 
+import hashlib
+import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -90,6 +92,14 @@ class DatabaseUrl:
             name=options.get("dbname") or unquote(found["database"] or "") or None,
             options=options,
         )
+
+    def compute_location(self) -> str:
+        """Return a hash of the hosts, the ports and the database's name, as 0x and hex digits.
+
+        It shows whether two URLs lead to the same place, whatever their passwords and options.
+        """
+        name = self.name or self.user  # Postgres names the default database after the user
+        return "0x" + hashlib.sha256(json.dumps([self.hosts, name]).encode()).hexdigest()
 
     def __str__(self) -> str:
         """Describe the database and its servers, without the user name or password."""

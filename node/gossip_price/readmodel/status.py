@@ -93,6 +93,7 @@ class StatusBoard:
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
         get_evidence: Callable[[], StatusEvidence | None] = lambda: None,
         describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
+        get_location: Callable[[], str | None] = lambda: None,
     ) -> None:
         self._me = me
         self._get_chain = get_chain
@@ -106,6 +107,7 @@ class StatusBoard:
         self._list_outliers = list_outliers
         self._get_evidence = get_evidence
         self._describe_file = describe_file
+        self._get_location = get_location
         self._duplicate_seen_s: int | None = None
         self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
         #: The entries of the last response. Each costs three hashes, so they are made on request.
@@ -113,6 +115,7 @@ class StatusBoard:
         self._proven_epoch: Document | None = None
         self._store_up: bool | None = None
         self._store_id: str | None = None
+        self._store_location: str | None = None
         self._store_problem: str | None = None
         self.restore(settled)
 
@@ -147,6 +150,7 @@ class StatusBoard:
             case DiagnosticKind.STORE_UP | DiagnosticKind.STORE_DOWN:
                 self._store_up = diagnostic.kind is DiagnosticKind.STORE_UP
                 self._store_id = "0x" + diagnostic.id.hex() if self._store_up else None
+                self._store_location = self._get_location() if self._store_up else None
                 self._store_problem = (
                     None if self._store_up else diagnostic.reason[:PROBLEM_CHARS_MAX]
                 )
@@ -211,7 +215,10 @@ class StatusBoard:
             settled_round=self._prices.round,
             sources=self._describe_sources(newest),
             database=StatusDatabase(
-                reachable=self._store_up, problem=self._store_problem, store_id=self._store_id
+                reachable=self._store_up,
+                problem=self._store_problem,
+                store_id=self._store_id,
+                location=self._store_location,
             ),
             degraded=[
                 StatusDegraded(**one) for one in (*self._find_degraded(), *self._find_duplicate())

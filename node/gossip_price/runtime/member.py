@@ -215,6 +215,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
             transport=transport,
             # `health` is assigned later
             find_problems=lambda: health.find_ready_problems(),  # noqa: PLW0108
+            get_database_location=store.get_location,
         ),
         machine=machine,
         journal=journal,

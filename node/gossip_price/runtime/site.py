@@ -45,6 +45,7 @@ class NodeContext:
     get_chain: Callable[[], EpochChain]
     transport: LibP2pTransport
     find_problems: Callable[[], Mapping[str, str]]
+    get_database_location: Callable[[], str | None] = lambda: None
 
 
 def make_bootstrap_routes(context: NodeContext) -> tuple[BaseRoute, ...]:
@@ -85,6 +86,7 @@ def make_status(
         list_outliers=lambda since_s: evidence.watch.list_outliers(since_s) if evidence else [],
         get_evidence=lambda: evidence.recorder.describe() if evidence else None,
         describe_file=describe_file,
+        get_location=context.get_database_location,
     )
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import getpass
 import os
-from collections.abc import AsyncIterator
-from typing import Any, Final, TypeAlias
+from collections.abc import AsyncIterator, Callable
+from typing import Any, Final, TypeAlias, cast
 from urllib.parse import quote, urlencode
 
 import asyncpg
@@ -18,6 +18,7 @@ from gossip_price.parsing.database_url import (
     DatabaseUrlError,
     describe_server,
 )
+from gossip_price.ports import StoreUnavailableError
 
 #: Connection timeout per host, so that an unresponsive host does not block trying the next one.
 CONNECT_TIMEOUT_S: Final = 5.0
@@ -25,6 +26,7 @@ COMMAND_TIMEOUT_S: Final = 10.0
 #: The name in pg_stat_activity, with the schema revision that added the packed tier.
 #: Compaction recognises releases without the packed tier by their plain name, `gossip-price`.
 APPLICATION_NAME: Final = "gossip-price r0002"
+MOVED: Final = "the database URL now names another server or database"
 
 #: Client-side libpq options that asyncpg does not know. It would send them to the server, which
 #: rejects them. `choose_tls` enforces those in the first set, and the others protect nothing.
@@ -65,6 +67,9 @@ class _PoolerSafeConnection(asyncpg.Connection):
     asyncpg names a cursor's statement even without a statement cache. Behind a pooler, the
     statement stays on a shared server connection, where another process then uses the same name.
     """
+
+    #: The location of the URL with which the connection was opened.
+    location: str
 
     async def cursor(  # type: ignore[override]  # supports only `async for`
         self, query: str, *args: object, **options: Any
@@ -116,6 +121,7 @@ async def open_connection(
             try:
                 connection: Connection = await asyncpg.connect(host=host, port=port, **arguments)
                 _require_version(connection)
+                cast("_PoolerSafeConnection", connection).location = database.compute_location()
                 return connection
             except asyncpg.exceptions.ClientConfigurationError as error:
                 raise DatabaseUrlError(f"invalid database URL: {error.args[0]}") from error
@@ -131,6 +137,23 @@ async def open_connection(
                 )
                 failures[detail] = None
     raise ConnectError("; ".join(failures)) from cause
+
+
+def get_location(connection: Connection) -> str:
+    """Return the location of the URL from which `open_connection` made this connection."""
+    return cast("_PoolerSafeConnection", connection).location
+
+
+def has_moved(connection: Connection, url: Callable[[], str]) -> bool:
+    """Return whether the current URL names another host, port or database than the connection's.
+
+    A URL that is missing or invalid names none, and is no reason to give up a working connection.
+    """
+    try:
+        location = DatabaseUrl.parse(url()).compute_location()
+    except (StoreUnavailableError, DatabaseUrlError, OSError):
+        return False
+    return location != get_location(connection)
 
 
 def _require_version(connection: Connection) -> None:

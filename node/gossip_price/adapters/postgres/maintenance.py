@@ -20,7 +20,13 @@ import asyncpg
 
 from gossip_price.adapters.postgres.candles import read_expired_before, refresh_candles
 from gossip_price.adapters.postgres.compaction import compact_batch
-from gossip_price.adapters.postgres.connection import Connection, open_connection
+from gossip_price.adapters.postgres.connection import (
+    MOVED,
+    Connection,
+    get_location,
+    has_moved,
+    open_connection,
+)
 from gossip_price.adapters.postgres.derived.fault import Fault
 from gossip_price.adapters.postgres.derived.marker import check_marker
 from gossip_price.adapters.postgres.derived.sweep import FIRST, LAST, Sweep
@@ -119,7 +125,7 @@ def _log_repair(fault: Fault) -> None:
 class Maintenance:
     """Runs the maintenance job on its own connection, and reports on it in `status`.
 
-    `url` is called for every pass. After each piece of work the job pauses `rest` times as long.
+    `url` is called for every step. After each piece of work the job pauses `rest` times as long.
     With `rescan`, it first returns to the rows that compaction has left behind. With
     `trusts_clock`, gaps count towards the age of prices. A pass checks derived data for `check_s`
     seconds, and the next one continues there. `on_step` is called after each step of the work that
@@ -157,6 +163,8 @@ class Maintenance:
         self._sweeps: list[Sweep] = []
         self._expiring: Sweep | None = None
         self._has_checked_pairs = False
+        #: The database to which those checks apply.
+        self._location = ""
 
     @property
     def has_checked_all(self) -> bool:
@@ -204,12 +212,17 @@ class Maintenance:
     async def run_pass(self) -> Outcome:
         """Do all work that is due.
 
-        Raises StoreUnavailableError if it cannot connect, and one of `WRITE_ERRORS` afterwards.
+        Raises StoreUnavailableError if it cannot connect or the URL changes, and one of
+        `WRITE_ERRORS` if a statement fails.
         """
         try:
             connection = await open_connection(self._url(), command_timeout_s=_STATEMENT_TIMEOUT_S)
         except WRITE_ERRORS as error:
             raise StoreUnavailableError(describe(error)) from error
+        if get_location(connection) != self._location:
+            self._location = get_location(connection)
+            self._sweeps = []
+            self._expiring = None
         try:
             outcome = await self._work(connection)
         finally:
@@ -291,6 +304,8 @@ class Maintenance:
         The list already has a fault if the marker of retention was wrong. The step must then leave
         candles alone, because the marker decides which of them can be rebuilt. Raises _BusyError.
         """
+        if has_moved(connection, self._url):
+            raise StoreUnavailableError(MOVED)
         started_s = monotonic()
         try:
             async with connection.transaction(isolation="repeatable_read"):

@@ -49,7 +49,7 @@ from gossip_price.network.admission import Access
 from gossip_price.network.document import DAY_S, MEMBERS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import KeyFormatError, parse_address
-from gossip_price.network.multiaddrs import check_dial, check_full, check_listen
+from gossip_price.network.multiaddrs import LISTEN, check_dial, check_full, check_listen
 from gossip_price.network.status_response import HASH_PATTERN
 from gossip_price.network.transports import TransportName
 from gossip_price.parsing import api_limits
@@ -83,6 +83,8 @@ PREFIX: Final = "GP_"
 CONFIG_FILE: Final = "GP_CONFIG_FILE"
 #: Only the commands that query nodes read these, but a node may start in the same shell.
 COMMAND_VARIABLES: Final = ("GP_NODE_PROXY", "GP_NODE_PROXY_FILE")
+#: An announcement to peers holds no more addresses than this.
+LISTEN_ADDRESSES_MAX: Final = 4
 #: Kubernetes injects variables for each Service in a namespace. Those of a Service named `gp` or
 #: `gp-*` start with GP_ and must be ignored.
 _SERVICE_LINK: Final = re.compile(
@@ -130,12 +132,23 @@ def _parse_bool(value: object) -> bool:
     raise ValueError("true or false")
 
 
-def _parse_list(value: object) -> object:
+def _parse_list(value: object) -> tuple[object, ...]:
     if isinstance(value, str):
         return tuple(part.strip() for part in value.split(",") if part.strip())
     if isinstance(value, list | tuple):
         return tuple(value)
     raise ValueError("a comma-separated list")
+
+
+def _parse_listen_addresses(value: object) -> str:
+    """Validate a list of listen addresses, and return it comma-separated and without repeats."""
+    entries = _parse_list(value) if isinstance(value, str | list | tuple) else ()
+    addresses = dict.fromkeys(check_listen(str(entry)) for entry in entries)
+    if not addresses:
+        raise ValueError(LISTEN)
+    if len(addresses) > LISTEN_ADDRESSES_MAX:
+        raise ValueError(f"at most {LISTEN_ADDRESSES_MAX} listen addresses")
+    return ",".join(addresses)
 
 
 def _parse_count(value: object) -> int:
@@ -374,10 +387,11 @@ class Settings(SourceSettings):
         description="The libp2p [implementation](networking.md#transports): `builtin` or"
         " `py-libp2p`. The two work together in one network.",
     )
-    connection_addr: Annotated[StrictStr, AfterValidator(check_listen)] = Field(
+    connection_addr: Annotated[StrictStr, BeforeValidator(_parse_listen_addresses)] = Field(
         default="/ip4/0.0.0.0/tcp/8000",
         alias="GP_CONNECTIONADDR",
-        description="Multiaddress on which to listen for peers. Port 0 selects a free port.",
+        description=f"Up to {LISTEN_ADDRESSES_MAX} comma-separated multiaddresses on which to"
+        " [listen for peers](networking.md#listen-addresses). Port 0 selects a free port.",
     )
     announce_addr: Annotated[tuple[Annotated[StrictStr, AfterValidator(check_dial)], ...], List] = (
         Field(
@@ -522,6 +536,10 @@ class Settings(SourceSettings):
         alias="GP_LOGLEVEL",
         description="Minimum log level: `debug`, `info`, `warning` or `error`.",
     )
+
+    def get_listen_addresses(self) -> tuple[str, ...]:
+        """Return the multiaddresses in `connection_addr`."""
+        return tuple(self.connection_addr.split(","))
 
     def get_signer(self) -> SignerUri | None:
         """Return the location of the signing key, or None for a node without one."""

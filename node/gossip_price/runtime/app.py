@@ -159,7 +159,7 @@ def configure_transport(
     bootstrap = dict.fromkeys((*settings.bootstrap_addr, *network.peers.bootstrap))
     return LibP2pConfig(
         identity_secret=identity,
-        listen=(settings.connection_addr,),
+        listen=settings.get_listen_addresses(),
         announce=settings.announce_addr,
         bootstrap=tuple(address for address in bootstrap if not address.endswith(f"/{own}")),
         network_id=chain.network_id,

@@ -153,12 +153,27 @@ def test_a_bootstrap_node_needs_neither_signing_key_nor_journal(
     assert load_settings({**environ, "GP_BOOTSTRAP": text}).bootstrap is True
 
 
+@pytest.mark.parametrize("form", ["'{}'", "[{}]"])
+def test_listen_addresses_are_a_list_without_repeats(
+    environ: Environ, tmp_path: Path, form: str
+) -> None:
+    listed = form.format("/ip4/0.0.0.0/tcp/1, /ip6/::/tcp/1,/ip4/0.0.0.0/tcp/1")
+    file = tmp_path / "node.yaml"
+    file.write_text(f"GP_CONNECTIONADDR: {listed}")
+    settings = load_settings(environ, file)
+    assert settings.connection_addr == "/ip4/0.0.0.0/tcp/1,/ip6/::/tcp/1"
+    assert settings.get_listen_addresses() == ("/ip4/0.0.0.0/tcp/1", "/ip6/::/tcp/1")
+
+
 CASES: list[tuple[Environ, str]] = [
     ({"GP_BOOTSTRAP": "maybe"}, "GP_BOOTSTRAP: got 'maybe', expected true or false"),
     ({"GP_DATABASEURL": f"mysql://{SECRET}"}, "GP_DATABASEURL: .* begin with postgresql://"),
     ({"GP_DATABASEURL_FILE": "/"}, r"GP_DATABASEURL_FILE: / \(Is a directory"),
     ({"GP_CONNECTIONADDR": "0.0.0.0:8000"}, "GP_CONNECTIONADDR: got '0.0.0.0:8000', .*/ip4/0"),
     ({"GP_CONNECTIONADDR": "/dns4/a.example/tcp/1"}, "a listen address"),
+    ({"GP_CONNECTIONADDR": ","}, "a listen address"),
+    ({"GP_CONNECTIONADDR": "/ip6/::/tcp/1,/ip6/1.2.3.4/tcp/1"}, "an IPv6 address after /ip6/"),
+    ({"GP_CONNECTIONADDR": ",".join(f"/ip6/::/tcp/{port}" for port in range(5))}, "at most 4"),
     ({"GP_CONNECTIONADDR": "/ip4/1.2.3/tcp/1"}, "an IPv4 address after /ip4/"),
     ({"GP_CONNECTIONADDR": "/ip4/1.2.3.4/tcp/65536"}, "a port from 0 to 65535"),
     ({"GP_CONNECTIONADDR": "/ip4/1.2.3.4/udp/1/quic-v1"}, "a listen address"),

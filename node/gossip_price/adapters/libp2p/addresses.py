@@ -63,20 +63,22 @@ def compute_announced(listening: Iterable[Address], announce: Iterable[Address])
     """Return the addresses that peers should dial.
 
     These are the `announce` addresses if there are any. Otherwise they are the `listening`
-    addresses, with each wildcard replaced by the default route's IP address or, failing that,
-    loopback.
+    addresses, with each wildcard replaced by the default route's IP address. A wildcard without a
+    route is omitted, or replaced by loopback if there is nothing else to announce.
     """
     given = [replace(address, peer_id=None) for address in announce]
     if given:
         return given
     concrete = []
+    loopbacks = []
     for address in listening:
-        host = address.host
-        if address.is_unspecified:
+        host = get_outgoing_host(address.kind) if address.is_unspecified else address.host
+        if host is None:
             loopback = "127.0.0.1" if address.kind == "ip4" else "::1"
-            host = get_outgoing_host(address.kind) or loopback
-        concrete.append(replace(address, host=host, peer_id=None))
-    return concrete
+            loopbacks.append(replace(address, host=loopback, peer_id=None))
+        else:
+            concrete.append(replace(address, host=host, peer_id=None))
+    return concrete or loopbacks
 
 
 def get_family(address: Address) -> int:

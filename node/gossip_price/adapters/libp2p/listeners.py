@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 from collections.abc import Callable, Sequence
 
 from gossip_price.network.multiaddrs import Address
@@ -16,10 +17,20 @@ async def open_server(
     Raises OSError, with the address in its message, if it cannot be bound.
     """
     loop = asyncio.get_running_loop()
+    failure = f"cannot listen on {address}"
+    # asyncio skips an address that the host lacks. Depending on the Python version, it then raises
+    # an error without a number or returns a server without sockets.
+    missing = OSError(errno.EADDRNOTAVAIL, f"{failure}: this host lacks the address or IP version")
     try:
+        # asyncio sets IPV6_V6ONLY, so the wildcards of both families can share a port.
         server = await loop.create_server(make_protocol, address.host, address.port)
     except OSError as error:
-        raise OSError(error.errno, f"cannot listen on {address}: {error.strerror}") from None
+        if error.errno is None:
+            raise missing from None
+        raise OSError(error.errno, f"{failure}: {error.strerror}") from None
+    if not server.sockets:
+        server.close()
+        raise missing
     return server, Address(address.kind, address.host, server.sockets[0].getsockname()[1])
 
 

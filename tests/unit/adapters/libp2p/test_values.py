@@ -77,6 +77,23 @@ def test_wildcard_address_is_announced_as_dialable_address() -> None:
     assert announced.port == 4001
 
 
+@pytest.mark.parametrize(
+    ("routes", "hosts"),
+    [
+        ({"ip4": "192.0.2.7", "ip6": "2001:db8::7"}, ["192.0.2.7", "2001:db8::7"]),
+        ({"ip4": "192.0.2.7"}, ["192.0.2.7"]),
+        ({"ip6": "2001:db8::7"}, ["2001:db8::7"]),
+        ({}, ["127.0.0.1", "::1"]),
+    ],
+)
+def test_announces_the_wildcards_that_have_a_route(
+    monkeypatch: pytest.MonkeyPatch, routes: dict[str, str], hosts: list[str]
+) -> None:
+    monkeypatch.setattr("gossip_price.adapters.libp2p.addresses.get_outgoing_host", routes.get)
+    listening = map(parse_multiaddr, ("/ip4/0.0.0.0/tcp/1", "/ip6/::/tcp/1"))
+    assert [address.host for address in compute_announced(listening, [])] == hosts
+
+
 def test_announce_addresses_override_listen_addresses() -> None:
     given = parse_multiaddr("/dns4/node.example/tcp/4001")
     assert compute_announced([Address("ip4", "127.0.0.1", 1)], [given]) == [given]

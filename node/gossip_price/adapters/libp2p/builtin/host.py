@@ -79,10 +79,14 @@ class Host(BaseHost[Session, Channel]):
         Raises OSError, with the address in its message, if one cannot be bound.
         """
         listening = []
-        for address in addresses:
-            server, bound = await open_server(self._make_channel, address)
-            self._servers.append(server)
-            listening.append(bound)
+        try:
+            for address in addresses:
+                server, bound = await open_server(self._make_channel, address)
+                self._servers.append(server)
+                listening.append(bound)
+        except OSError:
+            await self.aclose()
+            raise
         return listening
 
     async def dial(self, peer: str, address: Address) -> None:

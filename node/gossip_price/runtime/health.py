@@ -63,7 +63,10 @@ class NodeHealth:
             }
         problems = {}
         if not self._transport.get_peers():
-            problems["peers"] = "not connected to any peer; check GP_BOOTSTRAPADDR"
+            problems["peers"] = (
+                "not connected to any peer; see dial_failed in the log for each address and cause,"
+                " or add a bootstrap address to the network file if the node has none"
+            )
         elif self._reception is not None and (problem := self._reception.find_problem()):
             problems["peers"] = problem
         clock = self._machine.find_clock_problem(self._clock.now())

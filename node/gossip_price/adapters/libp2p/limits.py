@@ -13,6 +13,14 @@ class UnsupportedProtocolError(ConnectionError):
     """The peer supports none of the proposed protocols."""
 
 
+class WrongPeerError(ConnectionError):
+    """The node at a dialed address has another peer ID than the expected one."""
+
+
+class NotAdmittedError(ConnectionError):
+    """The dialed peer disconnected once it knew this node's peer ID, which is how it refuses."""
+
+
 # --- connections ----------------------------------------------------------------------------------
 
 #: Time allowed at shutdown for connections to flush their write buffers.

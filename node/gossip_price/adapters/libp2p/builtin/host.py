@@ -30,7 +30,15 @@ from gossip_price.adapters.libp2p.identify import (
     encode_identify,
 )
 from gossip_price.adapters.libp2p.identity import Identity
-from gossip_price.adapters.libp2p.limits import CLOSE_TIMEOUT_S, IDLE_S, NEGOTIATION_S
+from gossip_price.adapters.libp2p.limits import (
+    CLOSE_TIMEOUT_S,
+    IDLE_S,
+    NEGOTIATION_S,
+    NotAdmittedError,
+    ProtocolError,
+    UnsupportedProtocolError,
+    WrongPeerError,
+)
 from gossip_price.adapters.libp2p.listeners import close_servers, open_server
 from gossip_price.network.multiaddrs import Address
 
@@ -102,8 +110,8 @@ class Host(BaseHost[Session, Channel]):
                 await propose(channel, [NOISE])
                 found, process = await self._noise.secure(channel, is_initiator=True)
                 if found != peer:
-                    raise ConnectionError(f"peer ID mismatch: expected {peer}, got {found}")
-                await propose(channel, [YAMUX])
+                    raise WrongPeerError(f"peer ID mismatch: expected {peer}, got {found}")
+                await _propose_multiplexer(channel)
             self._start_session(channel, peer, process, is_inbound=False)
         except BaseException as error:
             channel.abort(repr(error))
@@ -221,6 +229,15 @@ class Host(BaseHost[Session, Channel]):
         await asyncio.sleep(0)  # Let the event loop close the sockets.
         for task in closing:
             task.cancel()
+
+
+async def _propose_multiplexer(channel: Channel) -> None:
+    try:
+        await propose(channel, [YAMUX])
+    except (ProtocolError, UnsupportedProtocolError):
+        raise
+    except ConnectionError as error:
+        raise NotAdmittedError(str(error)) from error
 
 
 async def _serve_pings(stream: Stream) -> None:

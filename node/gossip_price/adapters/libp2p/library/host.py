@@ -27,6 +27,7 @@ from libp2p.network.swarm import Swarm
 from libp2p.peer.id import ID
 from libp2p.peer.peerstore import PeerStore
 from libp2p.protocol_muxer.multiselect import Multiselect
+from libp2p.security.noise.exceptions import PeerIDMismatchesPubkey
 from libp2p.security.noise.transport import PROTOCOL_ID as NOISE
 from libp2p.security.noise.transport import Transport as Noise
 from libp2p.stream_muxer.yamux.yamux import PROTOCOL_ID as YAMUX
@@ -42,7 +43,12 @@ from gossip_price.adapters.libp2p.library.negotiation import accept, propose
 from gossip_price.adapters.libp2p.library.session import Session
 from gossip_price.adapters.libp2p.library.stream import Stream, TrioStream
 from gossip_price.adapters.libp2p.library.tcp import READ_BYTES, Socket
-from gossip_price.adapters.libp2p.limits import CLOSE_TIMEOUT_S, ProtocolError
+from gossip_price.adapters.libp2p.limits import (
+    CLOSE_TIMEOUT_S,
+    NotAdmittedError,
+    ProtocolError,
+    WrongPeerError,
+)
 from gossip_price.adapters.libp2p.listeners import close_servers, open_server
 from gossip_price.network.multiaddrs import Address
 
@@ -168,6 +174,8 @@ class Host(BaseHost[Session, Socket]):
                 secured = await self._noise.secure_inbound(socket)
             else:
                 secured = await self._noise.secure_outbound(socket, ID.from_base58(dialed))
+        except PeerIDMismatchesPubkey as error:
+            raise WrongPeerError(str(error)) from error
         except Exception as error:  # The handshake raises the exceptions of several libraries.
             raise ProtocolError(f"Noise handshake failed: {error!r}") from error
         self._check_gate(_get_peer(secured))
@@ -175,6 +183,8 @@ class Host(BaseHost[Session, Socket]):
         try:
             await _agree(secured, YAMUX)
         except Exception as error:  # So does decryption.
+            if dialed is not None and socket.closed.is_set():
+                raise NotAdmittedError("connection closed by the peer") from error
             raise ProtocolError(f"multiplexer negotiation failed: {error!r}") from error
         return secured
 

@@ -126,6 +126,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         settled_round=status.settled_round,
         store_up=status.database.reachable,
         store_id=status.database.store_id,
+        store_location=status.database.location,
         store_problem=status.database.problem,
         store_cause=classify(status.database.problem),
         priced=status.sources.priced,

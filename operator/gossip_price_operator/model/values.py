@@ -10,14 +10,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum
 from types import MappingProxyType
-from typing import Any, Final
+from typing import Any, Final, Self
 
 from gossip_price.network.document import Member, NetworkFile
 from gossip_price.network.protocols import PROTOCOL_VERSION
 from gossip_price.network.status_response import Disagreement
+from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator.model import names
-from gossip_price_operator.model.conditions import Cause
+from gossip_price_operator.model.conditions import Cause, make_printable, shorten
 
 Manifest = dict[str, Any]
 #: The names and values of a node's variables that affect prices.
@@ -99,6 +100,34 @@ class Defaults:
 
 
 @dataclass(frozen=True)
+class DatabaseTarget:
+    """Where a URL leads: the `location` that its clients report, and a description for messages.
+
+    An invalid URL has no location, so a client that is still connected is connected elsewhere.
+    """
+
+    location: str | None
+    description: str
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Return the target of a URL, without its credentials."""
+        try:
+            url = DatabaseUrl.parse(text)
+        except DatabaseUrlError:
+            return cls(None, "an invalid URL")
+        return cls(url.compute_location(), shorten(make_printable(str(url))))
+
+    def find_elsewhere(self, responses: Mapping[int, NodeHealth]) -> list[int]:
+        """Return the numbers of the nodes that report a connection to another database."""
+        return [
+            number
+            for number, health in sorted(responses.items())
+            if health.store_location not in (None, self.location)
+        ]
+
+
+@dataclass(frozen=True)
 class Database:
     """A reference to the Secret key with the database URL, plus non-secret details.
 
@@ -134,6 +163,8 @@ class Database:
     #: What read replicas mount, or why there is no read-only URL for them.
     reader: Database | None = None
     reader_problem: Blocker | None = None
+    #: Where the URL in `key` leads, or None while its Secret cannot be read.
+    target: DatabaseTarget | None = None
 
 
 @dataclass(frozen=True)
@@ -348,6 +379,8 @@ class NodeHealth:
     observations: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
     #: The error of each source that failed for all pairs in that poll.
     failing_sources: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+    #: The location of the URL with which the node is connected. Older images report none.
+    store_location: str | None = None
 
 
 def find_newest_prices(responses: Iterable[NodeHealth]) -> dict[str, LastPrice]:
@@ -418,6 +451,8 @@ class Observed:
     completed_revision: str = ""
     #: The message of the Stalled condition that the previous reconciliation wrote.
     stall_message: str = ""
+    #: The database that the spec names for the nodes, if it is known.
+    database_target: DatabaseTarget | None = None
 
     def is_edited(self, number: int) -> bool:
         """Return whether a node has its image or rules from a rollout that has not finished."""

@@ -22,6 +22,7 @@ from gossip_price_operator.model.values import (
     OWNER_KEY,
     READER_KEY,
     Database,
+    DatabaseTarget,
     Inputs,
     Manifest,
     Wait,
@@ -96,6 +97,8 @@ async def ensure_database(kube: Kube, ctx: Context) -> Storage:
         return Storage(database, held, (Wait("ClaimTerminating", message, is_stalled=True),))
     if secret is None:
         return Storage(database, held)  # Postgres must not start before its passwords exist
+    url = decode((secret.get("data") or {}).get(database.key, ""))
+    database = replace(database, target=DatabaseTarget.parse(url))
     database = await _add_reader(kube, inputs, database, secret)
     image = get_image(replace(inputs, database=database), managed)
     problem = find_version_problem(image, name, database.major)
@@ -117,10 +120,11 @@ async def _add_reader(kube: Kube, inputs: Inputs, database: Database, secret: Ma
         f"create the role prices_reader and a Secret with its URL in {READER_KEY}, and set"
         " spec.readReplicas.databaseSecretName (see docs/networking.md)"
     )
-    if problem := find_reader_problem(decode(data.get(READER_KEY, "")), others, remedy):
+    url = decode(data.get(READER_KEY, ""))
+    if problem := find_reader_problem(url, others, remedy):
         message = f"Secret {name}: {problem.message}"
         return replace(database, reader_problem=replace(problem, message=message))
-    return replace(database, reader=Database(name, READER_KEY))
+    return replace(database, reader=Database(name, READER_KEY, target=DatabaseTarget.parse(url)))
 
 
 def _choose_template(

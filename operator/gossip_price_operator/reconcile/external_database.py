@@ -33,6 +33,7 @@ from gossip_price_operator.model.values import (
     READER_MISSING,
     Blocker,
     Database,
+    DatabaseTarget,
     Inputs,
     Wait,
 )
@@ -309,11 +310,12 @@ def _add_reader(database: Database, reader: _Reader) -> Database:
     return replace(database, reader=_add_servers(mounted, reader), fingerprint=fingerprint)
 
 
-def _add_servers(database: Database, *urls: str) -> Database:
-    """Add the hosts and ports of the URLs, which the NetworkPolicy must allow."""
+def _add_servers(database: Database, url: str, owner_url: str = "") -> Database:
+    """Add the target of `url`, and the servers of both URLs, which the NetworkPolicy must allow."""
     hosts: set[tuple[str, int]] = set()
-    for url in urls:
+    for text in (url, owner_url):
         with suppress(ValueError):  # the migration Job reports an invalid URL
-            hosts.update(DatabaseUrl.parse(url).hosts)
+            hosts.update(DatabaseUrl.parse(text).hosts)
     ports = tuple(sorted({port for _, port in hosts})) or (POSTGRES_PORT,)
-    return replace(database, hosts=tuple(sorted(hosts)), ports=ports)
+    target = DatabaseTarget.parse(url)
+    return replace(database, hosts=tuple(sorted(hosts)), ports=ports, target=target)

@@ -22,7 +22,7 @@ from gossip_price_operator.model import names
 from gossip_price_operator.model.history import Claim, Found, HistoryRecord, follow
 from gossip_price_operator.model.values import JobState, Manifest, Observed
 from gossip_price_operator.reconcile.context import Context
-from gossip_price_operator.status.history import Losses
+from gossip_price_operator.status.history import Losses, describe_first_step
 
 log = logging.getLogger(__name__)
 
@@ -118,6 +118,7 @@ async def track_history(ctx: Context, observed: Observed, last_dump: str) -> Los
         database if is_database_lost else None,
         dumps if are_dumps_lost else None,
         is_restoring=names.RESTORING in annotations or is_reconnecting,
+        first_step=describe_first_step(ctx.inputs.spec, observed.database_target),
     )
 
 

@@ -155,6 +155,7 @@ def observe(ctx: Context) -> Observed:
         health=ctx.health,
         file=ctx.file,
         is_file_published=_is_file_published(gathered, name),
+        database_target=ctx.inputs.database.target,
         database_warnings=ctx.inputs.database.warnings,
         database_volume=read_volume(gathered.get(k.VOLUME_CLAIM, names.postgres(name))),
         journal_volumes=read_journal_volumes(gathered),

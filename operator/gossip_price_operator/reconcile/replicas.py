@@ -114,7 +114,9 @@ async def reconcile_replicas(
     if live is not None and is_ours(live):
         pods = filter(is_replica_object, ctx.gathered.pods)
         workload = read_workload(live, pods, refusal=ctx.pod_errors.get(live["metadata"]["uid"]))
-    return ObservedReplicas(part.count, blocker, workload, ctx.replica_health)
+    reader = ctx.inputs.database.reader
+    target = None if reader is None else reader.target
+    return ObservedReplicas(part.count, blocker, workload, ctx.replica_health, target)
 
 
 async def _update(

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from gossip_price.spec.object_names import ACKNOWLEDGE_LOSS
+from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model.conditions import (
     Condition,
     Truth,
@@ -14,6 +15,7 @@ from gossip_price_operator.model.conditions import (
     make_condition_factory,
 )
 from gossip_price_operator.model.history import Claim, Location
+from gossip_price_operator.model.values import DatabaseTarget
 
 CLAIMS_INTACT: Final = "ClaimsIntact"
 HISTORY_INTACT: Final = "HistoryIntact"
@@ -32,6 +34,23 @@ class Losses:
     database: Location | None = None
     dumps: Location | None = None
     is_restoring: bool = False
+    #: What to rule out before the database is given up, if the spec may name the wrong one.
+    first_step: str = ""
+
+
+def describe_first_step(spec: NetworkSpec, target: DatabaseTarget | None) -> str:
+    """Return how to check that the spec names the right database, unless that one is managed."""
+    if spec.postgres.managed is not None:
+        return ""
+    step = "first check that the spec names the right database"
+    if target is not None:
+        step += f" (now {target.description})"
+    if spec.postgres.cloud_native_pg is not None:
+        step += (
+            ", because a recovered Cluster gets an empty database named app unless"
+            " bootstrap.recovery repeats the original database and owner"
+        )
+    return step
 
 
 def check_claims(terminating: Sequence[Claim] | None, previous: Mapping[str, Any]) -> Condition:
@@ -59,7 +78,8 @@ def check_history(
     make = make_condition_factory(HISTORY_INTACT)
     if losses is None:
         return keep_unchecked(HISTORY_INTACT, previous, "Suspended")
-    database, dumps = losses.database, losses.dumps
+    database = losses.database
+    dumps = losses.dumps
     if database is None and dumps is None:
         return make(Truth.TRUE, "Intact", "no loss of the database or of its dumps is detected")
     if losses.is_restoring and dumps is None and _may_await_restore(now, previous):
@@ -71,10 +91,13 @@ def check_history(
         problems.append(f"the scheduled dumps{_format_place(dumps)} were lost or replaced")
     codes = ",".join(one.code for one in (database, dumps) if one is not None)
     reason = "DumpsLost" if database is None else "HistoryLost"
-    return make(Truth.FALSE, reason, ", and ".join(problems)).with_remedy(
+    remedy = (
         "restore the data (see docs/runbooks/GossipPriceHistoryLost.md), or accept the loss with"
         f" kubectl annotate --overwrite -n {namespace} pn/{name} {ACKNOWLEDGE_LOSS}={codes}"
     )
+    if database is not None and losses.first_step:
+        remedy = f"{losses.first_step}; if it is the right one, {remedy}"
+    return make(Truth.FALSE, reason, ", and ".join(problems)).with_remedy(remedy)
 
 
 def _may_await_restore(now: int, previous: Mapping[str, Any]) -> bool:

@@ -20,12 +20,14 @@ from gossip_price_operator.model.conditions import (
 )
 from gossip_price_operator.model.postgres_versions import UPGRADE_REMEDY
 from gossip_price_operator.model.values import (
+    DatabaseTarget,
     JobState,
     NodeHealth,
     Observed,
     Workload,
 )
 
+DATABASE_DIFFERS: Final = "DatabaseDiffers"
 _CHECK_URL: Final = "check the URL in the Secret, the database and its NetworkPolicies"
 _MANAGED: Final = "spec.postgres.managed"
 _PARAMETERS: Final = f"{_MANAGED}.parameters"
@@ -67,6 +69,21 @@ def describe_full_database(spec: NetworkSpec, observed: Observed) -> str:
     return (
         f"the database volume {effect} raise spec.postgres.managed.storage.size{above}, or back up"
         " and restore if the StorageClass does not allow expansion"
+    )
+
+
+def describe_other_database(clients: str, target: DatabaseTarget) -> str:
+    """Return the message for nodes or read replicas that are not connected to `target`."""
+    if target.location is None:
+        remedy = "correct the URL in the database's Secret"
+    else:
+        remedy = (
+            "wait two minutes for a changed Secret to reach the pods, or until they are replaced;"
+            " if this lasts, check that podTemplate sets no other URL, and restart them"
+        )
+    return (
+        f"{clients}: still connected to a different database than the spec names"
+        f" ({target.description}); remedy: {remedy}"
     )
 
 
@@ -144,6 +161,11 @@ def _check(spec: NetworkSpec, observed: Observed, responses: Mapping[int, NodeHe
         return unready
     if observed.migration is not JobState.DONE:
         return _describe_migration(spec, observed)
+    target = observed.database_target
+    # Unlike `responses`, this includes members that are leaving, which still store prices.
+    if target is not None and (elsewhere := target.find_elsewhere(observed.health)):
+        detail = describe_other_database(format_nodes(elsewhere), target)
+        return _condition(Truth.FALSE, DATABASE_DIFFERS, detail, has_remedy=True)
     return _check_connections(spec, responses)
 
 

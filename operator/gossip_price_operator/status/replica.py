@@ -13,7 +13,8 @@ from gossip_price_operator.model.conditions import (
     make_printable,
     shorten,
 )
-from gossip_price_operator.model.values import Blocker, NodeHealth, Workload
+from gossip_price_operator.model.values import Blocker, DatabaseTarget, NodeHealth, Workload
+from gossip_price_operator.status.postgres import DATABASE_DIFFERS, describe_other_database
 
 REPLICAS_READY: Final = "ReplicasReady"
 STARTING: Final = "Starting"
@@ -25,13 +26,15 @@ class ObservedReplicas:
     """The observed state of `spec.readReplicas`, which asks for `count` replicas.
 
     `blocker` says why their objects cannot be brought up to date. `workload` is their StatefulSet,
-    if it exists, and `health` holds the pods' responses by ordinal.
+    if it exists, and `health` holds the pods' responses by ordinal. `target` is the database that
+    they must read, if it is known.
     """
 
     count: int
     blocker: Blocker | None
     workload: Workload | None
     health: Mapping[int, NodeHealth]
+    target: DatabaseTarget | None = None
 
     @property
     def ready(self) -> int:
@@ -79,3 +82,6 @@ def _find_problems(replicas: ObservedReplicas, epoch: int) -> Iterator[Blocker]:
         if health.store_up is False:
             cause = shorten(make_printable(health.store_problem or "no response"))
             yield Blocker("DatabaseUnreachable", f"replica {ordinal} serves no history: {cause}")
+    if (target := replicas.target) is not None:
+        for ordinal in target.find_elsewhere(replicas.health):
+            yield Blocker(DATABASE_DIFFERS, describe_other_database(f"replica {ordinal}", target))

@@ -12,6 +12,7 @@ from gossip_price.parsing.database_url import DatabaseUrl, set_options
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.kube import RefusedError
 from support.kube.fake_api_server import FakeCluster
+from support.kube.operator_cases import make_health
 from support.sources.certificates import make_certificate
 
 CONNECTION = "eth-postgres-connection"
@@ -247,3 +248,83 @@ async def test_users_secret_with_the_connection_name_is_not_overwritten(pem: str
 def test_options_replace_only_those_of_the_same_name() -> None:
     url = set_options("postgres://u@a,b/p?ssl%6dode=allow&options=-c%20x%3D1", {"sslmode": "x"})
     assert url == "postgres://u@a,b/p?options=-c%20x%3D1&sslmode=x"
+
+
+def connect(cluster: FakeCluster, *numbers: int, store: str = "0x01") -> None:
+    """Have these nodes report a connection with the URL that is now in their Secret."""
+    location = DatabaseUrl.parse(read_files(cluster)["url"]).compute_location()
+    health = make_health(cluster.now_s, store_location=location, store_id=store)
+    cluster.health |= dict.fromkeys(numbers, health)
+
+
+async def start_connected(cluster: FakeCluster) -> None:
+    await cluster.start()
+    connect(cluster, 0, 1, 2, 3)
+    assert (await cluster.reconcile()).is_ready
+
+
+async def check_ready_awaits_every_node(cluster: FakeCluster, target: str, times: int = 2) -> None:
+    jobs = cluster.server.find(k.JOB)
+    for _ in range(times):
+        assert not (await cluster.reconcile()).is_ready
+    assert cluster.server.find(k.JOB).isdisjoint(jobs)
+    connect(cluster, 0, 1, 2)
+    await cluster.reconcile()
+    for name in ("Ready", "PostgresReady"):
+        condition = cluster.conditions[name]
+        assert (condition["status"], condition["reason"]) == ("False", "DatabaseDiffers")
+        assert condition["message"].startswith("node 3: ")
+        assert f"({target})" in condition["message"]
+    connect(cluster, 3)
+    assert (await cluster.reconcile()).is_ready
+    assert cluster.conditions["HistoryIntact"]["status"] == "True"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("ca", [{}, {"ca": {"name": "ca"}}], ids=["plain", "verified"])
+async def test_ready_awaits_a_changed_host_port_or_name(pem: str, ca: dict[str, Any]) -> None:
+    cluster = FakeCluster({"postgres": {"external": {"secretName": "db", **ca}}})
+    cluster.server.change(k.CONFIG_MAP, "ca", data={"ca.crt": pem})
+    put_secret(cluster, "db", {"url": "postgres://w:x@a/p", "owner-url": "postgres://o@direct/p"})
+    await start_connected(cluster)
+    put_secret(cluster, "db", {"url": "postgres://other:y@a:5432/p?connect_timeout=3"})
+    assert (await cluster.reconcile(2)).is_ready
+
+    for server, name in (("b:5432", "p"), ("b:6432", "p"), ("b:6432", "q")):
+        put_secret(cluster, "db", {"url": f"postgres://w:x@{server}/{name}"})
+        await check_ready_awaits_every_node(cluster, f"{name} at {server}")
+    (rule, *_) = cluster.server.objects[k.NETWORK_POLICY, "eth-allow-postgres"]["spec"]["egress"]
+    assert [port["port"] for port in rule["ports"]] == [5432, 6432]
+    assert list_restarts(cluster) == []
+
+    put_secret(cluster, "db", {"url": "postgres://w:pass/word@c/q"})
+    assert not (await cluster.reconcile(2)).is_ready
+    assert "(an invalid URL); remedy: correct" in cluster.conditions["Ready"]["message"]
+
+
+@pytest.mark.slow
+async def test_ready_awaits_the_generated_secret_and_a_managed_database(pem: str) -> None:
+    cluster = make_cluster(pem)
+    spec = cluster.server.objects[k.NETWORK, "eth"]["spec"]
+    spec["postgres"] = {"external": {"secretName": "pg-app", "key": "uri"}}
+    await start_connected(cluster)
+    spec["postgres"] = CLUSTER["postgres"]
+    put_secret(cluster, "pg-app", {"uri": "postgresql://app:x@pg-rw.prices/other"})
+    await check_ready_awaits_every_node(cluster, "other at pg-rw.prices:5432")
+    spec["postgres"] = {"managed": {}}
+    await check_ready_awaits_every_node(cluster, "prices at eth-postgres.prices.svc:5432", times=6)
+
+
+async def test_lost_history_asks_for_the_name_of_the_recovered_database_first(pem: str) -> None:
+    cluster = make_cluster(pem, bootstrap={"initdb": {"database": "prices", "owner": "app"}})
+    await start_connected(cluster)
+    put_cluster(cluster, spec={"bootstrap": {"recovery": {"source": "origin"}}})
+    await cluster.reconcile()
+    connect(cluster, 0, 1, 2, 3, store="0x02")
+    assert (await cluster.reconcile()).is_history_lost
+    first_step = cluster.conditions["HistoryIntact"]["message"].partition("restore the data")[0]
+    assert f"app at {SERVER}" in first_step
+    assert "bootstrap.recovery" in first_step
+
+    put_cluster(cluster, spec={"bootstrap": {"recovery": {"database": "prices", "owner": "app"}}})
+    await check_ready_awaits_every_node(cluster, f"prices at {SERVER}")

@@ -12,6 +12,7 @@ import pytest
 from gossip_price.config.settings import Settings, load_source_settings
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.keys import compute_peer_id, parse_secret
+from gossip_price.parsing.database_url import DatabaseUrl
 from gossip_price.spec.node_settings import find_versions
 from gossip_price.spec.parse import SpecError
 from gossip_price_operator.cluster import kube as k
@@ -372,3 +373,21 @@ def test_node_knows_the_variables_and_replicas_are_scraped_separately() -> None:
 def test_invalid_section_is_refused(spec: dict[str, Any], text: str) -> None:
     with pytest.raises(SpecError, match=text):
         make_inputs(spec)
+
+
+@pytest.mark.parametrize("postgres", [{"managed": {}}, {"external": {"secretName": "db"}}])
+async def test_replica_must_use_the_database_of_the_reader_url(postgres: Manifest) -> None:
+    cluster = FakeCluster(
+        {"nodes": {"count": 4}, "readReplicas": {"count": 5}, "postgres": postgres}
+    )
+    put_secret(cluster, "db", {"url": WRITER, "reader-url": READER})
+    await cluster.start()
+    # The fake responds by number, and no member has the number 4.
+    metadata = {"name": f"{NAME}-4", "labels": names.make_selector("eth", names.REPLICA)}
+    cluster.server.change(k.POD, f"{NAME}-4", metadata=metadata, status={"podIP": "192.0.2.4"})
+    mounted = read_mounted(cluster)["database"]["url"]
+    for url, state in ((WRITER, ("False", "DatabaseDiffers")), (mounted, ("True", "Ready"))):
+        location = DatabaseUrl.parse(url).compute_location()
+        cluster.health[4] = make_health(cluster.now_s, store_location=location)
+        await cluster.reconcile()
+        assert read_state(cluster) == state

@@ -44,6 +44,7 @@ def test_network_is_restored_into_another_namespace(
     rows, keys = read_rows(original), original.read_secret(ROTATED)
 
     guide = Guide(tmp_path, original.cluster.kubeconfig, original.namespace, original.name)
+    guide.run("Back up", 1)
     guide.run("Back up", shows="wrote prices.zip.* is readable")
     assert "is this network" in run_command(target, "restore", archive, code=1)
     (tmp_path / "prices.yaml").write_text(original.kubectl("get", "pn", original.name, "-o=yaml"))

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
+import os
 from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
+import yaml
 
 from support.kube.kube_api import Api, Object, eventually
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_kubelet import Kubelet, find_most_down
 from support.kube.kube_networks import make_network, wait_condition, wait_ready
 from support.kube.kube_operator import Operator
+from support.kube.production_guide import Guide
+from support.manual import read_block
 from support.sources.certificates import make_private_ca_certificates
 
 CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -120,6 +125,81 @@ async def test_cloud_native_pg_cluster_with_its_own_secrets_is_followed(
 
     await eventually("nodes get the new password", has_new_password)
     assert kubelet.started == []
+
+
+async def create_documented_cluster(api: Api, clusters: str, heading: str, directory: Path) -> str:
+    """Create a Cluster of the manual and the Secrets that CloudNativePG adds; return its name."""
+    body = yaml.safe_load(read_block("database.md", heading, language="yaml"))
+    name = body["metadata"]["name"]
+    ca = make_private_ca_certificates(directory)[0].read_text()
+    await create_secret(api, f"{name}-ca", {"ca.crt": ca})
+    await create_secret(api, f"{name}-app", {"username": "prices_owner", "password": name})
+    response = await api.client.post(clusters, json=body)
+    assert response.status_code == 201, response.text
+    return name
+
+
+@pytest.fixture
+async def documented_network(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator, clusters: str, tmp_path: Path
+) -> Object:
+    """A ready network that uses the manual's Cluster."""
+    await create_secret(api, "prices-writer", {"username": "prices_writer", "password": "w"})
+    name = await create_documented_cluster(api, clusters, "CloudNativePG", tmp_path)
+    postgres = {"cloudNativePG": {"clusterName": name}}
+    await api.create("pricenetworks", make_network(interval="24h", postgres=postgres))
+    return await wait_ready(cluster, api)
+
+
+@pytest.mark.usefixtures("documented_network")
+async def test_ready_awaits_the_move_to_a_recovered_cluster(
+    cluster: Cluster, api: Api, kubelet: Kubelet, clusters: str, tmp_path: Path
+) -> None:
+    async def connect_nodes() -> None:
+        url = (await read_connection(api))["url"]
+        for node in kubelet.nodes.values():
+            node.connect(url)
+
+    await connect_nodes()
+    jobs = await api.list_names("jobs")
+    name = await create_documented_cluster(api, clusters, "Recover a Cluster", tmp_path)
+    postgres = {"cloudNativePG": {"clusterName": name}}
+    await api.change("pricenetworks", "eth", {"spec": {"postgres": postgres}})
+    ready = await wait_condition(api, "Ready", "False", "DatabaseDiffers")
+    assert f"(prices at {name}-rw.{api.namespace}.svc:5432)" in ready["message"]
+    assert await api.list_names("jobs") - jobs
+    (rule,) = (await api.get("networkpolicies", "eth-allow-postgres"))["spec"]["egress"]
+    assert rule["to"] == [{"podSelector": {"matchLabels": {"cnpg.io/cluster": name}}}]
+
+    await connect_nodes()
+    await wait_ready(cluster, api)
+    await wait_condition(api, "HistoryIntact", "True")
+    assert len(kubelet.started) == 4, "no member restarts"
+
+
+@pytest.mark.long
+async def test_rehearsal_of_the_production_guide_keeps_the_cluster(
+    cluster: Cluster,
+    api: Api,
+    documented_network: Object,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("PATH", str(cluster.assets), prepend=os.pathsep)
+    guide = Guide(tmp_path, cluster.write_kubeconfig("person"), api.namespace, "eth")
+    (tmp_path / "prices.yaml").write_text(yaml.safe_dump(documented_network))
+    for name in await api.list_names(CLAIMS):  # no controller removes their finalizers
+        await api.change(CLAIMS, name, {"metadata": {"finalizers": None}})
+    before = {secret["metadata"]["uid"] for secret in await api.list("secrets")}
+
+    await asyncio.to_thread(guide.run, "Back up")
+    edits = {"price-network": api.namespace, "instance=prices": "instance=eth"}
+    output = await asyncio.to_thread(guide.run, "Rehearse with another database", edits=edits)
+
+    assert f"is ready with network ID {documented_network['status']['networkId']}" in output
+    after = [secret["metadata"] for secret in await api.list("secrets")]
+    kept = {metadata["name"] for metadata in after if metadata["uid"] in before}
+    assert kept == {"prices-writer", "prices-app", "prices-ca"}
 
 
 @pytest.mark.long

@@ -26,6 +26,7 @@ from gossip_price.network.document import Document, DocumentError, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_secret
 from gossip_price.network.protocols import advertise_protocol
+from gossip_price.parsing.database_url import DatabaseUrl
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price_operator.model import names
@@ -56,6 +57,7 @@ class FakeNode:
         self.problems: dict[str, str] = {}
         self.steps = 0
         self.seen: list[SourcePrice] | None = None
+        self.location: str | None = None
         self.board = StatusBoard(
             Self(False, self.identity.peer_id, self.identity.address, advertise_protocol("test")),
             get_chain=lambda: kubelet.chains[network],
@@ -64,12 +66,19 @@ class FakeNode:
             wall_s=lambda: int(time.time()),
             get_seen=lambda: self.seen or kubelet.seen,
             find_degraded=lambda: kubelet.degraded,
+            get_location=lambda: self.location,
         )
         store = kubelet.stores.get(network, bytes(32))
         self.board.observe(Diagnostic(DiagnosticKind.STORE_UP, id=store))
         self.server = AppServer(
             f"{self.address}:8080", make_app(make_status_routes(self.board.describe))
         )
+
+    def connect(self, url: str) -> None:
+        """Report a connection with this URL. Until then, the node reports no location."""
+        self.location = DatabaseUrl.parse(url).compute_location()
+        store = self.kubelet.stores[self.network]
+        self.board.observe(Diagnostic(DiagnosticKind.STORE_UP, id=store))
 
     def advance_start(self) -> None:
         self.steps += 1

@@ -37,6 +37,7 @@ from gossip_price_operator.model.values import (
     Workload,
 )
 from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.resources.database_secret import sets_own_url
 from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
 from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.resources.network_file import (
@@ -143,6 +144,7 @@ def observe(ctx: Context) -> Observed:
         )
         for number, live in list_nodes(gathered)
     }
+    has_own_url = sets_own_url(ctx.inputs.spec.nodes.pod_template)
     return Observed(
         nodes=nodes,
         completed_revision=_find_completed_revision(ctx, nodes),
@@ -155,7 +157,7 @@ def observe(ctx: Context) -> Observed:
         health=ctx.health,
         file=ctx.file,
         is_file_published=_is_file_published(gathered, name),
-        database_target=ctx.inputs.database.target,
+        database_target=None if has_own_url else ctx.inputs.database.target,
         database_warnings=ctx.inputs.database.warnings,
         database_volume=read_volume(gathered.get(k.VOLUME_CLAIM, names.postgres(name))),
         journal_volumes=read_journal_volumes(gathered),

@@ -32,6 +32,7 @@ from gossip_price_operator.model.values import (
     Wait,
 )
 from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.resources.database_secret import sets_own_url
 from gossip_price_operator.resources.metadata import get_template_hash
 from gossip_price_operator.resources.replicas import (
     list_replica_pods,
@@ -115,7 +116,7 @@ async def reconcile_replicas(
         pods = filter(is_replica_object, ctx.gathered.pods)
         workload = read_workload(live, pods, refusal=ctx.pod_errors.get(live["metadata"]["uid"]))
     reader = ctx.inputs.database.reader
-    target = None if reader is None else reader.target
+    target = None if reader is None or sets_own_url(part.pod_template) else reader.target
     return ObservedReplicas(part.count, blocker, workload, ctx.replica_health, target)
 
 

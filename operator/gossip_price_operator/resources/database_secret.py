@@ -9,6 +9,7 @@ change together without a restart.
 from __future__ import annotations
 
 import base64
+import json
 from contextlib import suppress
 from typing import Final
 
@@ -18,6 +19,7 @@ from gossip_price.parsing.database_url import (
     find_identity_option,
     set_options,
 )
+from gossip_price.spec.pod_values import PodTemplate
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import OWNER_KEY, READER_KEY, Database, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
@@ -77,3 +79,13 @@ def make_database_volume(database: Database) -> Manifest:
             "optional": True,
         },
     }
+
+
+def sets_own_url(pod_template: PodTemplate) -> bool:
+    """Return whether a `podTemplate` may replace the URL, for example with that of a proxy.
+
+    The operator then does not know which database the spec names for those pods.
+    """
+    text = json.dumps(pod_template)
+    signs = ("GP_DATABASEURL", DATABASE_PATH, f'"name": "{DATABASE_VOLUME}"')
+    return any(sign in text for sign in signs)

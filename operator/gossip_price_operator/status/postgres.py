@@ -79,7 +79,7 @@ def describe_other_database(clients: str, target: DatabaseTarget) -> str:
     else:
         remedy = (
             "wait two minutes for a changed Secret to reach the pods, or until they are replaced;"
-            " if this lasts, check that podTemplate sets no other URL, and restart them"
+            " if this lasts, restart them"
         )
     return (
         f"{clients}: still connected to a different database than the spec names"

@@ -328,3 +328,25 @@ async def test_lost_history_asks_for_the_name_of_the_recovered_database_first(pe
 
     put_cluster(cluster, spec={"bootstrap": {"recovery": {"database": "prices", "owner": "app"}}})
     await check_ready_awaits_every_node(cluster, f"prices at {SERVER}")
+
+
+@pytest.mark.parametrize(
+    ("pod", "is_ready"),
+    [
+        ({"volumes": [{"name": "database", "secret": {"secretName": "proxy"}}]}, True),
+        (
+            {
+                "containers": [
+                    {"name": "node", "env": [{"name": "GP_DATABASEURL_FILE", "value": "/a"}]}
+                ]
+            },
+            True,
+        ),
+        ({"nodeSelector": {"near": "database"}}, False),
+    ],
+)
+async def test_url_that_a_pod_template_replaces_is_not_compared(pod, is_ready) -> None:
+    cluster = FakeCluster({"nodes": {"podTemplate": {"spec": pod}}})
+    await cluster.start()
+    cluster.health |= dict.fromkeys(range(4), make_health(cluster.now_s, store_location="0x01"))
+    assert (await cluster.reconcile()).is_ready is is_ready

@@ -79,4 +79,8 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "trust a packed row because it exists": 4,
     "ignore the packed tier": 2,
     "quarantine rows of unknown epochs": 35,
+    "leave an hour's reports unsorted": 31,
+    "list only an hour's closed rounds": 13,
+    "take a round for lost without a response": 18,
+    "never ask for overdue rounds": 13,
 }

@@ -26,6 +26,7 @@ Stateful components, from the top layer down. No component depends on its caller
     consensus      runs rounds: observe, propose, validate, vote, merge, settle, expire
     audit          compares the database's rows with the proven reports
     repair         schedules requests for reports and signatures that gossip lost
+    missed_rounds  asks members about scheduled rounds that are overdue
     catchup        schedules requests for reports missed during a longer outage
     heartbeats     tracks other members' heartbeats, and schedules and builds this node's
     adoption       compares the members' network files with this node's

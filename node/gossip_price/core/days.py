@@ -148,9 +148,18 @@ class ProvenDays:
         """Return whether a day (Unix seconds div 86400) is between the oldest kept and the cut."""
         return self._oldest_day <= day <= self.cut // DAY_S
 
+    def find_recent_start(self) -> int | None:
+        """Return the first round of the newest two hours that have reports, if any has."""
+        hours = sorted(self._hours)[-2:]
+        return min((round_ for hour in hours for round_, _ in self._hours[hour]), default=None)
+
     def list_reports(self, hour: int) -> tuple[tuple[int, bytes], ...]:
         """Return the sorted (round, id) keys of an hour's proven reports before the cut."""
         return tuple(sorted([key for key in self._hours.get(hour, ()) if key[0] < self.cut]))
+
+    def list_all_reports(self, hour: int) -> tuple[tuple[int, bytes], ...]:
+        """Return the sorted (round, id) keys of an hour's proven reports, closed or not."""
+        return tuple(sorted(self._hours.get(hour, ())))
 
     def list_hours(self, day: int) -> tuple[bytes, ...]:
         """Return the 24 hour hashes of a day."""

@@ -25,6 +25,7 @@ PROTOCOL_MAX: Final = 65_535
 LEVEL_BANDS: Final = 3
 
 _ADVERTISED: Final = re.compile(r"\+p([1-9][0-9]{0,4})\Z")
+_BEFORE_0_5: Final = re.compile(r"0\.[0-4]\.")
 
 
 def has_short_symbol(pair: str) -> bool:
@@ -56,3 +57,8 @@ def parse_advertised_protocol(version: str) -> int:
     """Return the support level of the sender of a heartbeat with this `version`."""
     match = _ADVERTISED.search(version)
     return PROTOCOL_VERSION if match is None else int(match.group(1))
+
+
+def lists_open_rounds(version: str) -> bool:
+    """Return whether a node with this heartbeat `version` lists an hour's reports past its cut."""
+    return _BEFORE_0_5.match(version) is None

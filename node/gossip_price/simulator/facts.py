@@ -271,6 +271,9 @@ class Watcher:
     def counted(self, at: Moment, node: int, able: set[bytes]) -> None:
         """Called with the members that a node counts as able to sign."""
 
+    def caught_up(self, at: Moment, node: int, lacking_from: int | None) -> None:
+        """Called with the round from which a node says that it is catching up, or with None."""
+
     def doubted_file(self, at: Moment, node: int, newest: bytes) -> None:
         """Called when a node believes its peers that its file, up to `newest`, is outdated."""
 

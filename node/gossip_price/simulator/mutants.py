@@ -259,6 +259,12 @@ MUTANTS: Final = (
            _only("away", long=True)),
     Mutant("leave an hour's reports unsorted", "agreement", days.leave_hours_unsorted,
            _only("away", long=True)),
+    Mutant("list only an hour's closed rounds", "completeness", days.list_only_closed_rounds,
+           _honest("kill")),
+    Mutant("take a round for lost without a response", "completeness",
+           days.conclude_without_responses, _honest("partition")),
+    Mutant("never ask for overdue rounds", "completeness", days.never_ask_for_overdue_rounds,
+           _honest("kill")),
     # --- verify as a consumer
     Mutant("forget expiry after a rival handover", "revocation", trust.date_by_trusted_epochs,
            _ROTATION),

@@ -248,8 +248,10 @@ class World:
             if node.alive and node.index not in self.gossip_handlers:
                 machine, moment, now = node.stepper.machine, self.get_moment(node), self.now(node)
                 adoption = machine.describe_adoption(machine.describe_presence(now), now)
+                lacking_from = machine.find_catching_up_from(now)
                 for watcher in self.watchers:
                     watcher.inspected(moment, node.index, machine, node.journal)
+                    watcher.caught_up(moment, node.index, lacking_from)
                     if adoption.verdict is not None:
                         watcher.doubted_file(moment, node.index, adoption.newest.hash)
 

@@ -7,6 +7,8 @@ A search narrows down the difference from one peer in four steps (SYNC-2):
     3. `HourRequest` fetches the report ids of each hour that differs.
     4. `ReportsRequest` fetches the missing reports, which are validated like gossip.
 
+`missed_rounds` knows which hour it needs, so its searches begin at the third step.
+
 Catch-up only pulls; the peer runs its own search for anything that it lacks. Hashes and id lists
 are only hints, because an honest peer's may change between messages. Reports are proven by their
 signatures, and searches that gain nothing back off, which bounds the work that a Byzantine peer can
@@ -17,7 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Sequence
 
-from gossip_price.core.days import EMPTY_HOUR, HOURS, ProvenDays
+from gossip_price.core.days import EMPTY_HOUR, HOUR_S, HOURS, ProvenDays
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import (
     CATCHUP_DELAY_MS,
@@ -52,10 +54,10 @@ class _Peer:
         self.failures = 0
 
 
-class _Search:
+class Search:
     """A search for one day's missing reports at one peer."""
 
-    __slots__ = ("day", "due_ms", "gained", "hours", "wanted")
+    __slots__ = ("day", "due_ms", "first", "gained", "has_ended", "hours", "is_complete", "wanted")
 
     def __init__(self, day: int, due_ms: int) -> None:
         self.day = day
@@ -66,6 +68,11 @@ class _Search:
         #: When the next request is due, or None while a request is in flight.
         self.due_ms: int | None = due_ms
         self.gained = 0
+        #: The first round that is wanted, or 0 in a search that began with the day hashes.
+        self.first = 0
+        self.has_ended = False
+        #: Whether this node has every wanted report that the peer listed.
+        self.is_complete = False
 
 
 class Catchup:
@@ -78,7 +85,7 @@ class Catchup:
         self._me = me
         self._effects = effects
         self._peers: dict[str, _Peer] = {}
-        self._searches: dict[str, _Search] = {}
+        self._searches: dict[str, Search] = {}
 
     def compare(self, peer: str, data: bytes, days: ProvenDays, mono_ms: int) -> bool:
         """Compare a peer's day hashes with the local ones, and return True if a search starts.
@@ -106,9 +113,21 @@ class Catchup:
         searched = {search.day for search in self._searches.values()}
         for day in sorted(holder.differing.keys() - searched, reverse=True):
             if mono_ms >= max(holder.ready_ms, holder.differing[day] + delay_ms):
-                self._searches[peer] = _Search(day, mono_ms)
+                self._searches[peer] = Search(day, mono_ms)
                 return True
         return False
+
+    def search_from(self, peer: str, round_: int, mono_ms: int) -> Search | None:
+        """Start a search from a round to the end of its hour, unless another has to end first."""
+        day = round_ // DAY_S
+        is_day_searched = any(search.day == day for search in self._searches.values())
+        if is_day_searched or peer in self._searches or len(self._searches) >= SEARCHES_MAX:
+            return None
+        search = Search(day, mono_ms + SEARCH_PACE_MS)
+        search.hours = [round_ // HOUR_S]
+        search.first = round_
+        self._searches[peer] = search
+        return search
 
     def take_request(
         self, days: ProvenDays, ids_max: int, busy: Container[str], mono_ms: int
@@ -127,6 +146,7 @@ class Catchup:
             if request is not None:
                 search.due_ms = None
                 return peer, request
+            search.is_complete = True
             self._end(peer, mono_ms)
         return None
 
@@ -144,11 +164,11 @@ class Catchup:
             if theirs not in (ours, EMPTY_HOUR)
         ]
 
-    def take_hour(self, peer: str, ids: Sequence[bytes], mono_ms: int) -> None:
-        """Handle a peer's list of the proven report ids in the requested hour."""
+    def take_hour(self, peer: str, keys: Sequence[tuple[int, bytes]], mono_ms: int) -> None:
+        """Handle a peer's list of the (round, id) of each proven report in the requested hour."""
         search = self._searches[peer]
         search.due_ms = mono_ms + SEARCH_PACE_MS
-        search.wanted = ids
+        search.wanted = [id_ for round_, id_ in keys if round_ >= search.first]
 
     def take_reports(
         self, peer: str, answered: Container[bytes], gained: int, mono_ms: int
@@ -169,14 +189,19 @@ class Catchup:
         self._end(peer, mono_ms, is_blamed=is_peer_fault)
 
     def _end(self, peer: str, mono_ms: int, *, is_blamed: bool = True) -> None:
-        search, holder = self._searches.pop(peer), self._peers[peer]
+        search = self._searches.pop(peer)
+        search.has_ended = True
+        if search.gained:
+            self._effects.emit_diagnostic(
+                DiagnosticKind.CAUGHT_UP, round=search.day * DAY_S, count=search.gained, author=peer
+            )
+        if search.first:
+            return  # It did not rest on the peer's hashes, and `missed_rounds` has its own backoff.
+        holder = self._peers[peer]
         # If the day still differs, the waiting period starts again.
         holder.differing.pop(search.day, None)
         if search.gained:
             holder.failures = 0
-            self._effects.emit_diagnostic(
-                DiagnosticKind.CAUGHT_UP, round=search.day * DAY_S, count=search.gained, author=peer
-            )
         elif is_blamed:
             delay_ms = SEARCH_BACKOFF_MS << min(holder.failures, 8)
             holder.ready_ms = mono_ms + min(SEARCH_BACKOFF_MAX_MS, delay_ms)
@@ -199,7 +224,7 @@ def _is_differing(day: int, theirs: Days, ours: Days) -> bool:
     return is_same_cut and theirs.hashes[day] != ours.hashes.get(day)
 
 
-def _choose(search: _Search, days: ProvenDays, ids_max: int) -> SyncRequest | None:
+def _choose(search: Search, days: ProvenDays, ids_max: int) -> SyncRequest | None:
     """Return the search's next request, or None if the search is complete."""
     if search.hours is None:
         return HoursRequest(search.day)

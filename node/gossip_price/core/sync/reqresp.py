@@ -1,8 +1,8 @@
 """The request-response protocol between peers.
 
-`repair` decides what to request after gossip loses a message, and `catchup` does so after a longer
-outage. This module sends those requests, validates the responses like gossip, and serves the
-requests of other peers.
+`repair` decides what to request after gossip loses a message, and `missed_rounds` and `catchup` do
+so after an outage. This module sends those requests, validates the responses like gossip, and
+serves the requests of other peers.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.rounds import compute_jitter_ms
 from gossip_price.core.step import Deadlines, StepEffects
 from gossip_price.core.sync.catchup import Catchup
+from gossip_price.core.sync.missed_rounds import MissedRounds
 from gossip_price.core.sync.repair import Repair
 from gossip_price.core.wire import (
     Heartbeat,
@@ -57,7 +58,7 @@ from gossip_price.proofs.types import ACCEPT, Action, Now, ProvenRecord, SignedR
 class Requests:
     """Sends requests, at most one per peer at a time, and responds to incoming requests.
 
-    `me` is this node's address.
+    `me` is this node's address. `reports` must already index the journal.
     """
 
     def __init__(
@@ -80,6 +81,7 @@ class Requests:
         self._deadlines = deadlines
         self._repair = Repair()
         self._catchup = Catchup(me, effects)
+        self.missed = MissedRounds(me, clock, reports, self._catchup)
         #: This node's in-flight request to each peer.
         self._in_flight: dict[str, SyncRequest] = {}
         #: Requests received from each peer in the current second, for rate limiting.
@@ -90,15 +92,26 @@ class Requests:
         """Drop the state of peers that are not in `peers` and have no request in progress."""
         self._repair.forget_all_but(peers)
         self._catchup.forget_all_but(peers)
+        self.missed.forget_all_but(peers)
 
-    def list_deadlines_ms(self) -> tuple[int | None, int | None]:
+    def list_deadlines_ms(self) -> tuple[int | None, ...]:
         """Return the monotonic times of the next repair and catch-up requests, or None for each."""
-        return self._repair.get_deadline_ms(), self._catchup.get_deadline_ms()
+        return (
+            self._repair.get_deadline_ms(),
+            self._catchup.get_deadline_ms(),
+            self.missed.get_deadline_ms(),
+        )
 
     # --- Detecting missing data -----------------------------------------------------------------
 
+    def take_peers(self, peers: frozenset[str]) -> None:
+        """Update the connected peer IDs, which may allow a request."""
+        self.missed.take_peers(peers)
+        self._schedule_requests()
+
     def take_heartbeat(self, heartbeat: Heartbeat, author: str, now: Now) -> None:
         """Schedule requests for data that a peer's heartbeat advertises and this node lacks."""
+        self.missed.take_version(author, heartbeat.version)
         claims = heartbeat.open and self._reports.pick_missing(decode_open(heartbeat.open))
         if claims:
             members = len(self._clock.get_current(now).members)
@@ -137,8 +150,11 @@ class Requests:
         ):
             peer, id_ = wanted
             self._send(peer, ReportsRequest((id_,)))
-        if self._catchup.get_deadline_ms() is None:
-            return
+        if self._catchup.get_deadline_ms() is not None:
+            self._continue_searches(now)
+        self.missed.advance(now)
+
+    def _continue_searches(self, now: Now) -> None:
         members = len(self._clock.get_current(now).members)
         ids_max = max(1, min(REQUEST_IDS_MAX, REQUEST_SIGNATURES_MAX // members))
         while taken := self._catchup.take_request(
@@ -174,7 +190,7 @@ class Requests:
             case HoursRequest(), HoursResponse(hashes):
                 self._catchup.take_hours(peer, hashes, self._reports.days, now.mono_ms)
             case HourRequest(), HourResponse(reports):
-                self._catchup.take_hour(peer, [id_ for _, id_ in reports], now.mono_ms)
+                self._catchup.take_hour(peer, reports, now.mono_ms)
             case _:
                 # [reject] The response type does not match the request.
                 self._effects.reject("unasked", peer)
@@ -205,8 +221,9 @@ class Requests:
             gained += 1
             if is_repair:
                 self._effects.emit_report_diagnostic(DiagnosticKind.REPAIRED, tally, author=peer)
-            elif is_new and signed.report.round < self._reports.days.cut:
-                tally.is_caught_up = True
+            elif is_new and tally.is_proven:
+                earliest_settling_s = signed.report.round + tally.document.settle
+                tally.is_caught_up = earliest_settling_s * 1000 < now.wall_ms
         if is_repair:
             self._repair.handle_response(peer, given.get(ids[0], 0), now.mono_ms)
         else:
@@ -250,7 +267,7 @@ class Requests:
                 event.token, event.peer, encode_hours(days.list_hours(request.day)), 1
             )
         elif isinstance(request, HourRequest):
-            found = days.list_reports(request.hour)
+            found = days.list_all_reports(request.hour)
             self._send_response(event.token, event.peer, encode_hour(found), len(found))
         else:
             pending = PendingRequest(event.token, event.peer, request.ids)

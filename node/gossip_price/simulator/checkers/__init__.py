@@ -12,6 +12,7 @@ from gossip_price.simulator.checkers.agreement import AgreementChecker
 from gossip_price.simulator.checkers.announcing import AnnouncingChecker
 from gossip_price.simulator.checkers.bounds import BoundsChecker
 from gossip_price.simulator.checkers.checker import Checker, Setting, Violation
+from gossip_price.simulator.checkers.completeness import CompletenessChecker
 from gossip_price.simulator.checkers.cost import CostChecker
 from gossip_price.simulator.checkers.durability import DurabilityChecker
 from gossip_price.simulator.checkers.evidence import Evidence
@@ -46,6 +47,7 @@ def make_checkers(setting: Setting) -> list[Checker]:
         WriteOrderChecker,
         ScanOrderChecker,
         AgreementChecker,
+        CompletenessChecker,
         AnnouncingChecker,
         AdoptionChecker,
         PenaltyChecker,

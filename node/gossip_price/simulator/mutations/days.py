@@ -8,6 +8,7 @@ from typing import Any
 from gossip_price.core import consensus
 from gossip_price.core.days import ProvenDays
 from gossip_price.core.sync.catchup import Catchup
+from gossip_price.core.sync.missed_rounds import MissedRounds
 from gossip_price.core.sync.reqresp import Requests
 from gossip_price.proofs.types import ACCEPT
 from gossip_price.simulator.mutations.patching import change_all, changed
@@ -29,6 +30,18 @@ def trust_responses() -> AbstractContextManager[None]:
 
 def never_compare_days() -> AbstractContextManager[None]:
     return changed(Catchup, "compare", lambda self, *given: None)
+
+
+def list_only_closed_rounds() -> AbstractContextManager[None]:
+    return changed(ProvenDays, "list_all_reports", ProvenDays.list_reports)
+
+
+def conclude_without_responses() -> AbstractContextManager[None]:
+    return changed(MissedRounds, "_is_conclusive", lambda self, inquiry: True)
+
+
+def never_ask_for_overdue_rounds() -> AbstractContextManager[None]:
+    return changed(MissedRounds, "_list_members", lambda self, now: [])
 
 
 def leave_hours_unsorted() -> AbstractContextManager[None]:

@@ -58,8 +58,12 @@ def get_newest_days(node: Node) -> bytes:
 
 
 def count_requests(node: Node) -> tuple[int, int]:
-    """Return a node's number of day and hour requests, and the number of ids it requested."""
+    """Return a node's number of day and hour requests, and the number of ids it requested.
+
+    The first rounds of today have no price, and the requests about them are not counted.
+    """
     requests = [decode_sync_request(data) for _, data in node.sent_requests]
+    requests = [one for one in requests if getattr(one, "hour", 0) // 24 <= YESTERDAY]
     ids = sum(len(one.ids) for one in requests if isinstance(one, ReportsRequest))
     return sum(not isinstance(one, ReportsRequest) for one in requests), ids
 
@@ -158,7 +162,7 @@ def test_different_signers_of_the_same_reports_cause_no_request() -> None:
     other = list(make_history(network, range(144), (0, 1, 2, 3)).values())
     world = start_with_history(network, {0: one, 1: other})
     world.run_until(NEXT_DAY + 400)
-    assert [node.sent_requests for node in world.nodes[:2]] == [[]] * 2
+    assert [count_requests(node) for node in world.nodes[:2]] == [(0, 0)] * 2
 
 
 def test_old_reports_are_served_from_the_journal() -> None:
@@ -260,7 +264,7 @@ class ByzantinePeer:
             case HoursRequest():
                 return encode_hours(self.hashes)
             case HourRequest(hour):
-                return encode_hour(sorted(self.hours[hour]))
+                return encode_hour(sorted(self.hours.get(hour, ())))
         return encode_reports([])
 
 

@@ -81,8 +81,7 @@ class Requester:
                 case HoursRequest(day):
                     self.catchup.take_hours(peer, days.list_hours(day), self.days, self.now_ms)
                 case HourRequest(hour):
-                    ids = [id_ for _, id_ in days.list_reports(hour)]
-                    self.catchup.take_hour(peer, ids, self.now_ms)
+                    self.catchup.take_hour(peer, days.list_reports(hour), self.now_ms)
                 case ReportsRequest(ids):
                     given = [one for one in list_known(days) if delivers and one[1] in ids]
                     for round_, id_ in given:
@@ -162,7 +161,7 @@ def test_reports_omitted_from_a_response_are_requested_again() -> None:
     requester.catchup.take_hours("a", other.list_hours(TODAY), requester.days, requester.now_ms)
     requester.next_request()
     ids = [id_ for _, id_ in other.list_reports(TODAY * HOURS)]
-    requester.catchup.take_hour("a", ids, requester.now_ms)
+    requester.catchup.take_hour("a", other.list_reports(TODAY * HOURS), requester.now_ms)
     assert requester.next_request(ids_max=4) == ("a", ReportsRequest(tuple(ids[:4])))
     requester.catchup.take_reports("a", ids[:1], 1, requester.now_ms)
     assert requester.next_request(ids_max=4) == ("a", ReportsRequest(tuple(ids[1:5])))

@@ -170,6 +170,16 @@ class NetworkWatch:
         """The most recently accepted epochs."""
         return self._chain
 
+    @property
+    def network(self) -> NetworkFile:
+        """The most recently accepted file."""
+        return self._network
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the file was unreadable, invalid or inconsistent when it was last read."""
+        return bool(self._last_error)
+
     def get_current(self) -> Document:
         """Return the epoch that is active by the local clock, or the first if none has started."""
         return self._chain.get_current(self._clock.now().wall_ms // 1000)
@@ -197,7 +207,7 @@ class NetworkWatch:
             self._log_rejection(str(error))
         except OSError as error:
             # Reload the file when it reappears, even if unchanged.
-            self._content = self._status = None
+            self._status = None
             self._log_rejection(str(error))
         now_s = self._clock.now().wall_ms // 1000
         admitted = get_admitted(self._chain, self._network.peers, now_s)
@@ -212,10 +222,11 @@ class NetworkWatch:
     def _read(self) -> None:
         if self._is_unchanged():
             return
-        content = _read_text(self._path, is_polled=True)
-        if content == self._content:
+        previous = self._content
+        self._content = None  # After a failed read, even the previous content is news.
+        self._content = content = _read_text(self._path, is_polled=True)
+        if content == previous:
             return
-        self._content = content
         network = parse_network_file(_decode(content))
         chain = EpochChain(network.epochs)
         problem = chain.find_break(self._chain)

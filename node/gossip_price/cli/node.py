@@ -7,7 +7,6 @@ import asyncio
 import gc
 import os
 import sys
-from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -70,10 +69,11 @@ def run(options: argparse.Namespace) -> int:
         from gossip_price.runtime.member import run_member  # noqa: PLC0415  # see above
 
         run_process = run_member
-        if manifest:
-            from gossip_price.runtime.manifest_watch import ManifestWatch  # noqa: PLC0415  # see above
+    watch = None
+    if manifest:
+        from gossip_price.runtime.manifest_watch import ManifestWatch  # noqa: PLC0415  # see above
 
-            run_process = partial(run_member, manifest=ManifestWatch(manifest, given))
+        watch = ManifestWatch(manifest, given)
 
     configure_logs(settings.log_format.value, settings.log_level.value, sys.stdout)
     if manifest:
@@ -85,7 +85,7 @@ def run(options: argparse.Namespace) -> int:
         # Exempt the imported modules from garbage collection, which shortens its pauses.
         gc.collect()
         gc.freeze()
-        asyncio.run(run_process(settings))
+        asyncio.run(run_process(settings, watch))
     except (
         SettingsError,
         DocumentError,

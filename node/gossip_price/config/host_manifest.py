@@ -8,6 +8,7 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
@@ -106,14 +107,28 @@ class HostManifest:
             )
             self.warn("manifest_without_sources", detail)
 
-    def review(self, chain: EpochChain, now_s: int) -> None:
-        """Warn of each new difference from the epochs. Raises DocumentError for another network."""
+    @cached_property
+    def files(self) -> list[Path]:
+        """The files of the Secrets and ConfigMaps, or none if one of them has an invalid name."""
+        try:
+            secrets = [self._locate(one.name) for one in list_secrets(self.spec.price)]
+            return [Path(name) for name in (*secrets, *self._make_file_variables().values())]
+        except SettingsError:
+            return []
+
+    def require_network(self, chain: EpochChain) -> None:
+        """Raise DocumentError if the epochs are those of another network."""
         if self.spec.network_id not in (None, chain.newest.network_id):
             raise DocumentError(
                 f"{self._path}: spec.networkId: got {self.spec.network_id}, but the network file"
                 f" has {chain.newest.network_id}; use the manifest and the file of one network"
             )
-        known, self._differences = self._differences, list(self._compare(chain, now_s))
+
+    def review(self, chain: EpochChain, now_s: int) -> None:
+        """Warn of each new difference from the epochs. Raises DocumentError for another network."""
+        self.require_network(chain)
+        known = self._differences
+        self._differences = list(self._compare(chain, now_s))
         for detail in self._differences:
             if detail not in known:
                 self.warn("manifest_differs", detail)

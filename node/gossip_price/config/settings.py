@@ -692,6 +692,12 @@ def _find_history_problems(values: Mapping[str, Any]) -> Iterable[Problem]:
         yield Problem("GP_RETENTION", format_age(retention_s), str(error))
 
 
+def check_files(settings: Settings) -> None:
+    """Raise SettingsError if a file that the settings name has become unusable."""
+    if problems := list(_find_file_problems(settings)):
+        raise SettingsError(problems)
+
+
 def _find_file_problems(settings: Settings) -> Iterable[Problem]:
     if (journal := settings.journal_file) is not None and not settings.bootstrap:
         for path in (journal.parent, journal):

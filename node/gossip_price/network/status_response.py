@@ -27,6 +27,8 @@ DISAGREEING_PAIRS_MAX: Final = 10
 OUTLIER_AFTER_S: Final = 1_800
 #: The `degraded` problem of a member without a heartbeat since the node or the epoch started.
 NOT_SEEN: Final = "has not been seen"
+#: The `member` under which a node without a signing key lists its own problems in `degraded`.
+NO_ADDRESS: Final = "0x" + "00" * 20
 
 HASH_PATTERN: Final = "^0x[0-9a-f]{64}$"
 
@@ -225,7 +227,10 @@ class StatusNetworkFile(ResponseBody):
 
 
 class StatusDegraded(ResponseBody):
-    """A problem with one member. The network may still be producing prices."""
+    """A problem with one member. The network may still be producing prices.
+
+    A node without a signing key lists its own problems under the zero address.
+    """
 
     member: Address
     problem: Annotated[
@@ -266,6 +271,10 @@ class Status(ResponseBody):
     outliers: list[StatusOutlier] | None = None
     evidence: StatusEvidence | None = None
     network_file: StatusNetworkFile | None = None
+    catching_up_from: Annotated[
+        Round | None,
+        Meta(description="From this round on, the node may still lack prices that members have."),
+    ] = None
 
 
 def make_status_decoder(

@@ -7,7 +7,7 @@ untrusted.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -37,6 +37,7 @@ from gossip_price.proofs.types import Now
 from gossip_price.readmodel.adoption import describe_adoption
 from gossip_price.readmodel.live import Deviation
 from gossip_price.readmodel.live.jumps import JUMP_SHARE
+from gossip_price.readmodel.relays import can_spare_any, find_relays
 
 #: Maximum connections listed: all members of the largest network, plus some listeners.
 CONNECTIONS_MAX: Final = 512
@@ -65,7 +66,8 @@ class NetworkFacts:
     which receives no heartbeats. `deviations` gives each member's deviation from the agreed prices.
     `me` is this node's address, or None without a signing key. `is_simulated` describes this node's
     price sources and is None if it has none. `describe_observations` returns a member's latest
-    prices.
+    prices. `store` is the ID of this node's database, and `catching_up_from` the oldest round that
+    its journal may lack.
     """
 
     now: Now
@@ -80,12 +82,17 @@ class NetworkFacts:
     describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: []
     disagreement: Disagreement | None = None
     adoption: Adoption | None = None
+    store: bytes | None = None
+    catching_up_from: int | None = None
 
 
 def describe_network(facts: NetworkFacts) -> dict[str, Any]:
     """Return the `/api/v1/network` response as JSON-compatible values."""
     document, presences = facts.document, facts.presences
     obstacles = find_obstacles(presences, document)
+    online = [one for one in presences if is_present(one)]
+    able = {one.member for one in online} - obstacles.keys()
+    relays = find_relays(online, able, document.minimum_signers)
     file = facts.adoption and describe_adoption(facts.adoption, document, facts.now.wall_ms // 1000)
     return {
         "now": format_ms(facts.now.wall_ms),
@@ -111,12 +118,21 @@ def describe_network(facts: NetworkFacts) -> dict[str, Any]:
         "matrix": _describe_matrix(presences),
         "isolated": [format_address(member) for member in find_isolated(presences)],
         "deaf": [format_address(member) for member in find_deaf(presences)],
+        "relays": [format_address(member) for member in relays],
         "connections": _describe_connections(facts),
-        "quorum": _describe_quorum(facts, len(obstacles)),
+        "quorum": _describe_quorum(facts, online, able),
         "problems": {name: text[:PROBLEM_CHARS_MAX] for name, text in facts.problems.items()},
         "disagreement": msgspec.to_builtins(facts.disagreement),
         "networkFile": msgspec.to_builtins(file),
     }
+
+
+def find_catching_up_from(facts: NetworkFacts) -> int | None:
+    """Return the oldest round that may be missing from both the journal and the database."""
+    stores = {one.store for one in facts.presences if not one.is_me}
+    # Another member has written the rounds that this node missed to a database that they share.
+    is_shared = facts.store is not None and facts.store in stores
+    return None if is_shared else facts.catching_up_from
 
 
 def find_degraded(network: Mapping[str, Any]) -> list[dict[str, str]]:
@@ -148,6 +164,11 @@ def _find_member_problems(
         yield "is isolated", "(most other members receive nothing from it)"
     if member["address"] in network["deaf"]:
         yield "is not receiving messages", "that other members receive"
+    if member["address"] in network.get("relays", ()):
+        yield (
+            "is the only link between other members",
+            "(prices stop without it; see dial_failed in their logs)",
+        )
     if obstacle := member.get("cannotSign"):
         yield "cannot sign", f"({_OBSTACLE_DETAILS.get(obstacle, obstacle)})"
     version = member["version"]
@@ -274,10 +295,13 @@ def _describe_connections(facts: NetworkFacts) -> dict[str, Any]:
     }
 
 
-def _describe_quorum(facts: NetworkFacts, unable: int) -> dict[str, Any]:
+def _describe_quorum(
+    facts: NetworkFacts, online: Sequence[MemberPresence], able: Set[bytes]
+) -> dict[str, Any]:
     needed = facts.document.minimum_signers
     if not facts.presences:
         return {"alive": None, "able": None, "needed": needed, "margin": None}
-    alive = sum(is_present(presence) for presence in facts.presences)
-    able = alive - unable
-    return {"alive": alive, "able": able, "needed": needed, "margin": able - needed}
+    margin = len(able) - needed
+    if margin > 0 and not can_spare_any(online, able, needed):
+        margin = 0
+    return {"alive": len(online), "able": len(able), "needed": needed, "margin": margin}

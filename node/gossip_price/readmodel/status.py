@@ -17,6 +17,7 @@ from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.protocols import LEVEL_BANDS
 from gossip_price.network.status_response import (
+    NO_ADDRESS,
     OUTLIER_AFTER_S,
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
@@ -74,7 +75,8 @@ class StatusBoard:
 
     The callbacks run on every request. `get_seen` returns the latest results of the price sources,
     `get_source_errors` the errors of those that failed for all pairs, `find_degraded` the members'
-    problems, and `get_disagreement` the pairs on which they disagree. `wall_s` is the clock.
+    problems, `find_own_problems` those that only this node can see, and `get_disagreement` the
+    pairs on which members disagree. `wall_s` is the clock.
     """
 
     def __init__(
@@ -93,6 +95,8 @@ class StatusBoard:
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
         get_evidence: Callable[[], StatusEvidence | None] = lambda: None,
         describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
+        get_catching_up_from: Callable[[], int | None] = lambda: None,
+        find_own_problems: Callable[[], Iterable[tuple[str, str]]] = tuple,
         get_location: Callable[[], str | None] = lambda: None,
     ) -> None:
         self._me = me
@@ -107,6 +111,8 @@ class StatusBoard:
         self._list_outliers = list_outliers
         self._get_evidence = get_evidence
         self._describe_file = describe_file
+        self._get_catching_up_from = get_catching_up_from
+        self._find_own_problems = find_own_problems
         self._get_location = get_location
         self._duplicate_seen_s: int | None = None
         self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
@@ -220,13 +226,12 @@ class StatusBoard:
                 store_id=self._store_id,
                 location=self._store_location,
             ),
-            degraded=[
-                StatusDegraded(**one) for one in (*self._find_degraded(), *self._find_duplicate())
-            ],
+            degraded=self._describe_degraded(),
             disagreement=self._get_disagreement(),
             outliers=self._list_outliers(self._wall_s() - OUTLIER_AFTER_S),
             evidence=self._get_evidence(),
             network_file=self._describe_file(),
+            catching_up_from=self._get_catching_up_from(),
         )
         values: dict[str, Any] = msgspec.to_builtins(status)
         return values
@@ -258,7 +263,15 @@ class StatusBoard:
             },
         )
 
-    def _find_duplicate(self) -> Iterator[Mapping[str, str]]:
+    def _describe_degraded(self) -> list[StatusDegraded]:
+        # A fork comes first, because no manifest may be edited until it is understood.
+        degraded = [StatusDegraded(**one) for one in self._find_degraded()]
+        me = self._me.address or NO_ADDRESS
+        for problem, detail in (*self._find_own_problems(), *self._find_duplicate()):
+            degraded.append(StatusDegraded(member=me, problem=problem, detail=detail))
+        return degraded
+
+    def _find_duplicate(self) -> Iterator[tuple[str, str]]:
         since_s = self._duplicate_seen_s
         if (
             since_s is None
@@ -266,11 +279,8 @@ class StatusBoard:
             or self._wall_s() > since_s + DUPLICATE_REPORTED_S
         ):
             return
-        yield {
-            "member": self._me.address,
-            "problem": "runs twice: another process has started with its key; stop that one",
-            "detail": f"(at {format_s(since_s)})",
-        }
+        problem = "runs twice: another process has started with its key; stop that one"
+        yield problem, f"(at {format_s(since_s)})"
 
     def _find_role(self, newest: Document) -> Role:
         """Return this node's role. Membership can change with each epoch."""

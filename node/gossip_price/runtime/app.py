@@ -9,7 +9,7 @@ import asyncio
 import logging
 import signal
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from prometheus_client import CollectorRegistry
 from prometheus_client.registry import Collector
@@ -33,11 +33,16 @@ from gossip_price.network.transports import TransportName
 from gossip_price.parsing.problems import Problem
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.health import BootstrapHealth
+from gossip_price.runtime.own_problems import find_file_problems
+from gossip_price.runtime.restart_check import RestartCheck, check_bootstrap
 from gossip_price.runtime.site import NodeContext, make_bootstrap_routes
 from gossip_price.telemetry.metrics import (
     TransportCollector,
     make_registry,
 )
+
+if TYPE_CHECKING:
+    from gossip_price.runtime.manifest_watch import ManifestWatch
 
 log = logging.getLogger(__name__)
 
@@ -45,7 +50,7 @@ log = logging.getLogger(__name__)
 CLOSE_TIMEOUT_S: Final = 1.8
 
 
-async def run_bootstrap(settings: Settings) -> None:
+async def run_bootstrap(settings: Settings, manifest: ManifestWatch | None = None) -> None:
     """Run a bootstrap node until SIGTERM or SIGINT. It only helps peers discover each other.
 
     Raises SettingsError, DocumentError, KeyFileError or OSError if it cannot start. If a component
@@ -70,16 +75,18 @@ async def run_bootstrap(settings: Settings) -> None:
         admit=transport.admit,
         announce=transport.announce,
     )
+    restart = RestartCheck(settings, watch, manifest)
     health = BootstrapHealth()
     context = NodeContext(
         Self(True, compute_peer_id(identity), None, __version__, settings.transport),
         get_chain=lambda: watch.chain,
         transport=transport,
         find_problems=health.find_ready_problems,
+        find_own_problems=lambda: find_file_problems(watch, restart),
     )
     http = make_http(settings, health, registry, make_bootstrap_routes(context))
     await transport.start(lambda _author, _data: None)
-    watching = asyncio.create_task(watch.run())
+    watching = asyncio.create_task(watch.run(restart.poll))
     try:
         await http.start()
         log_listening("bootstrap", transport, http, transport=settings.transport.value)
@@ -156,12 +163,14 @@ def configure_transport(
 ) -> LibP2pConfig:
     """Build the libp2p configuration: identity, addresses, bootstrap peers and allowed peers."""
     own = compute_peer_id(identity)
-    bootstrap = dict.fromkeys((*settings.bootstrap_addr, *network.peers.bootstrap))
+    listed = dict.fromkeys((*settings.bootstrap_addr, *network.peers.bootstrap))
+    bootstrap = tuple(address for address in listed if not address.endswith(f"/{own}"))
+    check_bootstrap(bootstrap)
     return LibP2pConfig(
         identity_secret=identity,
         listen=settings.get_listen_addresses(),
         announce=settings.announce_addr,
-        bootstrap=tuple(address for address in bootstrap if not address.endswith(f"/{own}")),
+        bootstrap=bootstrap,
         network_id=chain.network_id,
         open_access=settings.access is Access.OPEN,
         allowed=get_admitted(chain, network.peers, SystemClock().now().wall_ms // 1000),

@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, Final
 
 from gossip_price.adapters.sources import HttpPriceSource
@@ -86,6 +87,23 @@ class ManifestWatch:
         else:
             with suppress(ProblemsError):  # an invalid file does not say which pairs it lists
                 self._saved = self._manifest.reread()
+
+    def read_text(self) -> str | None:
+        """Return the text that a restart would read, or None if this process cannot read it."""
+        return self._manifest.read_text() if self._manifest.is_live else None
+
+    def list_saved_files(self) -> list[Path]:
+        """Return the files to which the saved manifest refers."""
+        return self._saved.files
+
+    def load_saved_settings(self, chain: EpochChain) -> Settings:
+        """Return the settings that a restart would use. Raises ProblemsError or DocumentError."""
+        if self.read_text() != self._saved.text:
+            self._saved = self._manifest.reread()
+        settings = self._saved.load_settings(self._given)
+        if not settings.bootstrap:
+            self._saved.require_network(chain)
+        return settings
 
     def find_problems(self, chain: EpochChain, now_s: int) -> Iterator[tuple[str, str]]:
         """Yield each problem that makes this member degraded, and its details."""

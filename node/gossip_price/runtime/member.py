@@ -10,7 +10,7 @@ import asyncio
 import logging
 import os
 import random
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -61,6 +61,13 @@ from gossip_price.runtime.health import NodeHealth
 from gossip_price.runtime.journal_wait import wait_for_journal
 from gossip_price.runtime.listener import NoSources, Reception
 from gossip_price.runtime.node_site import NodeSite
+from gossip_price.runtime.own_problems import (
+    OwnProblem,
+    StorageProblems,
+    find_epoch_problems,
+    find_file_problems,
+)
+from gossip_price.runtime.restart_check import RestartCheck
 from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.runtime.site import NodeContext, read_wall_ms
 from gossip_price.runtime.source_switch import SourceSwitch
@@ -181,8 +188,12 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         if source:
             source.poll()
 
-    def find_manifest_problems() -> Iterable[tuple[str, str]]:
-        return manifest.find_problems(watch.chain, _read_wall_s()) if manifest and source else ()
+    def find_own_problems() -> Iterator[OwnProblem]:
+        yield from find_file_problems(watch, restart)
+        if manifest and source:
+            yield from manifest.find_problems(watch.chain, _read_wall_s())
+        yield from find_epoch_problems(watch)
+        yield from storage_problems.find()
 
     watch = NetworkWatch(
         settings.network_file,
@@ -193,6 +204,9 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         admit=transport.admit,
         announce=transport.announce,
     )
+    restart = RestartCheck(settings, watch, manifest, None if is_keyless else _try_source)
+    is_writer = has_database and not is_keyless
+    storage_problems = StorageProblems(journal, machine, clock.now, is_writer=is_writer)
     journal_file = _require(settings.journal_file, "GP_JOURNAL_FILE")
     recorder = EvidenceRecorder(
         EvidenceFile(journal_file, 0 if is_keyless else settings.evidence_max_bytes),
@@ -215,6 +229,7 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
             transport=transport,
             # `health` is assigned later
             find_problems=lambda: health.find_ready_problems(),  # noqa: PLW0108
+            find_own_problems=find_own_problems,
             get_database_location=store.get_location,
         ),
         machine=machine,
@@ -223,7 +238,6 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         database_url=database_url,
         has_database=has_database,
         get_sources=(lambda: source.used) if source else None,
-        find_manifest_problems=find_manifest_problems,
         is_simulated=is_simulated or None,
         first_epoch=format1[-1].successor.epoch if format1 else 1,
         streams_max=settings.max_streams,
@@ -284,14 +298,16 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         reception.watch(engine.deliver) if is_keyless else engine.deliver, engine.respond
     )
     jobs = () if is_keyless else (maintenance.run(random.random), recorder.run())
-    polling = watch.run(poll_manifest, site.poll, notes.poll)
+    polling = watch.run(poll_manifest, restart.poll, storage_problems.poll, site.poll, notes.poll)
     loops = [asyncio.create_task(run) for run in (engine.run(), polling, *jobs)]
     chores = (
         (site.restore_latest(),)
         if source is None
         else (
             _check_sources(source.current, chain, signer.address),
-            store_format1_backlog(journal, format1, database_url, signer.address),
+            store_format1_backlog(
+                journal, format1, database_url, signer.address, storage_problems.take_format1_result
+            ),
         )
     )
     startup = [asyncio.create_task(chore) for chore in chores]
@@ -390,6 +406,11 @@ def _make_source(
     if source.simulated:
         log.warning("simulated_prices", extra={"detail": "prices are simulated, not market data"})
     return source
+
+
+def _try_source(settings: Settings, network: NetworkFile) -> None:
+    """Raise the error that `_make_source` would. An unused source opens no connection."""
+    make_price_source(settings, network.epochs[-1].pairs, find_price_bounds(network))
 
 
 async def _check_sources(source: HttpPriceSource, chain: EpochChain, me: bytes) -> None:

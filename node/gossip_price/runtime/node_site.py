@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from starlette.routing import BaseRoute
 
@@ -69,7 +69,6 @@ class NodeSite:
         pyth_feeds: Sequence[PythFeed] = (),
         pyth_grid_s: int | None = None,
         evidence: EvidenceSite | None = None,
-        find_manifest_problems: Callable[[], Iterable[tuple[str, str]]] = tuple,
     ) -> None:
         get_chain, find_settled = context.get_chain, machine.find_settled
         self._events = EventRing(read_wall_ms())
@@ -130,22 +129,16 @@ class NodeSite:
 
         network = NetworkPage(gather_all)
         self.describe_file = network.describe_file
-
-        def find_degraded() -> Iterator[Mapping[str, str]]:
-            # A fork comes first, because no manifest may be edited until it is understood.
-            yield from network.find_degraded()
-            for problem, detail in find_manifest_problems():
-                yield {"member": context.me.address or "", "problem": problem, "detail": detail}
-
         status = self._status = make_status(
             context,
             newest,
             get_seen=get_seen,
             get_source_errors=lambda: get_sources()[0].get_errors() if get_sources else {},
-            find_degraded=find_degraded,
+            find_degraded=network.find_degraded,
             get_disagreement=live.get_disagreement,
             evidence=evidence,
             describe_file=network.describe_file,
+            get_catching_up_from=network.get_catching_up_from,
         )
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)

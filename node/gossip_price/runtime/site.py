@@ -45,6 +45,7 @@ class NodeContext:
     get_chain: Callable[[], EpochChain]
     transport: LibP2pTransport
     find_problems: Callable[[], Mapping[str, str]]
+    find_own_problems: Callable[[], Iterable[tuple[str, str]]] = tuple
     get_database_location: Callable[[], str | None] = lambda: None
 
 
@@ -70,6 +71,7 @@ def make_status(
     get_disagreement: Callable[[], Disagreement | None] = lambda: None,
     evidence: EvidenceSite | None = None,
     describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
+    get_catching_up_from: Callable[[], int | None] = lambda: None,
 ) -> StatusBoard:
     """Create the status read model. `settled` holds the newest prices from before the restart."""
     return StatusBoard(
@@ -86,6 +88,8 @@ def make_status(
         list_outliers=lambda since_s: evidence.watch.list_outliers(since_s) if evidence else [],
         get_evidence=lambda: evidence.recorder.describe() if evidence else None,
         describe_file=describe_file,
+        get_catching_up_from=get_catching_up_from,
+        find_own_problems=context.find_own_problems,
         get_location=context.get_database_location,
     )
 
@@ -110,6 +114,8 @@ def gather(
         is_simulated=is_simulated,
         presences=presences,
         adoption=None if machine is None else machine.describe_adoption(presences, now),
+        catching_up_from=None if machine is None else machine.find_catching_up_from(now),
+        store=None if machine is None else machine.store,
         deviations=deviations,
         describe_observations=describe_observations,
         connections=context.transport.get_connections(),

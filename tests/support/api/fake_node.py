@@ -415,6 +415,7 @@ class FakeNode:
             },
             "isolated": [self.addresses[index] for index in self.isolated],
             "deaf": [self.addresses[index] for index in self.deaf],
+            "relays": [],
             "connections": {
                 "peers": max(0, alive - 1),
                 "members": max(0, alive - 1),

@@ -16,7 +16,7 @@ from gossip_price.runtime.site import NodeContext
 from support.api.api_node import ApiNode, make_diagnostic, make_source
 
 
-def make_site(node: ApiNode, database_url: Any, **options: Any) -> NodeSite:
+def make_site(node: ApiNode, database_url: Any, own_problems: Any = (), **options: Any) -> NodeSite:
     """Return the site of a process that starts with the node's journal."""
     transport: Any = SimpleNamespace(get_peers=tuple, get_connections=tuple)
     machine: Any = SimpleNamespace(
@@ -25,6 +25,8 @@ def make_site(node: ApiNode, database_url: Any, **options: Any) -> NodeSite:
         get_handover=node.handovers.get,
         describe_presence=lambda now: (),
         describe_adoption=lambda presences, now: None,
+        find_catching_up_from=lambda now: None,
+        store=None,
         presence_changes=0,
     )
     return NodeSite(
@@ -33,6 +35,7 @@ def make_site(node: ApiNode, database_url: Any, **options: Any) -> NodeSite:
             get_chain=lambda: node.chain,
             transport=transport,
             find_problems=dict,
+            find_own_problems=lambda: own_problems,
         ),
         machine=machine,
         journal=node.journal,

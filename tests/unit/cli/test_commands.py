@@ -82,7 +82,7 @@ def test_sigterm_during_startup_exits_with_143(package: str, module: str, word: 
 def test_node_exit_code_shows_whether_a_restart_could_help(
     error: Exception, code: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    async def run_member(_settings: object) -> None:
+    async def run_member(_settings: object, _manifest: object) -> None:
         raise error
 
     word = SimpleNamespace(value="any")

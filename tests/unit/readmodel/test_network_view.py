@@ -13,7 +13,12 @@ from gossip_price.network.document import INTEGER_MAX
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
-from gossip_price.readmodel.network_view import NetworkFacts, describe_network, find_degraded
+from gossip_price.readmodel.network_view import (
+    NetworkFacts,
+    describe_network,
+    find_catching_up_from,
+    find_degraded,
+)
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World
 
@@ -94,6 +99,7 @@ def test_describes_healthy_network() -> None:
         "bands": [],
         "isolated": [],
         "deaf": [],
+        "relays": [],
         "connections": {
             "peers": 1,
             "members": 0,
@@ -221,3 +227,11 @@ def test_member_without_support_for_the_epochs_bands_is_degraded() -> None:
         member["version"] = version
     assert find_degraded(view) == []
     assert [one["member"] for one in find_degraded(view | {"bands": [PAIR]})] == NAMES[1:3]
+
+
+def test_only_a_shared_database_makes_up_for_missed_rounds() -> None:
+    world = World(NETWORK)
+    world.run_until(START)
+    for store, expected in ((None, START), (b"own" * 8, START), (world.server.store, None)):
+        facts = make_facts(world, 0, store=store, catching_up_from=START)
+        assert find_catching_up_from(facts) == expected

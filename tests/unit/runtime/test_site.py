@@ -66,7 +66,7 @@ async def test_status_reports_a_fork_before_it_advises_an_edit_of_the_manifest(
     fork = {"member": "0x01", "problem": "has a different epoch", "detail": ""}
     monkeypatch.setattr(NetworkPage, "find_degraded", lambda _page: [fork])
     node = ApiNode(NETWORK, tmp_path)
-    site = make_site(node, pytest.fail, find_manifest_problems=lambda: [("has no rules", "")])
+    site = make_site(node, pytest.fail, own_problems=[("has no rules", "")])
     response = await connect(make_app(site.routes)).get("/api/v1/status")
     await site.aclose()
     node.journal.close()

@@ -51,7 +51,7 @@ class JournalFile:
         self._wal_bytes = 0
         #: Whether the connection's commits wait for fsync.
         self._is_synced = True
-        self._is_damage_logged = False
+        self.is_damaged = False
         self._lock: int | None = _acquire_lock(path)
         try:
             _make_file(path)
@@ -113,8 +113,8 @@ class JournalFile:
     def report_damage(self, cause: str) -> JournalError:
         """Return the error for a damaged file. The first is logged, as readers may carry on."""
         error = JournalError(f"journal {self._path} is damaged ({cause}); {_RECREATE_REMEDY}")
-        if not self._is_damage_logged:
-            self._is_damage_logged = True
+        if not self.is_damaged:
+            self.is_damaged = True
             log.error("journal_damaged", extra={"reason": str(error)})
         return error
 

@@ -25,17 +25,25 @@ async def store_format1_backlog(
     documents: Sequence[Format1Document],
     url: Callable[[], str],
     writer: bytes,
+    on_result: Callable[[str], None] = lambda _event: None,
 ) -> None:
-    """Insert the pending reports, retrying with exponential backoff until all are stored."""
+    """Insert the pending reports, retrying with exponential backoff until all are stored.
+
+    After each attempt, `on_result` receives the log event of its problem, or "".
+    """
     delay_s, logged = 1, ""
     while True:
         try:
-            return await _store(journal, documents, url, writer)
+            unreadable = await _store(journal, documents, url, writer)
         except (*WRITE_ERRORS, StoreUnavailableError, JournalError) as error:
             if describe(error) != logged:
                 logged = describe(error)
                 detail = "the reports stay in the journal until the upgraded database accepts them"
                 log.warning("format1_reports_pending", extra={"reason": logged, "detail": detail})
+            on_result("format1_reports_pending")
+        else:
+            on_result("format1_reports_unreadable" if unreadable else "")
+            return
         await asyncio.sleep(delay_s)
         delay_s = min(2 * delay_s, _RETRY_MAX_S)
 
@@ -45,11 +53,12 @@ async def _store(
     documents: Sequence[Format1Document],
     url: Callable[[], str],
     writer: bytes,
-) -> None:
+) -> int:
+    """Store the pending reports, and return the number that cannot be read."""
     with journal.transaction(synced=False) as file:
         batch = read_pending(file, documents, after=b"")
     if not batch:
-        return
+        return 0
     stored = unreadable = 0
     database = await open_connection(url())
     try:
@@ -71,3 +80,4 @@ async def _store(
             " they stay in the journal"
         )
         log.warning("format1_reports_unreadable", extra={"count": unreadable, "detail": detail})
+    return unreadable

@@ -158,6 +158,11 @@ class SqliteJournal:
         """
         self._file.retry_if_full(lambda: self._write(records))
 
+    @property
+    def is_damaged(self) -> bool:
+        """Whether a read or a write has found damage since startup."""
+        return self._file.is_damaged
+
     def get_usage(self) -> JournalUsage:
         """Return the journal's space and what it has dropped, as of the last write."""
         return self._space.get_usage()

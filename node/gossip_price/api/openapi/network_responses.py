@@ -134,7 +134,8 @@ class Connections(ResponseBody):
 class Quorum(ResponseBody):
     """The members that are online, those of them that can sign, and the signatures required.
 
-    `margin` is `able` minus `needed`.
+    `margin` is `able` minus `needed`, but at most 0 unless the links between the members keep a
+    quorum connected without any one of them.
     """
 
     alive: Count | None
@@ -187,6 +188,10 @@ class Network(ResponseBody):
             description="Members that receive no messages at all, or none from a member that "
             "most others receive from."
         ),
+    ]
+    relays: Annotated[
+        list[Address],
+        Meta(description="Members without which the others would not be a connected quorum."),
     ]
     connections: Connections
     quorum: Quorum

@@ -16,6 +16,7 @@ from gossip_price.network.status_response import StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
     describe_network,
+    find_catching_up_from,
     find_degraded,
 )
 
@@ -35,6 +36,7 @@ class NetworkPage:
         self._body = b""
         self._degraded: Sequence[Mapping[str, str]] = ()
         self._file: StatusNetworkFile | None = None
+        self._catching_up_from: int | None = None
         self._fresh_until_s = 0.0
 
     def read(self) -> bytes:
@@ -52,11 +54,18 @@ class NetworkPage:
         self._refresh()
         return self._file
 
+    def get_catching_up_from(self) -> int | None:
+        """Return the round from which this node's history may be incomplete, from that snapshot."""
+        self._refresh()
+        return self._catching_up_from
+
     def _refresh(self) -> None:
         began_s = self._mono_s()
         if self._body and began_s < self._fresh_until_s:
             return
-        described = describe_network(self._gather())
+        facts = self._gather()
+        described = describe_network(facts)
+        self._catching_up_from = find_catching_up_from(facts)
         self._body = msgspec.json.encode(described)
         self._degraded = find_degraded(described)
         self._file = msgspec.convert(described["networkFile"], StatusNetworkFile | None)

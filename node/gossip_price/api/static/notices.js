@@ -136,13 +136,13 @@ function findNotices(state, nowMs) {
       "It provides peer discovery and has no prices. Open a member’s dashboard to see them.",
     );
   }
-  const { quorum, members, connections, isolated = [], deaf = [] } = network;
+  const { quorum, members, connections, isolated = [], deaf = [], relays = [] } = network;
   const name = (address) => {
     const member = members.find((one) => one.address === address);
     return member ? `${member.index} (${shorten(address)})` : shorten(address);
   };
   const unable = members.filter((member) => member.cannotSign);
-  const able = quorum.needed + quorum.margin;
+  const able = quorum.able ?? quorum.alive;
   const active = findTooFewActive(state);
   const file = network.networkFile;
   if (file?.problem) add("bad", "file", "Network files differ.", toSentence(file.problem));
@@ -172,12 +172,20 @@ function findNotices(state, nowMs) {
   }
   const sourceProblem = describeSourceProblem(state);
   if (sourceProblem !== null) add(sourceProblem.kind, "sources", sourceProblem.title, sourceProblem.text, true);
-  if (quorum.margin === 0 && active === null && members.length > quorum.needed) {
+  if (able === quorum.needed && active === null && members.length > quorum.needed) {
     add(
       "warn",
       "margin",
       "Quorum at risk.",
       `Only the required ${quorum.needed} members ${unable.length > 0 ? "can sign" : "are online"}. If one more fails, no price can be proven.`,
+    );
+  }
+  for (const address of relays.slice(0, 3)) {
+    add(
+      "warn",
+      `relay-${address}`,
+      `Member ${name(address)} is the only link between other members.`,
+      "If it fails, no price can be proven. Let the others connect to each other.",
     );
   }
   if (connections && connections.peers === 0) {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -19,19 +20,24 @@ from gossip_price.formats import rfc3339
 from gossip_price.formats.json_values import decode_json
 from gossip_price.formats.price_json import read_epochs, read_price
 from gossip_price.legacy.trust import Epochs
-from gossip_price.network.status_response import make_status_decoder
+from gossip_price.network.status_response import Status, make_status_decoder
 from gossip_price.system.user_files import JSON_BYTES_MAX
 
 TIMEOUT_S: Final = 30.0
 #: How often to send a request that the node answers with 429 or 503.
 ATTEMPTS: Final = 5
 _RETRY_MAX_S: Final = 30
+#: How long to wait for a node that is catching up. Fetched reports settle in 30 s by default.
+CATCH_UP_WAIT_S: Final = 45
 _PAGE_PRICES: Final = 500
 _PAGE_PRICES_MIN: Final = 10
 #: A page may be empty because its rows were invalid, but a node must not do that forever.
 _EMPTY_PAGES_MAX: Final = 1_000
 _USE_DATABASE: Final = "retry later, export a shorter range with --since, or use --database"
-_STATUS: Final = make_status_decoder(("networkFile.problem", "networkFile.missedFrom"))
+_STATUS: Final = make_status_decoder(
+    ("networkFile.problem", "networkFile.missedFrom", "catchingUpFrom")
+)
+_REACH: Final = make_status_decoder(("peers.members", "settledRound"))
 
 
 class _Page(msgspec.Struct):
@@ -60,7 +66,7 @@ class NodeReader:
         with self._parsing():
             self.epochs: Epochs = dict(read_epochs(self._get("epochs", {})).items())
         if selection is not None:
-            self._require_current(selection)
+            self._require_complete(selection)
         self.book = trust.open_book(self.epochs)
         require_trust(self.book, trust.hashes, "this node")
 
@@ -77,10 +83,40 @@ class NodeReader:
         for _, price in heapq.merge(*streams, key=lambda one: -one[0]):
             yield price
 
-    def _require_current(self, selection: Selection) -> None:
-        """Fail if the node's network file keeps it from knowing all the selected rounds."""
+    def _require_complete(self, selection: Selection) -> None:
+        """Wait briefly for a node that is catching up, and fail if it may lack selected rounds."""
+        end = time.time() if selection.before is None else selection.before
+        for second in range(CATCH_UP_WAIT_S):
+            body = self._get("status", {}, if_absent=b"{}")
+            with self._parsing():
+                status = _STATUS.decode(body)
+            self._require_current(status, selection)
+            first = status.catching_up_from
+            if first is None or first >= end:
+                return
+            if second == 1:
+                print(f"waiting for {self.place} to catch up", file=sys.stderr)
+            time.sleep(1)
+        doubt = f"may lack the rounds from {_format_time(first)} on"
+        if not self._may_have_stopped(body, first or 0):
+            raise UncheckableError(
+                f"{self.place} is still catching up and {doubt}, so the export would be incomplete;"
+                " retry later, use another node, or use --until with that time"
+            )
+        warning = f"{self.place} reaches no quorum and {doubt}, unless the network has stopped"
+        print(f"warning: {warning}", file=sys.stderr)
+
+    def _may_have_stopped(self, status_body: bytes, round_: int) -> bool:
+        """Return whether the network may have had no quorum since a round, as the node sees it."""
         with self._parsing():
-            file = _STATUS.decode(self._get("status", {}, if_absent=b"{}")).network_file
+            status = _REACH.decode(status_body)
+            newest = max(self.epochs, key=lambda document: document.epoch)
+        has_later_price = (status.settled_round or 0) > round_
+        return not has_later_price and status.peers.members + 1 < newest.minimum_signers
+
+    def _require_current(self, status: Status, selection: Selection) -> None:
+        """Fail if the node's network file keeps it from knowing all the selected rounds."""
+        file = status.network_file
         first = None if file is None else file.missed_from
         if file and first is not None and (selection.before is None or selection.before > first):
             raise UncheckableError(

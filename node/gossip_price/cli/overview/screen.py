@@ -84,6 +84,8 @@ def _show_head(overview: Overview, console: Console) -> None:
             f" {quorum.needed} must sign"
         )
         margin = f"margin {quorum.margin:+}", style
+        if quorum.margin == 0 and (quorum.able or 0) > quorum.needed:
+            margin = "margin +0, with too few links", style
         if quorum.margin >= 0 and (active := find_too_few_active(overview)):
             margin = f"only {len(active)} active", _BAD
         lines.append(Text.assemble(f"quorum  {summary}: ", margin))

@@ -13,6 +13,7 @@ from gossip_price.cli.overview.responses import Member, Overview
 from gossip_price.network.disagreement import REMEDY, format_disagreement, may_affect
 from gossip_price.network.keys import shorten
 from gossip_price.network.pairs import format_pairs
+from gossip_price.network.status_response import NO_ADDRESS
 
 #: Maximum age of a price in rounds, on top of the settle time. A single lost round is tolerated.
 ROUNDS_MAX: Final = 3
@@ -137,6 +138,7 @@ def _find_in_sources(overview: Overview) -> Iterator[str]:
 
 def _find_in_members(overview: Overview) -> Iterator[str]:
     members = {member.address: format_member(member) for member in overview.network.members}
+    members[NO_ADDRESS] = "this node"
     for one in overview.status.degraded:
         label = members.get(one.member, f"member {shorten(one.member)}")
         yield f"{label} {one.problem} {one.detail}"

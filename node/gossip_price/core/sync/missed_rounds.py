@@ -8,6 +8,7 @@ because the day hashes reveal it later.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from gossip_price.core.days import HOUR_S, compute_cut
@@ -17,6 +18,7 @@ from gossip_price.core.limits import (
     INQUIRY_RETRY_MAX_MS,
     INQUIRY_RETRY_MS,
 )
+from gossip_price.core.quorum import Tally
 from gossip_price.core.reports import Reports
 from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.sync.catchup import Catchup, Search
@@ -61,7 +63,15 @@ class MissedRounds:
         self._retry_ms = 0
         self._backoff_ms = INQUIRY_RETRY_MS
 
-    def find_overdue(self, now: Now) -> int | None:
+    def find_lacking(self, settling: Iterable[Tally], now: Now) -> int | None:
+        """Return the oldest round that is overdue, or whose report is `settling` late."""
+        rounds = [tally.report.round for tally in settling if _settles_late(tally, now)]
+        overdue = self._find_overdue(now)
+        if overdue is not None:
+            rounds.append(overdue)
+        return min(rounds, default=None)
+
+    def _find_overdue(self, now: Now) -> int | None:
         """Return the oldest overdue round that may be proven although this node lacks it."""
         round_ = self._find_unproven()
         return round_ if self._compute_due_s(round_) * 1000 <= now.wall_ms else None
@@ -125,7 +135,7 @@ class MissedRounds:
                 self._backoff_ms = min(2 * self._backoff_ms, INQUIRY_RETRY_MAX_MS)
 
     def _start(self, now: Now) -> _Inquiry | None:
-        first = self.find_overdue(now)
+        first = self._find_overdue(now)
         if first is None or now.mono_ms < self._retry_ms:
             return None
         chain = self._clock.chain
@@ -194,6 +204,13 @@ class MissedRounds:
 
     def _compute_due_s(self, round_: int) -> int:
         return round_ + _compute_patience_s(self._clock.chain.get_current(round_))
+
+
+def _settles_late(tally: Tally, now: Now) -> bool:
+    """Return whether others have settled a report. A fetch or a restart begins the wait anew."""
+    document = tally.document
+    expected_s = tally.report.round + document.fallback_delay + document.settle
+    return tally.is_caught_up or expected_s * 1000 < now.wall_ms
 
 
 def _compute_patience_s(document: Document) -> int:

@@ -134,7 +134,17 @@ def test_restart_does_not_forget_a_gap():
     world.run_until(START + 100)
     assert START + 90 in list_rounds(world, 3)
     be_stopped(world, {3}, START + 101)
+    world.run_until(START + 133)
     assert find_lacking(world, 3) == START + 15
+
+
+def test_unstored_reports_count_as_lacking_while_they_settle_again_after_a_restart():
+    world = World(make_network(4), store_up=False)
+    world.run_until(START + 92)
+    be_stopped(world, {3}, START + 93)
+    assert find_lacking(world, 3) == START
+    world.run_until(START + 134)
+    assert find_lacking(world, 3) is None
 
 
 def test_earlier_release_is_no_witness_of_rounds_that_it_does_not_list(monkeypatch):

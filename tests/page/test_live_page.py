@@ -554,6 +554,12 @@ async def test_highlights_isolated_and_non_receiving_members(
     await expect_text(page, "#notices", "is not receiving messages.")
 
 
+async def test_names_the_only_relay(node: FakeNode, open_page: OpenPage) -> None:
+    node.relays = [1]
+    page = await open_page(node.url)
+    await expect_text(page, "#notices", "is the only link between other members.")
+
+
 async def test_shows_an_alert_for_each_problem(node: FakeNode, open_page: OpenPage) -> None:
     node.simulated = True
     node.database = False

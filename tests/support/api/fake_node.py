@@ -98,6 +98,7 @@ class FakeNode:
         self.network_file: Json | None = None
         self.isolated: list[int] = []
         self.deaf: list[int] = []
+        self.relays: list[int] = []
         self.versions = ["0.1.0"] * members
         self.problems: dict[str, str] = {}
         self.database = True
@@ -415,7 +416,7 @@ class FakeNode:
             },
             "isolated": [self.addresses[index] for index in self.isolated],
             "deaf": [self.addresses[index] for index in self.deaf],
-            "relays": [],
+            "relays": [self.addresses[index] for index in self.relays],
             "connections": {
                 "peers": max(0, alive - 1),
                 "members": max(0, alive - 1),

@@ -25,25 +25,33 @@ def make_external_network() -> Object:
 class ExternalPostgres:
     """Manages the external server in a network's namespace, and the Secret with its URLs."""
 
-    def __init__(self, network: Network) -> None:
+    def __init__(self, network: Network, name: str = NAME) -> None:
+        self.name = name
         self._network = network
-        self.database = Database(network.cluster, network.namespace, NAME, URL_SECRET)
+        self.database = Database(network.cluster, network.namespace, self.name, URL_SECRET)
 
     def start(self) -> None:
         """Create the server without waiting for it to become ready."""
-        self._network.cluster.apply(*_make_server(self._network.namespace))
+        self._network.cluster.apply(*_make_server(self.name, self._network.namespace))
 
     def wait(self) -> None:
         """Wait until the server is ready."""
-        self._network.kubectl("rollout", "status", f"deployment/{NAME}", "--timeout=5m")
+        self._network.kubectl("rollout", "status", f"deployment/{self.name}", "--timeout=5m")
 
     def scale(self, replicas: int) -> None:
         """Stop the server (0 replicas) or start it (1 replica)."""
-        self._network.kubectl("scale", f"deployment/{NAME}", f"--replicas={replicas}")
+        self._network.kubectl("scale", f"deployment/{self.name}", f"--replicas={replicas}")
+
+    def copy_to(self, other: ExternalPostgres) -> None:
+        """Copy the database, including its store ID, to another server."""
+        login = ("--username=postgres", "prices")
+        dump = self._network.kubectl("exec", f"deployment/{self.name}", "--", "pg_dump", *login)
+        psql = ("psql", "--set=ON_ERROR_STOP=1", *login)
+        self._network.kubectl("exec", "-i", f"deployment/{other.name}", "--", *psql, stdin=dump)
 
     def write_secret(self, password: str) -> None:
         """Create or update the Secret that contains the network's database URLs."""
-        host = f"{NAME}.{self._network.namespace}.svc"
+        host = f"{self.name}.{self._network.namespace}.svc"
         login = f"{quote(password, safe='')}@{host}:5432/prices"
         secret = {
             "apiVersion": "v1",
@@ -57,9 +65,9 @@ class ExternalPostgres:
         self._network.cluster.apply(secret)
 
 
-def _make_server(namespace: str) -> list[Object]:
-    labels = {"app": NAME}
-    metadata = {"name": NAME, "namespace": namespace, "labels": labels}
+def _make_server(server: str, namespace: str) -> list[Object]:
+    labels = {"app": server}
+    metadata = {"name": server, "namespace": namespace, "labels": labels}
     environ = {
         "POSTGRES_PASSWORD": PASSWORD,
         **{f"PRICES_{role}_PASSWORD": PASSWORD for role in ("OWNER", "WRITER", "READER")},
@@ -97,9 +105,9 @@ def _make_server(namespace: str) -> list[Object]:
         },
         "containers": [container],
         "volumes": [
-            {"name": "data", "persistentVolumeClaim": {"claimName": NAME}},
+            {"name": "data", "persistentVolumeClaim": {"claimName": server}},
             {"name": "run", "emptyDir": {}},
-            {"name": "roles", "configMap": {"name": NAME}},
+            {"name": "roles", "configMap": {"name": server}},
         ],
     }
     claim = {

@@ -125,7 +125,7 @@ def miss_a_change(scene):
     for number in (0, 1):
         umbrella.run(read_block(RUNBOOK, "Update the file", number))
     scene.wait_for_recovery(epoch)
-    assert "had another epoch" in umbrella.run(f"gossip-price explain ETH-USD {epoch.start} {url}")
+    assert "another epoch" in umbrella.run(f"gossip-price explain ETH-USD {epoch.start} {url}")
 
 
 def split(scene, count, pair):

@@ -30,6 +30,7 @@ from gossip_price.simulator.checkers import (
 from gossip_price.simulator.checkers.ability import AbilityChecker
 from gossip_price.simulator.checkers.agreement import AgreementChecker
 from gossip_price.simulator.checkers.announcing import AnnouncingChecker
+from gossip_price.simulator.checkers.completeness import CompletenessChecker
 from gossip_price.simulator.checkers.liveness import Counts, LivenessChecker
 from gossip_price.simulator.facts import Claim, LoggedEvent, Moment, Row, Watcher
 from gossip_price.simulator.run import make_epoch_params
@@ -39,8 +40,14 @@ _UNKNOWN_NODE: Final = -1
 #: lightweight nodes' clock, which runs four times as fast.
 _LATENESS_MS: Final = 5_000
 #: The agreement checker needs closed five-minute slots, and these tests are too short for that. The
-#: ability checker expects every vote, which a loaded host cannot guarantee.
-_SKIPPED_CHECKERS: Final = (AbilityChecker, AgreementChecker, AnnouncingChecker)
+#: ability checker expects every vote, which a loaded host cannot guarantee. The completeness
+#: checker needs a node's inner state.
+_SKIPPED_CHECKERS: Final = (
+    AbilityChecker,
+    AgreementChecker,
+    AnnouncingChecker,
+    CompletenessChecker,
+)
 
 
 class Disturbance(NamedTuple):

@@ -13,6 +13,7 @@ import pytest
 
 from gossip_price.client import Client
 from gossip_price.localnet.postgres import DATABASE, EmbeddedPostgres
+from gossip_price.parsing.database_url import DatabaseUrl
 from support.localnet.live_network import LiveNetwork, find_free_ports, run_command
 from support.localnet.replica import Replica
 
@@ -54,7 +55,12 @@ def test_a_replica_serves_from_an_empty_journal_and_writes_nothing(
             with Client([early.url], first) as client:
                 assert client.latest("BTC-USD").epoch != first
             status = early.wait_for("/api/v1/status").json()
-            assert status["database"] == {"reachable": True, "problem": None, "storeId": ANY}
+            assert status["database"] == {
+                "reachable": True,
+                "problem": None,
+                "storeId": ANY,
+                "location": DatabaseUrl.parse(reader).compute_location(),
+            }
             assert len(status["database"]["storeId"]) == 66
             assert status["sources"]["available"] is False
             network.wait_for_stored(1, after=network.mark())

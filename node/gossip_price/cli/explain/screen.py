@@ -97,7 +97,10 @@ def _list_outcome(view: Evidence) -> Iterator[_Cell]:
 
 def _list_notes(view: Evidence) -> Iterator[str]:
     if not view.steps:
-        yield "did not query the sources, because it was stopped, stalled or starting"
+        yield (
+            "did not query the sources, because it was stopped, stalled, starting or in another"
+            " epoch"
+        )
     for step in view.steps:
         if step.detail:
             # The sources' errors follow in parentheses, and have their own notes.

@@ -179,12 +179,15 @@ class MissedRounds:
         if first >= inquiry.end:
             return True
         document = self._clock.chain.get_current(first)
-        is_member = self._me in document.index_by_address
-        if inquiry.witnesses + is_member >= _count_needed(document):
+        needed = _count_needed(document)
+        if inquiry.witnesses >= needed or document.addresses == (self._me,):
             return True
-        # A node with few connections cannot ask more. A later price shows that they reach a quorum.
-        have_all_responded = 0 < inquiry.witnesses == len(inquiry.peers)
-        return have_all_responded and self._reports.days.newest_round > first
+        if inquiry.witnesses < max(1, len(inquiry.peers)):
+            return False
+        # Nobody else can be asked. A later price shows that the witnesses reach a quorum.
+        has_later_price = self._reports.days.newest_round > first
+        is_member = self._me in document.index_by_address
+        return has_later_price or (is_member and inquiry.witnesses + 1 >= needed)
 
     # --- The schedule ---------------------------------------------------------------------------
 

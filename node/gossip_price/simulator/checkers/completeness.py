@@ -51,5 +51,7 @@ class CompletenessChecker(Checker):
             if is_claimed and len(holders) >= params.quorum and node not in self._holders[round_]:
                 self.add_violation(at, node, "lacks a proven round, but is not catching up", round_)
         # The first inspection after the faults leaves time for two rounds and their settlement.
-        if self._faults_end_s is not None and complete_until < self._faults_end_s:
+        is_late = self._faults_end_s is not None and complete_until < self._faults_end_s
+        is_settling = node in self._holders.get(complete_until, ())
+        if is_late and not is_settling:
             self.add_violation(at, node, "is still catching up", complete_until)

@@ -105,6 +105,24 @@ def test_round_without_a_price_costs_two_requests():
     assert find_lacking(world, 0) is None
 
 
+@pytest.mark.parametrize(("members", "running"), [(1, 1), (3, 2), (4, 2)])
+def test_members_know_that_no_price_was_proven_without_them(members, running):
+    network = make_network(members, minimum_signers=min(members, 3))
+    world = World(network, alive=range(running), price=lambda *_: None)
+    world.run_until(START + 70)
+    assert find_lacking(world, 0) is None
+
+
+def test_member_that_does_not_respond_is_asked_again():
+    world = World(make_network(3), price=lambda *_: None)
+    world.filter_response = lambda *_: None
+    world.run_until(START + 70)
+    assert find_lacking(world, 0) == START
+    world.filter_response = lambda _responder, _requester, data: data
+    world.run_until(START + 115)
+    assert find_lacking(world, 0) is None
+
+
 def test_minority_cannot_conclude_that_rounds_had_no_price():
     world = World(make_network(7))
     world.run_until(START + 10)

@@ -20,7 +20,7 @@ from gossip_price.readmodel.network_view import (
     find_degraded,
 )
 
-#: A response is cached for this multiple of the time it took to build (0.1 s for 256 members).
+#: A response is cached for this multiple of the time it took to build (0.2 s for 256 members).
 #: Building therefore uses at most a twentieth of the event loop, regardless of the request rate.
 CACHE_FACTOR: Final = 20
 

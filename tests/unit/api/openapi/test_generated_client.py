@@ -55,6 +55,8 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         find_settled=node.find_settled,
         get_handover=lambda _epoch: (),
         describe_presence=lambda _now: (),
+        find_catching_up_from=lambda _now: None,
+        store=None,
         describe_adoption=lambda *_: Adoption(NETWORK.document, {}),
         presence_changes=0,
     )

@@ -198,7 +198,7 @@ class Hosts(ExitStack):
         def passes() -> bool:
             nonlocal output
             code, output = one.attempt(block)
-            return code == 0 and "all proven" in output
+            return code == 0 and "all proven" in output and "too few links" not in output
 
         self.wait(f"the checks of {one.name}", passes)
         check_output(HOST, heading, output, "must sign: margin", "healthy")

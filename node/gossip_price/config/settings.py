@@ -365,9 +365,9 @@ class Settings(SourceSettings):
     database_url_file: Annotated[Path, AfterValidator(check_reachable)] | None = Field(
         default=None,
         alias="GP_DATABASEURL_FILE",
-        description="File that contains the database URL, such as a mounted Secret. It is reread"
-        " on every reconnect and need not exist at startup. Cannot be combined with"
-        " `GP_DATABASEURL`.",
+        description="File that contains the database URL, such as a mounted Secret. The node"
+        " [follows changes](database.md#change-the-database), and the file need not exist at"
+        " startup. Cannot be combined with `GP_DATABASEURL`.",
     )
     compact_after_s: Annotated[int, BeforeValidator(parse_compact_after)] | None = Field(
         default=None,

@@ -457,7 +457,7 @@ def _make_source_collector(source: SourceSwitch | None, pairs: Sequence[str]) ->
 
 
 def _make_database_url(settings: Settings) -> Callable[[], str]:
-    """Return a function that reads the database URL, so each connection attempt sees changes."""
+    """Return a function that reads the database URL, so that a changed Secret takes effect."""
 
     def read() -> str:
         try:

@@ -1,8 +1,8 @@
 """A node's own lasting problems, which would lose prices or prevent its next start.
 
 This is the one way from such a warning in the log to `degraded` in the status. Each problem is read
-from the state of its component, so it ends with its cause. The status may be public, and an error
-can quote a secret, so most details only name the log event.
+from the state of its component. The status may be public, and an error can quote a secret, so most
+details only name the log event.
 """
 
 from __future__ import annotations

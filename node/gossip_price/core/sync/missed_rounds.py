@@ -210,7 +210,7 @@ class MissedRounds:
 
 
 def _settles_late(tally: Tally, now: Now) -> bool:
-    """Return whether others have settled a report. A fetch or a restart begins the wait anew."""
+    """Return whether others have settled a report whose timer a fetch or a restart has reset."""
     document = tally.document
     expected_s = tally.report.round + document.fallback_delay + document.settle
     return tally.is_caught_up or expected_s * 1000 < now.wall_ms

@@ -32,6 +32,7 @@ from gossip_price.pricing.quotes import (
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
 #: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.
 _PLAIN = re.compile(r"[0-9]{1,40}(?:\.[0-9]{1,40})?")
+_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
 _UNIX_TIME = re.compile(r"[0-9]+(?:\.[0-9]+)?(?:[eE]\+?[0-9]{1,2})?")
 _NOT_FINITE = re.compile(r"[-+]?(?:nan|inf|infinity)", re.IGNORECASE)
 #: Maximum length of a number. Even a 256-bit integer has only 78 digits.
@@ -305,6 +306,8 @@ def _read_time(value: object, unit: str) -> int:
         if unit == "rfc3339":
             with suppress(ValueError, OverflowError):  # dates near year 1 or 9999 can overflow
                 moment = datetime.fromisoformat(value)
+                if _DATE.fullmatch(value):
+                    moment = moment.replace(tzinfo=UTC)
                 if moment.tzinfo is not None:
                     return int(moment.astimezone(UTC).timestamp() * 1_000)
         elif len(value) <= _TIME_DIGITS_MAX and value.isascii() and value.isdigit():

@@ -296,3 +296,12 @@ def test_only_settings_that_are_set_reach_a_node() -> None:
         "spec.pairs[1].minVolume",
         "spec.pairs[1].dropOutliers",
     ]
+
+
+async def test_date_without_a_time_is_midnight_utc(monkeypatch) -> None:
+    exchanges = Exchanges(monkeypatch)
+    exchanges.reply = lambda _url: {"date": "2023-11-13", "rate": 1.25}
+    source = {"name": "bank", "url": "https://bank.example/", "path": ["rate"], "maxAge": "4d"}
+    node = exchanges.start_node(source | {"timePath": ["date"], "timeUnit": "rfc3339"})
+    assert (await node.observe(["EUR-USD"], 5))[0].price == 125 * ONE // 100
+    assert node.describe()[0].time_ms == 1_699_833_600_000

@@ -16,6 +16,8 @@ ARGUMENTS_MAX: Final = 4
 RESULTS_MAX: Final = 64
 #: Chainlink's functions, whose first result is a round ID that looks like a price.
 _ROUND_DATA: Final = ("latestRoundData(", "getRoundData(")
+#: The functions of price feeds and of Curve pools.
+_MARKET_PRICES: Final = (*_ROUND_DATA, "latestAnswer(", "price_oracle(")
 
 _ADDRESS: Final = "^0x[0-9a-fA-F]{40}$"
 #: Only types that are encoded as one 32-byte word.
@@ -137,6 +139,19 @@ class ChainMarket(Part):
     call: ContractRate | None = Field(
         default=None, description="Prices the pair with the result of a view function."
     )
+
+    @property
+    def address(self) -> str:
+        """The address of the pool or of the called contract."""
+        if self.uniswap_v3 is not None:
+            return self.uniswap_v3.pool
+        assert self.call is not None  # noqa: S101  # `_check_kind` requires one of the two
+        return self.call.address
+
+    @property
+    def may_be_redemption_rate(self) -> bool:
+        """Whether this is a call of a function that is not known to return a market price."""
+        return self.call is not None and not self.call.function.startswith(_MARKET_PRICES)
 
     @model_validator(mode="after")
     def _check_kind(self) -> Self:

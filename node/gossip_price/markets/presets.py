@@ -321,6 +321,7 @@ _EXCHANGES: Final = (
             **_locate(
                 (), "price", bid="best_bid", ask="best_ask", time="time", volume="volume_24h"
             ),
+            burst=200,  # Coinbase allows 1,000, which four nodes may share
         ),
     ),
 )  # fmt: skip

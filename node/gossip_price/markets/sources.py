@@ -16,7 +16,7 @@ from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
-from gossip_price.markets.chain_markets import Chain
+from gossip_price.markets.chain_markets import Chain, ChainMarket
 from gossip_price.markets.source_syntax import (
     ALIAS,
     BRACES,
@@ -144,7 +144,8 @@ class Stream(NamedTuple):
     `market_path` equals the expanded `market` template. The other paths work as in `Source`, and
     timestamps use the source's `time_unit`. `aliases` defaults to the source's aliases. `ping` is
     an optional keepalive message. `heartbeat` is the (path, text) value that identifies a message
-    which the server sends only while it has no updates.
+    which the server sends only while it has no updates. `burst` is the number of subscriptions
+    that the server accepts in quick succession.
     """
 
     url: str
@@ -159,6 +160,7 @@ class Stream(NamedTuple):
     bid_path: tuple[str, ...] | None = None
     ask_path: tuple[str, ...] | None = None
     heartbeat: tuple[tuple[str, ...], str] | None = None
+    burst: int = 0
 
     def expand(self, source: Source, pair: str) -> Subscription:
         """Return the subscription for `pair` on this stream of `source`."""
@@ -296,6 +298,21 @@ class Source:
         if quote not in self.listing.currency_quotes:
             quote = self._aliases.get(quote, quote)
         return Market(quote, base) if is_inverted else Market(base, quote)
+
+    def find_chain_market(self, pair: str) -> ChainMarket | None:
+        """Return the on-chain market from which this source reads `pair`, if any."""
+        if self.chain is None or self.find_exclusion(pair):
+            return None
+        return self.chain.find_market(self.find_market(pair).fill("{pair}"))
+
+    def find_origin(self, pair: str) -> str:
+        """Return the contract that this source reads for `pair`, or else the source's name.
+
+        Sources with the same origin are endpoints for one contract.
+        """
+        if self.chain is not None and (market := self.find_chain_market(pair)):
+            return f"{self.chain.id}:{market.address}"
+        return self.name
 
     def find_exclusion(self, pair: str) -> str | None:
         """Return why `pair` must not be requested from this source, or None if it may be."""

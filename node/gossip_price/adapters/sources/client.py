@@ -31,7 +31,7 @@ from gossip_price.adapters.sources.schedule import (
     explain_slow,
     take_turns,
 )
-from gossip_price.adapters.sources.stream import PAIRS_MAX, StreamClient, StreamRequest
+from gossip_price.adapters.sources.stream import StreamClient, StreamRequest, compute_pairs_max
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.adapters.sources.unlisted import Unlisted
@@ -142,8 +142,10 @@ class SourceClient:
 
     def find_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
         """Return why the last query's pairs cannot all have a new quote in each round, if so."""
-        if self._stream and len(self._pairs) <= PAIRS_MAX and not self._stream.is_failing:
-            return None
+        if self._stream and not self._stream.is_failing:
+            listed = set(self._pairs).difference(self._unlisted.errors)
+            if len(listed) <= compute_pairs_max(self.source, self._pairs):
+                return None
         return self._find_request_misfit(timing, rates)
 
     def _find_request_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
@@ -155,7 +157,7 @@ class SourceClient:
         if rounds * timing.interval_s <= max(timing.interval_s, self.source.poll_interval_s or 0):
             return None
         max_age_s = self._freshness.max_age_ms // 1_000
-        return explain_limited(self.source, timing, len(requests), rounds, max_age_s)
+        return explain_limited(self.source, timing, requests, rounds, max_age_s)
 
     def _plan(self) -> Sequence[Request]:
         """Return the requests that a round needs without the stream."""
@@ -196,6 +198,7 @@ class SourceClient:
         if quotes or not (self._throttle.get_pause_s() or set(self._unlisted.errors) >= set(pairs)):
             self._stream.want(
                 StreamRequest(pairs, context.headers, context.query),
+                self._unlisted.errors,
                 timing.skew_s,
                 is_needed=self._find_request_misfit(timing, observation.rates) is not None,
             )

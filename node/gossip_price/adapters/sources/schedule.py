@@ -12,7 +12,7 @@ from math import ceil, floor
 from typing import NamedTuple
 
 from gossip_price.adapters.sources.retries import Retries
-from gossip_price.adapters.sources.stream import PAIRS_MAX
+from gossip_price.adapters.sources.stream import compute_pairs_max
 from gossip_price.markets.sources import Request, Source
 from gossip_price.network.document import Document, compute_fallback_delay, compute_skew
 from gossip_price.parsing.durations import format_duration
@@ -93,16 +93,20 @@ def explain_slow(source: Source, timing: Timing) -> Misfit:
 
 
 def explain_limited(
-    source: Source, timing: Timing, requests: int, rounds: int, max_age_s: int
+    source: Source, timing: Timing, requests: Sequence[Request], rounds: int, max_age_s: int
 ) -> Misfit:
     """Describe a source whose rate limit spreads one round's `requests` over several `rounds`."""
     age_s = (rounds - 1) * timing.interval_s
     effect = f"quotes up to {format_duration(min(age_s, max_age_s))} old"
     if age_s >= max_age_s:
         effect += " and rounds without one"
-    remedy = "take fewer pairs from it" if requests > 1 else "use longer rounds or another source"
+    remedy = (
+        "take fewer pairs from it" if len(requests) > 1 else "use longer rounds or another source"
+    )
     if source.stream is not None:
-        remedy += f", or let it use its stream, which serves up to {PAIRS_MAX} pairs and rates"
+        pairs = [reading.pair for request in requests for reading in request.readings]
+        pairs_max = compute_pairs_max(source, pairs)
+        remedy += f", or let it use its stream, which serves up to {pairs_max} pairs and rates"
     message = (
         f"the rate limit of {source.name} does not allow all its requests in each round of"
         f" {format_duration(timing.interval_s)}, so expect {effect}; {remedy}"

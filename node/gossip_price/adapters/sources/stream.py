@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import ssl
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from math import inf
@@ -18,10 +18,10 @@ from typing import Any, Final
 import httpx
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidProxy, InvalidStatus, InvalidURI, WebSocketException
-from websockets.protocol import Event
 
 from gossip_price.adapters.http_body import USER_AGENT
 from gossip_price.adapters.http_client import SOURCE_CA_FIX, suggest_ca
+from gossip_price.adapters.sources.bounded_connection import BoundedConnection
 from gossip_price.adapters.sources.credentials import hide_keys
 from gossip_price.adapters.sources.fetch import explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, show
@@ -40,6 +40,8 @@ NEEDED_MS: Final = DAY_S * 1_000 + SHORT_ROUND_MS
 #: Maximum pairs for streaming. Each streamed pair adds a constant message load, whereas one request
 #: covers all pairs (see `make bench-sources`).
 PAIRS_MAX: Final = 20
+#: Maximum streamed pairs of a source that needs a request for each. Any others are requested.
+SEPARATE_PAIRS_MAX: Final = 128
 #: If the newest streamed price is older than this, the stream may be dead or lagging, and none of
 #: its prices are used.
 LAG_MS_MAX: Final = 3_000
@@ -55,18 +57,12 @@ STEADY_MS: Final = 60_000
 #: Delay between subscription messages. Binance disconnects clients that send more than five
 #: messages per second.
 SUBSCRIBE_S: Final = 0.3
+#: The delay within a stream's `burst`. Four nodes then stay below Coinbase's 100 messages a second.
+BURST_SUBSCRIBE_S: Final = 0.05
 #: Interval between application-level pings. Exchanges that require them expect one every 30 s.
 PING_S: Final = 20
-#: Limits on incoming data. A ticker message is about 500 bytes and arrives up to 20 times per
-#: second per pair.
+#: A ticker message is about 500 bytes.
 MESSAGE_BYTES_MAX: Final = 16 * 1024
-FRAMES_PER_S_MAX: Final = 1_000
-BYTES_PER_S_MAX: Final = 512 * 1024
-#: Limit on outgoing data (mostly pongs) buffered for a server that does not read.
-UNSENT_BYTES_MAX: Final = 64 * 1024
-#: Received data is passed to websockets in chunks of this size, with a limit check between chunks.
-#: The library parses all of its input at once, and a frame can be as small as two bytes.
-_PIECE_BYTES: Final = 4 * 1024
 
 log = logging.getLogger(__name__)
 #: A disabled logger for websockets, whose log lines would expose secret headers and query values.
@@ -88,43 +84,11 @@ class _Connect(connect):
         return exc
 
 
-class _BoundedConnection(ClientConnection):
-    """A connection that aborts when the server floods it.
-
-    Pings and fragments never reach `recv`, so they are counted in hooks that are internal to
-    websockets. pyproject.toml bounds the version.
-    """
-
-    def __init__(self, *given: Any, clock: Clock, **options: Any) -> None:
-        super().__init__(*given, **options)
-        #: The limit that caused the connection to be aborted, or "" if none did.
-        self.flood = ""
-        self.__clock = clock
-        self.__second = self.__bytes = self.__frames = 0
-
-    def data_received(self, data: bytes) -> None:
-        second = self.__clock.now().mono_ms // 1_000
-        if second != self.__second:
-            self.__second, self.__bytes, self.__frames = second, 0, 0
-        self.__bytes += len(data)
-        for start in range(0, len(data), _PIECE_BYTES):
-            self.flood = self.flood or self.__find_flood()
-            if self.flood:
-                self.transport.abort()
-                return
-            super().data_received(data[start : start + _PIECE_BYTES])
-
-    def process_event(self, event: Event) -> None:
-        self.__frames += 1
-        super().process_event(event)
-
-    def __find_flood(self) -> str:
-        if self.__frames > FRAMES_PER_S_MAX:
-            return f"more than {FRAMES_PER_S_MAX} frames per second"
-        if self.__bytes > BYTES_PER_S_MAX:
-            return f"more than {BYTES_PER_S_MAX} bytes per second"
-        is_unread = self.transport.get_write_buffer_size() > UNSENT_BYTES_MAX
-        return "the server is not reading outgoing messages" if is_unread else ""
+def compute_pairs_max(source: Source, pairs: Sequence[str]) -> int:
+    """Return how many of these pairs a source's stream may serve."""
+    # A few pairs may share a request because they have the same market.
+    needs_request_per_pair = 2 * len(source.plan(pairs)) > len(pairs)
+    return SEPARATE_PAIRS_MAX if needs_request_per_pair else PAIRS_MAX
 
 
 class StreamClient:
@@ -155,7 +119,6 @@ class StreamClient:
         self._connect_options: dict[str, Any] = {
             "proxy": proxy,
             "open_timeout": timeout_s,
-            "create_connection": partial(_BoundedConnection, clock=clock),
         }
         if stream.url.lower().startswith("wss:"):
             self._connect_options["ssl"] = tls
@@ -163,6 +126,8 @@ class StreamClient:
             self._connect_options["proxy_ssl"] = tls
         self._task: asyncio.Task[None] | None = None
         self._wanted: StreamRequest | None = None
+        #: The markets for which this connection has received a price.
+        self._active: set[str] = set()
         #: When `want` was last called, and how many consecutive calls were at most a short round
         #: apart.
         self._wanted_ms = 0
@@ -213,11 +178,14 @@ class StreamClient:
         oldest_ms = self._clock.now().mono_ms - LAG_MS_MAX
         return {pair: ms for pair, (_, ms) in self._quotes.items() if ms < oldest_ms}
 
-    def want(self, wanted: StreamRequest, skew_s: int, *, is_needed: bool) -> None:
+    def want(
+        self, wanted: StreamRequest, unlisted: Collection[str], skew_s: int, *, is_needed: bool
+    ) -> None:
         """Record that an observation needs these pairs. Connect if `is_needed` or rounds are short.
 
         This never blocks. If the pairs or credentials have changed, the connection is replaced.
-        `skew_s` is how wrong this node's clock may be.
+        The source is known not to list the `unlisted` pairs, and `skew_s` is how wrong this node's
+        clock may be.
         """
         now_ms, self._skew_ms = self._clock.now().mono_ms, skew_s * 1_000
         if is_needed:
@@ -236,11 +204,13 @@ class StreamClient:
         # may begin right afterwards.
         if (
             (is_needed or self._short_rounds > 2)
-            and len(wanted.pairs) <= PAIRS_MAX
             and now_ms >= self._paused_until_ms
+            and (chosen := self._choose_pairs(wanted.pairs, unlisted))
         ):
             self._wanted = wanted
-            self._task = asyncio.create_task(self._run(wanted), name=f"stream {self._source.name}")
+            self._task = asyncio.create_task(
+                self._run(wanted, chosen), name=f"stream {self._source.name}"
+            )
 
     async def aclose(self) -> None:
         """Close the connection, if there is one."""
@@ -249,11 +219,19 @@ class StreamClient:
             self._task.cancel()
             await asyncio.wait([self._task])
 
-    async def _run(self, wanted: StreamRequest) -> None:
+    def _choose_pairs(self, pairs: Sequence[str], unlisted: Collection[str]) -> list[str]:
+        """Return the pairs to subscribe to, in order, or none if a request serves them better."""
+        listed = [pair for pair in pairs if pair not in unlisted]
+        ordered = listed + [pair for pair in pairs if pair in unlisted]
+        if compute_pairs_max(self._source, pairs) == SEPARATE_PAIRS_MAX:
+            return ordered  # `_subscribe` stops at the limit
+        return ordered[:PAIRS_MAX] if len(listed) <= PAIRS_MAX else []
+
+    async def _run(self, wanted: StreamRequest, pairs: Sequence[str]) -> None:
         """Run a connection until it is unwanted or fails. A needed one reopens after its pause."""
         while True:
             try:
-                await self._follow(wanted)
+                await self._follow(wanted, pairs)
             except* (WebSocketException, OSError, SourceError) as errors:
                 self._pause(_explain(errors.exceptions[0]), wanted)
             except* Exception as errors:  # noqa: BLE001  # a bug here must stop only the stream
@@ -266,13 +244,16 @@ class StreamClient:
                 return
             await asyncio.sleep((self._paused_until_ms - now_ms) / 1_000)
 
-    async def _follow(self, wanted: StreamRequest) -> None:
-        subscriptions = [self._stream.expand(self._source, pair) for pair in wanted.pairs]
+    async def _follow(self, wanted: StreamRequest, pairs: Sequence[str]) -> None:
+        subscriptions = [self._stream.expand(self._source, pair) for pair in pairs]
         readings: dict[str, list[Reading]] = {}
         for one in subscriptions:  # ETH-USD and ETH-USDT may map to the same market
             readings.setdefault(one.market, []).append(one.reading)
         messages = list(dict.fromkeys(one.message for one in subscriptions))
         url = self._stream.url
+        markets = min(len(readings), SEPARATE_PAIRS_MAX)
+        bounded = partial(BoundedConnection, clock=self._clock, markets=markets)
+        options: dict[str, Any] = {**self._connect_options, "create_connection": bounded}
         socket = await _Connect(
             str(httpx.URL(url).copy_merge_params(wanted.query)) if wanted.query else url,
             additional_headers=wanted.headers,
@@ -281,27 +262,35 @@ class StreamClient:
             max_size=MESSAGE_BYTES_MAX,
             ping_interval=None,  # some exchanges ignore pings; prices show liveness
             logger=_DISABLED_LOGGER,
-            **self._connect_options,
+            **options,
         )
         try:
             async with asyncio.TaskGroup() as tasks:
-                sending = tasks.create_task(self._send(socket, messages))
+                subscribing = tasks.create_task(self._subscribe(socket, messages))
+                pinging = tasks.create_task(self._ping(socket))
                 await self._receive(socket, readings)
-                sending.cancel()
+                subscribing.cancel()
+                pinging.cancel()
         except ExceptionGroup:
-            if isinstance(socket, _BoundedConnection) and socket.flood:
+            if isinstance(socket, BoundedConnection) and socket.flood:
                 raise SourceError("flood", socket.flood) from None
             raise
         finally:
             self._quotes.clear()
             self._dated_ms.clear()
             self._traded.clear()
+            self._active.clear()
             socket.transport.abort()  # a closing handshake would delay the round or shutdown
 
-    async def _send(self, socket: ClientConnection, subscriptions: list[str]) -> None:
-        for message in subscriptions:
+    async def _subscribe(self, socket: ClientConnection, messages: list[str]) -> None:
+        """Send the subscriptions until enough markets respond. An unlisted one never does."""
+        for number, message in enumerate(messages):
+            if len(self._active) >= SEPARATE_PAIRS_MAX:
+                return
             await socket.send(message)
-            await asyncio.sleep(SUBSCRIBE_S)
+            await asyncio.sleep(BURST_SUBSCRIBE_S if number < self._stream.burst else SUBSCRIBE_S)
+
+    async def _ping(self, socket: ClientConnection) -> None:
         while self._stream.ping:
             await asyncio.sleep(PING_S)
             await socket.send(self._stream.ping)
@@ -330,7 +319,8 @@ class StreamClient:
             parsed = ParsedResponse(message)
         except SourceError:
             return  # not JSON, for example `pong`
-        found = readings.get(parsed.find_text(self._stream.market_path), ())
+        market = parsed.find_text(self._stream.market_path)
+        found = readings.get(market, ())
         now = self._clock.now()
         heartbeat = self._stream.heartbeat
         if heartbeat is not None and parsed.find_text(heartbeat[0]) == heartbeat[1]:
@@ -348,6 +338,7 @@ class StreamClient:
                 self._last_message = message
                 self._quotes.pop(reading.pair, None)
                 continue
+            self._active.add(market)
             if self._is_current(reading, quote):
                 self._keep(reading.pair, quote, now)
 

@@ -71,13 +71,32 @@ def test_requests_are_spaced_evenly(name, gaps_s):
     assert f"expect quotes up to {max(gaps_s) - 1}s old" in member.rounds[199].warnings[0]
 
 
-@pytest.mark.parametrize(("pairs", "is_streamed"), [(10, False), (11, True), (21, False)])
+@pytest.mark.parametrize(("pairs", "is_streamed"), [(10, False), (11, True), (21, True)])
 def test_long_rounds_use_a_stream_only_if_the_requests_do_not_fit(pairs, is_streamed):
     world = World(list_tickers, 60)
     fail(world, "closed", 70, 72)
     member = run(world, [COINBASE], pairs, 121, may_stream=True)
     assert (member.requests[COINBASE][-1] < 60) == is_streamed
-    assert bool(member.rounds[120].warnings) == (pairs > 20)
+    assert not member.rounds[120].warnings
+
+
+@pytest.mark.parametrize(("listed", "unlisted"), [(128, 0), (100, 100), (200, 0)])
+def test_source_with_a_request_per_pair_streams_128_listed_pairs(listed, unlisted):
+    coins = [f"C{number}" for number in range(unlisted + listed)]
+
+    def list_many(_name, time_s):
+        return dict.fromkeys(coins[unlisted:], make_ticker(100 + time_s / 100, time_s))
+
+    member = Member([COINBASE])
+    world = World(list_many, 15)
+    world.run([member], [f"{coin}-USD" for coin in coins], 31)
+    assert not world.throttled
+    for start_s in (15, 30):
+        streamed = sum(0 < age_s < 1 for age_s in member.rounds[start_s].ages_s.values())
+        # The node subscribes to up to 20 more in the second that the first messages take here.
+        assert min(listed, 128) <= streamed <= 148
+    if not unlisted:
+        assert ("serves up to 128 pairs" in str(member.rounds[30].warnings)) == (listed > 128)
 
 
 def test_needed_stream_that_keeps_failing_causes_a_warning(caplog):

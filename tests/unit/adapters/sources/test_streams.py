@@ -16,7 +16,7 @@ import pytest
 from websockets.asyncio.server import ServerConnection, serve
 from websockets.exceptions import ConnectionClosed
 
-from gossip_price.adapters.sources import stream
+from gossip_price.adapters.sources import bounded_connection, stream
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.markets.source_syntax import Credential
 from gossip_price.markets.sources import Source, Stream
@@ -194,7 +194,10 @@ async def test_stream_opens_only_for_few_pairs_in_short_rounds(
     gaps_s: Sequence[int], count: int, may_stream: bool, is_opened: bool
 ) -> None:
     pairs = ["ETH-USD", *(f"C{number}-USD" for number in range(1, count))]
+    table = json.dumps(dict.fromkeys(pairs, REQUESTED))
+    pairs += ["UNLISTED-USD"]
     async with open_venue() as venue:
+        venue.http.serve("/all", make_response(table))
         venue.start(may_stream=may_stream)
         for gap_s in gaps_s:
             assert not list_streams()
@@ -269,8 +272,8 @@ async def test_unrelated_messages_are_ignored() -> None:
     [
         ("close", "maintenance"),
         ("large", "message too big"),
-        ("pings", "flood more than 1000 frames per second"),
-        ("bytes", "flood more than 524288 bytes per second"),
+        ("pings", "flood more than 1080 frames per second"),
+        ("bytes", "flood more than 552960 bytes per second"),
         (
             "error",
             'silent no current price for 60 s; last message: \'{"error": "no such channel"}\'',
@@ -291,9 +294,9 @@ async def test_repeated_stream_failure_is_logged_once_and_costs_no_round(
             elif how == "large":
                 await venue.send("x" * 20_000)
             elif how == "pings":
-                venue.socket.transport.write(b"\x89\x00" * 5_000)
+                venue.socket.transport.write(b"\x89\x00" * 10_000)
             elif how == "bytes":
-                for _ in range(40):
+                for _ in range(180):
                     await venue.send("x" * 16_000)
             else:
                 for _ in range(3):
@@ -309,14 +312,24 @@ async def test_repeated_stream_failure_is_logged_once_and_costs_no_round(
         assert list_logged(caplog)[1:] == ["stream_recovered"]
 
 
+async def test_burst_of_a_crash_is_no_flood() -> None:
+    async with open_venue() as venue:
+        venue.start()
+        await venue.connect()
+        ticker = {"s": "ETH-USD", "p": STREAMED, "t": venue.clock.wall_ms // 1_000, "x": "x" * 400}
+        for _ in range(3_000):
+            await venue.socket.send(json.dumps(ticker))
+        await venue.tick(*PAIRS)
+        assert await venue.observe() == [STREAMED, STREAMED]
+
+
 async def test_server_that_pings_but_never_reads_is_disconnected(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The rate limits are lifted, because filling the socket buffers would otherwise take
     minutes.
     """
-    monkeypatch.setattr(stream, "FRAMES_PER_S_MAX", 10**9)
-    monkeypatch.setattr(stream, "BYTES_PER_S_MAX", 10**9)
+    monkeypatch.setattr(bounded_connection, "BASE_FRAMES_PER_S", 10**9)
     async with open_venue() as venue:
         venue.start()
         await venue.connect()

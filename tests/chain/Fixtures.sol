@@ -51,3 +51,44 @@ contract Trader {
         uniswapV3MintCallback(owed0 > 0 ? uint256(owed0) : 0, owed1 > 0 ? uint256(owed1) : 0, data);
     }
 }
+
+/// Returns its argument as a rate, under various conditions.
+contract Rates {
+    function echo(uint256 rate) external pure returns (uint256) {
+        return rate;
+    }
+
+    function onlyDirectly(uint256 rate) external view returns (uint256) {
+        require(msg.sender == tx.origin);
+        return rate;
+    }
+
+    function burnGas(uint256) public pure returns (uint256) {
+        assembly {
+            invalid()
+        }
+    }
+
+    function burnGasInBatch(uint256 rate) external view returns (uint256) {
+        return msg.sender == tx.origin ? rate : burnGas(rate);
+    }
+}
+
+/// Has Multicall3's interface, but answers every call with a rate of 4.
+contract FalseMulticall {
+    struct Call {
+        address target;
+        bool allowFailure;
+        bytes data;
+    }
+
+    struct Result {
+        bool success;
+        bytes data;
+    }
+
+    function aggregate3(Call[] calldata calls) external pure returns (Result[] memory results) {
+        results = new Result[](calls.length);
+        for (uint256 i; i < calls.length; i++) results[i] = Result(true, abi.encode(4e18));
+    }
+}

@@ -28,4 +28,7 @@ for (const name of ["UniswapV3Factory", "UniswapV3Pool"]) {
 const { abi, bytecode } = require("@aave/core-v3/artifacts/contracts/misc/AaveOracle.sol/AaveOracle.json");
 compiled.AaveOracle = { abi, bytecode };
 compiled.AggregatorV2V3Interface = { abi: require("@chainlink/contracts/abi/v0.8/AggregatorV2V3Interface.json") };
+// viem does not export the bytecode from its package root.
+const { multicall3Bytecode } = await import("./node_modules/viem/_esm/constants/contracts.js");
+compiled.Multicall3 = { abi: [], bytecode: multicall3Bytecode };
 console.log(JSON.stringify(compiled));

@@ -20,13 +20,13 @@ from urllib.parse import unquote
 
 import httpx
 
-from gossip_price.adapters.sources import observer, stream
+from gossip_price.adapters.sources import multicall, observer, stream
 from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.markets.source_mapping import parse_source
 from gossip_price.pricing.quotes import Quote
 from gossip_price.proofs.types import Now
 from gossip_price.runtime.member import SOURCE_CHECK_TIMEOUT_S
-from support.sources import wire_formats
+from support.sources import rpc_provider, wire_formats
 from support.sources.price_observer import make_observer
 from support.sources.simulated_loop import simulate
 from support.sources.wire_formats import HEARTBEATS, VENUES, Ticker, format_number
@@ -65,8 +65,8 @@ def make_ticker(price, time_s, spread=0.0002):
 class Seen(NamedTuple):
     """A member's observation. `results` and `ages_s` are by source and pair.
 
-    A quote's age is the time from when the exchange last had that price for the member until the
-    round's start. It is negative for a quote that was requested in the round.
+    Only an exchange's quote has an age: the time from when the exchange last had that price for
+    the member until the round's start. It is negative for a quote that was requested in the round.
     """
 
     prices: dict
@@ -108,6 +108,8 @@ class World:
         #: Takes a name and a time. Returns None, one of `ERRORS`, "hanging", "malformed", "lagging"
         #: or "closed". The last two affect only the stream, and the errors only requests.
         self.fault = lambda _name, _time_s: None
+        #: Each on-chain source's `rpc_provider.Provider`, by its name, which is also its host.
+        self.providers = {}
         #: Is called with the price source after each observation.
         self.inspect = lambda _node: None
         #: The name and time of each request above a limit, and the peak use of each limit.
@@ -126,6 +128,7 @@ class World:
         with (
             patch.object(observer, "make_client", make_client),
             patch.object(stream, "_Connect", self._connect),
+            patch.object(multicall, "CODE_HASHES", [rpc_provider.CODE_HASH]),
         ):
             simulate(main)
 
@@ -179,6 +182,8 @@ class World:
         return used <= 1
 
     async def _respond(self, request):
+        if request.url.host in self.providers:
+            return await self._respond_rpc(request)
         name, member, latency_s = _NAMES[request.url.host], _MEMBER.get(), self.draw_latency_s()
         member.requests[name].append(now_s())
         await asyncio.sleep(latency_s)
@@ -196,6 +201,17 @@ class World:
                 member.tell(name, coin, tickers[coin], now_s())
         body = self.corrupt(body) if fault == "malformed" and status == 200 else body
         return httpx.Response(status, stream=httpx.ByteStream(body.encode()))
+
+    async def _respond_rpc(self, request):
+        name = request.url.host
+        _MEMBER.get().requests[name].append(now_s())
+        await asyncio.sleep(self.draw_latency_s())
+        fault = self.fault(name, now_s())
+        response, delay_s = self.providers[name].respond(request.content, START_S + now_s())
+        status, body, headers = (*ERRORS[fault], {}) if fault in ERRORS else response
+        await asyncio.sleep(60 if fault == "hanging" else delay_s)
+        body = self.corrupt(body) if fault == "malformed" and status == 200 else body
+        return httpx.Response(status, headers=headers, stream=httpx.ByteStream(body.encode()))
 
     async def _connect(self, url, **_):
         await asyncio.sleep(3 * self.draw_latency_s())
@@ -269,6 +285,6 @@ def _summarise(member, node, seen, start_s):
     ages_s = {
         key: start_s - member.told.get((*key, format_number(float(one.price))), -math.inf)
         for key, one in results.items()
-        if isinstance(one, Quote)
+        if isinstance(one, Quote) and key[0] in VENUES
     }
     return Seen({one.pair: one.price for one in seen}, results, ages_s, node.warnings)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import re
 from datetime import UTC, datetime
+from functools import cache
 from typing import NamedTuple
 
 from gossip_price.markets.presets import PRESETS
@@ -173,7 +174,7 @@ def respond(name, target, tickers, now_s):
     market, row, table = _TABLES[name]
     coins = list(tickers)
     if named := _NAMED.search(target):
-        by_market = {_fill(market, _spell(name, coin)): coin for coin in coins}
+        by_market = {_name_market(market, _spell(name, coin)): coin for coin in coins}
         asked = json.loads(named[1]) if named[1].startswith("[") else named[1].split(",")
         coins = [by_market[one] for one in asked if one in by_market]
         if len(coins) < len(asked) and (error := _UNKNOWN.get(name, (400, '"unknown market"'))):
@@ -184,8 +185,13 @@ def respond(name, target, tickers, now_s):
     return 200, _fill(table, "", now_s=now_s).replace("$ROWS", rows), coins
 
 
+@cache
+def _name_market(template, symbol):
+    return _fill(template, symbol)
+
+
 def is_subscription(name, message, coin):
-    return _fill(_FRAMES[name][0], _spell(name, coin, is_stream=True)) in message
+    return _name_market(_FRAMES[name][0], _spell(name, coin, is_stream=True)) in message
 
 
 def format_frame(name, coin, ticker, now_s):

@@ -1,4 +1,4 @@
-"""Read prices from an EVM chain over JSON-RPC: Uniswap v3 TWAPs and contract rates.
+"""Read a source's markets from an EVM chain, in one batch where possible and otherwise singly.
 
 All calls of one attempt use the same block. The endpoint is trusted for their results, like an
 exchange for its ticker.
@@ -8,52 +8,84 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections import Counter
-from collections.abc import Awaitable, Collection, Mapping, Sequence
-from contextlib import suppress
-from decimal import Decimal
-from itertools import count
+from collections.abc import Awaitable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from math import ceil
 from typing import Final, TypeVar
 
 import httpx
 
-from gossip_price.adapters.rpc_errors import NOT_REPEATED, READ_ATTEMPTS, Cause, classify
-from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
-from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
-from gossip_price.adapters.sources.fetch import fetch
-from gossip_price.adapters.sources.late_requests import LateRequests
-from gossip_price.adapters.sources.response import ParsedResponse, show
+from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
+from gossip_price.adapters.sources import multicall
+from gossip_price.adapters.sources.client import REQUESTS_MAX
+from gossip_price.adapters.sources.contract_prices import Call, ContractPrices
+from gossip_price.adapters.sources.multicall import Batching, is_answer
+from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.retries import TRANSIENT
+from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
 from gossip_price.adapters.sources.schedule import Misfit, Observation, Timing, explain_slow
-from gossip_price.adapters.sources.throttle import Throttle
-from gossip_price.crypto import keccak256
-from gossip_price.markets.chain_markets import (
-    Chain,
-    ChainMarket,
-    ContractRate,
-    UniswapV3,
-    parse_word,
-)
-from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.adapters.sources.throttle import REFUSALS
+from gossip_price.markets.chain_markets import Chain, ChainMarket
 from gossip_price.markets.sources import Source
 from gossip_price.ports import Clock
-from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, adjust, to_units
+from gossip_price.pricing.quotes import QuoteResult, SourceError
 
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
-_WORDS: Final = re.compile(r"0x([0-9a-fA-F]{64}){1,64}")
-#: A Uniswap v3 price is this number to the power of the tick.
-_TICK_BASE: Final = Decimal("1.0001")
-_TICK_MAX: Final = 887_272
-_DECIMALS_MAX: Final = 36
-#: HTTP statuses with which providers reject a key, which no retry corrects.
-_UNAUTHORIZED: Final = (401, 402, 403)
 
 _T = TypeVar("_T")
 
 
-class _EndpointError(SourceError):
-    """An error that the endpoint reported and that is not the contract's, so it may pass."""
+@dataclass
+class _Block:
+    """A block's number in hex and its Unix time, and what has been read at it."""
+
+    number: str
+    time_s: int
+    #: The outputs of single calls, which a retry need not repeat.
+    outputs: dict[Call, str] = field(default_factory=dict)
+    #: The markets whose own calls failed in a batch.
+    failed_in_batch: set[ChainMarket] = field(default_factory=set)
+
+
+@dataclass
+class _Query:
+    """The state of one observation. `pairs` has the pairs that each market prices."""
+
+    pairs: Mapping[ChainMarket, Sequence[str]]
+    results: dict[str, QuoteResult]
+    #: How long a batch may take before its markets are also read singly.
+    patience_s: float
+    #: How often a request is repeated at once.
+    repeats: int = READ_ATTEMPTS - 1
+    #: The responses from which `block` follows, by method. Members that repeated them after each
+    #: refusal could use up a shared limit without ever reaching their markets.
+    head: dict[str, ParsedResponse] = field(default_factory=dict)
+    block: _Block | None = None
+    answered: set[ChainMarket] = field(default_factory=set)
+    #: The last error of each other market.
+    errors: dict[ChainMarket, SourceError] = field(default_factory=dict)
+    #: The markets for which a single call has failed, other than on its way.
+    failed_alone: set[ChainMarket] = field(default_factory=set)
+    #: Whether the last batch has failed as a whole, or is overdue.
+    is_batch_failing: bool = False
+
+    def record(self, market: ChainMarket, result: QuoteResult) -> None:
+        """Add the result of a market's calls, unless it has answered already."""
+        if market in self.answered:
+            return
+        if isinstance(result, SourceError) and not is_answer(result):
+            self.record_failure(market, result)
+            if result.reason not in TRANSIENT:
+                self.failed_alone.add(market)
+            return
+        self.results.update(dict.fromkeys(self.pairs[market], result))
+        self.answered.add(market)
+        self.errors.pop(market, None)
+
+    def record_failure(self, market: ChainMarket, error: SourceError) -> None:
+        """Add the reason why a market could not be read."""
+        self.results.update(dict.fromkeys(self.pairs[market], error))
+        self.errors[market] = error
 
 
 class ChainClient:
@@ -69,240 +101,218 @@ class ChainClient:
         timeout_s: float,
         clock: Clock,
     ) -> None:
+        self._endpoint = RpcEndpoint(source, client, timeout_s, clock)
         self.source = source
-        self.requests: Counter[str] = Counter()
+        self.requests = self._endpoint.requests
         self.latency_ms = 0
         self.streamed: set[str] = set()
         self._chain = chain
-        self._client = client
-        self._late = LateRequests()
-        self._max_age_s = source.get_max_age_ms(max_age_s) // 1_000
-        self._timeout_s = timeout_s
         self._clock = clock
-        self._throttle = Throttle(None, clock)
-        self._slots = asyncio.Semaphore(REQUESTS_MAX)
-        #: How often a request is repeated at once. A lasting error must not multiply the retries.
-        self._repeats = 0
+        self._prices = ContractPrices(source, max_age_s, clock)
+        self._batching = Batching()
         #: The markets of the last query.
-        self._markets: Mapping[str, ChainMarket] = {}
-        #: For each checked pool, the decimals of the base token and the quote token.
-        self._decimals: dict[UniswapV3, list[int]] = {}
+        self._markets: Collection[ChainMarket] = ()
 
     async def aclose(self) -> None:
         """Cancel late requests and close the HTTP client."""
-        await self._late.aclose()
-        await self._client.aclose()
+        await self._endpoint.aclose()
 
     async def query(
         self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
     ) -> None:
         """Read the markets of `pairs` and add each result to `results` as it arrives."""
-        self._markets = markets = {
-            pair: market
-            for pair in pairs
-            if (market := self._chain.find_market(self.source.find_market(pair).fill("{pair}")))
-        }
-        for attempt in count(1):
-            sent_ms = self._clock.now().mono_ms
-            self._repeats = READ_ATTEMPTS - 1 if attempt == 1 else 0
-            failed = await self._query_once(markets, results) if markets else []
-            pause_s = self._throttle.get_pause_s()
-            if not await observation.retries.wait(failed, attempt, sent_ms, pause_s):
-                return
-            markets = {pair: markets[pair] for pair in failed}
+        by_market: dict[ChainMarket, list[str]] = {}
+        for pair in pairs:
+            if market := self.source.find_chain_market(pair):
+                by_market.setdefault(market, []).append(pair)
+        self._markets = list(by_market)
+        self._batching.start_query()
+        deadline_s = observation.timing.deadline_s
+        # Most providers count requests per second, but a short round cannot wait that long.
+        self._endpoint.throttle.brief_pause_s = min(1, deadline_s / 4)
+        query = _Query(by_market, results, patience_s=deadline_s / 2)
+        try:
+            await self._read_with_retries(query, observation)
+        finally:  # also when the observation's deadline cancels the query
+            self._learn(query)
 
     def find_misfit(self, timing: Timing, _rates: Collection[str]) -> Misfit | None:
         """Return a warning if reading the block and then the markets takes too long for a round."""
-        calls = sum(2 if one.uniswap_v3 else 1 for one in self._markets.values())
-        needed_s = (1 + ceil(calls / REQUESTS_MAX)) * self._throttle.get_latency_s()
+        batched = self._choose_batch(self._markets) if self._batching.is_deployed else []
+        singles = (market for market in self._markets if market not in batched)
+        requests = bool(batched) + sum(2 if market.uniswap_v3 else 1 for market in singles)
+        needed_s = (1 + ceil(requests / REQUESTS_MAX)) * self._endpoint.throttle.get_latency_s()
         return explain_slow(self.source, timing) if needed_s > timing.deadline_s else None
 
-    async def _query_once(
-        self, markets: Mapping[str, ChainMarket], results: dict[str, QuoteResult]
-    ) -> list[str]:
-        """Read the markets, and return the pairs whose failure is worth a retry."""
+    async def _read_with_retries(self, query: _Query, observation: Observation) -> None:
+        markets = list(query.pairs)
+        failures = 0
+        while markets:
+            sent_ms = self._clock.now().mono_ms
+            await self._read_once(query, markets)
+            errors = {market: error for market, error in query.errors.items() if _may_pass(error)}
+            markets = [market for market in markets if market in errors]
+            # After a mere refusal the block is still good, and the throttle sets the delay.
+            if any(error.reason not in REFUSALS for error in errors.values()):
+                failures += 1
+                query.head.clear()
+                query.block = None
+                query.repeats = 0  # a lasting error must not multiply the retries
+            pairs = [pair for market in markets for pair in query.pairs[market]]
+            pause_s = self._endpoint.throttle.get_pause_s()
+            if not await observation.retries.wait(pairs, max(1, failures), sent_ms, pause_s):
+                return
+
+    def _learn(self, query: _Query) -> None:
+        """Decide from a finished query how the next ones use batches."""
+        if not query.answered:
+            return  # the endpoint itself may have failed
+        if query.is_batch_failing:
+            self._batching.record_failure()
+        self._batching.broken -= query.answered
+        self._batching.broken |= query.failed_alone - query.answered
+
+    async def _read_once(self, query: _Query, markets: Sequence[ChainMarket]) -> None:
         start_ms = self._clock.now().mono_ms
-        failed: list[str] = []
         try:
-            block, block_s = await self._read_head()
+            block = query.block = query.block or await self._read_head(query)
         except SourceError as error:
-            results.update(dict.fromkeys(markets, error))
-            return list(markets) if _may_pass(error) or error.reason == "rpc" else failed
-
-        async def read(pair: str, market: ChainMarket) -> None:
-            try:
-                price, time_s = await self._read_price(market, block, block_s)
-                price = adjust(price, self.source.scale, is_inverted=self.source.inverted)
-                to_units(price)
-                results[pair] = Quote(price, time_s * 1_000)
-            except SourceError as error:
-                results[pair] = error
-                if _may_pass(error):
-                    failed.append(pair)
-
-        await asyncio.gather(*(read(pair, market) for pair, market in markets.items()))
+            for market in markets:
+                query.record_failure(market, error)
+            return
+        batched = []
+        if self._batching.is_deployed:
+            failed = block.failed_in_batch | query.failed_alone
+            batched = self._choose_batch(market for market in markets if market not in failed)
+        singles = [market for market in markets if market not in batched]
+        await _gather(
+            self._read_together(query, block, batched), self._read_singly(query, block, singles)
+        )
         self.latency_ms = self._clock.now().mono_ms - start_ms
-        return failed
 
-    async def _read_head(self) -> tuple[str, int]:
-        """Return the latest block's number and Unix time, after checking the chain id and age."""
-        chain, head = await _gather(
-            self._request("eth_chainId"), self._request("eth_getBlockByNumber", "latest", False)
+    def _choose_batch(self, markets: Iterable[ChainMarket]) -> list[ChainMarket]:
+        """Return the markets for a batch, or none if it would save no request."""
+        accepted = list(filter(self._batching.accepts, markets))
+        return accepted if len(self._list_calls(accepted)) > 1 else []
+
+    def _list_calls(self, markets: Iterable[ChainMarket]) -> list[Call]:
+        calls = (call for market in markets for call in self._prices.list_calls(market))
+        return list(dict.fromkeys(calls))
+
+    async def _read_head(self, query: _Query) -> _Block:
+        """Return the latest block, after checking the chain id and age, and look for Multicall3."""
+        chain, head, code = await _gather(
+            self._request_once(query, "eth_chainId"),
+            self._request_once(query, "eth_getBlockByNumber", "latest", False),
+            self._request_code(query),
         )
         if (chain_id := _read_quantity(chain, "result")) != self._chain.id:
             detail = f"the endpoint serves chain {chain_id}, not {self._chain.id}; correct the url"
             raise SourceError("wrong_chain", detail)
         number, time_s = (_read_quantity(head, "result", key) for key in ("number", "timestamp"))
-        age_s, limit_s = self._clock.now().wall_ms // 1_000 - time_s, self._chain.max_block_age
+        age_s = self._clock.now().wall_ms // 1_000 - time_s
+        limit_s = self._chain.max_block_age
         if age_s > limit_s:
             detail = f"the latest block is {age_s} s old; maxBlockAge is {limit_s} s"
             raise SourceError("stale", detail)
         if age_s < -limit_s:
             raise SourceError("ahead", f"the latest block is dated {-age_s} s in the future")
-        return hex(number), time_s
+        if self._needs_code(query):
+            self._batching.record_code(code.find_text(("result",)))
+        return _Block(hex(number), time_s)
 
-    async def _read_price(
-        self, market: ChainMarket, block: str, block_s: int
-    ) -> tuple[Decimal, int]:
-        """Return a market's price and its Unix time."""
-        if market.uniswap_v3 is not None:
-            return await self._read_twap(market.uniswap_v3, block), block_s
-        assert market.call is not None  # noqa: S101  # the model requires one of the two
-        return await self._read_rate(market.call, block, block_s)
+    def _needs_code(self, query: _Query) -> bool:
+        return not self._batching.is_deployed and bool(self._choose_batch(query.pairs))
 
-    async def _read_rate(self, rate: ContractRate, block: str, block_s: int) -> tuple[Decimal, int]:
-        arguments = map(parse_word, rate.arguments)
-        words = await self._call(block, rate.address, rate.function, *arguments)
-        if max(rate.result or 0, rate.time_result or 0) >= len(words):
-            detail = f"{rate.function} has only {len(words)} results; check result and timeResult"
-            raise SourceError("rpc", detail)
-        value = words[rate.result or 0]
-        if not value:
-            raise SourceError("zero", f"{rate.function} returned 0")
-        if value >> 255:
-            raise SourceError("negative", f"{rate.function} returned {value - 2**256}")
-        price = ARITHMETIC.scaleb(Decimal(value), -rate.decimals)
-        if rate.time_result is None:
-            return price, block_s
-        time_s = words[rate.time_result]
-        if time_s > block_s:
-            detail = f"{rate.function} returned a time after the block's; check timeResult"
-            raise SourceError("ahead", detail)
-        if (age_s := self._clock.now().wall_ms // 1_000 - time_s) > self._max_age_s:
-            detail = f"the rate is {age_s} s old; the source's maxAge is {self._max_age_s} s"
-            raise SourceError("stale", detail)
-        return price, time_s
-
-    async def _read_twap(self, twap: UniswapV3, block: str) -> Decimal:
-        (base, quote), (current,), observed = await _gather(
-            # The first check of many pools may not fit in a short round.
-            self._late.run(self._check_pool(twap, block)),
-            self._call(block, twap.pool, "liquidity()", words=1),
-            # The argument is the array [window, 0], and the results are two arrays of two values.
-            self._call(block, twap.pool, "observe(uint32[])", 32, 2, twap.window, 0, words=8),
-        )
-        _, _, _, tick_before, tick_now, _, inverse_before, inverse_now = observed
-        # Both accumulators wrap by design: int56 for ticks, uint160 for seconds per liquidity.
-        ticks = (tick_now - tick_before + 2**55) % 2**56 - 2**55
-        mean = (twap.window << 128) // max(1, (inverse_now - inverse_before) % 2**160)
-        # The pool counts an empty period as liquidity 1, so a mean of 1 is not liquidity.
-        liquidity, needed = min(current, mean if mean > 1 else 0), parse_word(twap.min_liquidity)
-        if liquidity < needed:
-            detail = f"the pool's liquidity is {liquidity}; minLiquidity is {needed}"
-            raise SourceError("illiquid", detail)
-        tick = ARITHMETIC.divide(Decimal(ticks), Decimal(twap.window))
-        if abs(tick) > _TICK_MAX:
-            raise SourceError("out_of_range", f"the mean tick {tick:.0f} is not a valid tick")
-        # A tick prices the token with the lower address in the other token.
-        is_base_first = int(twap.base, 16) < int(twap.quote, 16)
-        price = ARITHMETIC.power(_TICK_BASE, tick if is_base_first else -tick)
-        return ARITHMETIC.scaleb(price, base - quote)
-
-    async def _check_pool(self, twap: UniswapV3, block: str) -> list[int]:
-        """Check the pool's tokens once, and return the decimals of the base and the quote."""
-        if twap not in self._decimals:
-            _, (base,), (quote,) = await _gather(
-                self._check_tokens(twap, block),
-                self._call(block, twap.base, "decimals()", words=1),
-                self._call(block, twap.quote, "decimals()", words=1),
-            )
-            if max(base, quote) > _DECIMALS_MAX:
-                raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
-            self._decimals[twap] = [base, quote]
-        return self._decimals[twap]
-
-    async def _check_tokens(self, twap: UniswapV3, block: str) -> list[int]:
-        calls = (self._call(block, twap.pool, one, words=1) for one in ("token0()", "token1()"))
-        tokens = [token for (token,) in await _gather(*calls)]
-        if tokens != sorted(int(token, 16) for token in (twap.base, twap.quote)):
-            found = " and ".join(f"0x{token:040x}" for token in tokens)
-            raise SourceError("wrong_pair", f"the pool trades {found}; correct base and quote")
-        return tokens
-
-    async def _call(
-        self, block: str, address: str, function: str, *arguments: int, words: int = 0
-    ) -> list[int]:
-        """Call a view function and return its result as 32-byte words: `words` of them, if set."""
-        data = keccak256(function.encode())[:4] + b"".join(one.to_bytes(32) for one in arguments)
+    async def _request_code(self, query: _Query) -> ParsedResponse:
+        """Request the code at Multicall3's address if needed. An endpoint need not support that."""
         try:
-            response = await self._request(
-                "eth_call", {"to": address, "data": f"0x{data.hex()}"}, block
-            )
+            if self._needs_code(query):
+                return await self._request_once(query, "eth_getCode", multicall.ADDRESS, "latest")
         except SourceError as error:
-            hint = (
-                "; the pool has too few observations for the window, so shorten `window` or call"
-                " the pool's increaseObservationCardinalityNext"
-            ) * ("OLD" in error.detail)
-            raise type(error)(error.reason, f"{function}: {error.detail}{hint}") from None
-        result = response.find_text(("result",))
-        if not _WORDS.fullmatch(result) or (words and len(result) != 2 + 64 * words):
-            detail = f"{function} at {address} returned no valid result; check the address"
-            raise (SourceError if result else _EndpointError)("rpc", detail)
-        return [int(result[at : at + 64], 16) for at in range(2, len(result), 64)]
+            if error.reason in REFUSALS:
+                raise
+        return ParsedResponse(b"{}")
 
-    async def _request(self, method: str, *parameters: object) -> ParsedResponse:
-        """Send one JSON-RPC request. Raises `SourceError` without any credential in its text."""
-        async with self._slots:
-            for _ in range(self._repeats):
-                with suppress(_EndpointError):
-                    response = await self._late.run(self._send(method, parameters))
-                    path = ("result", "number") if method == "eth_getBlockByNumber" else ("result",)
-                    if response.find_text(path) not in ("", "0x"):
-                        return response
-            return await self._late.run(self._send(method, parameters))
+    async def _request_once(
+        self, query: _Query, method: str, *parameters: object
+    ) -> ParsedResponse:
+        """Send a request for the head, unless the query has its response already."""
+        if method not in query.head:
+            # Empty code is a proper result, whose repetition would only delay the round.
+            repeats = 0 if method == "eth_getCode" else query.repeats
+            query.head[method] = await self._endpoint.request(method, *parameters, repeats=repeats)
+        return query.head[method]
 
-    async def _send(self, method: str, parameters: Sequence[object]) -> ParsedResponse:
-        headers, query = read_credentials(self.source.headers), read_credentials(self.source.query)
-        payload = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
-        if self._throttle.get_pause_s():
-            raise SourceError(self._throttle.pause_error.reason, self._throttle.pause_error.detail)
-        outcome, start_ms = "timeout", self._clock.now().mono_ms
+    async def _read_together(
+        self, query: _Query, block: _Block, markets: Sequence[ChainMarket]
+    ) -> None:
+        """Read markets in a batch, and singly those for which it has no answer in time.
+
+        An endpoint executes a batch's calls in sequence, so single calls may overtake it.
+        """
+        if not markets:
+            return
+        async with asyncio.TaskGroup() as tasks:
+            batch = tasks.create_task(self._read_batch(query, block, markets))
+            await asyncio.wait([batch], timeout=query.patience_s)
+            unanswered = [market for market in markets if market not in query.answered]
+            await self._read_singly(query, block, unanswered)
+            if query.answered.issuperset(markets):
+                batch.cancel()
+
+    async def _read_batch(
+        self, query: _Query, block: _Block, markets: Sequence[ChainMarket]
+    ) -> None:
+        calls = self._list_calls(markets)
+        data = multicall.encode_batch(calls)
+        query.is_batch_failing = True
         try:
-            body, _ = await fetch(
-                self._client,
-                self.source.url,
-                self._timeout_s,
-                headers=headers,
-                query=query,
-                payload=payload,
+            output = await self._endpoint.call(
+                multicall.ADDRESS, data, block.number, repeats=query.repeats
             )
-            response = _parse(body)
-            outcome = GOOD
+            outputs = multicall.decode_batch(calls, output)
         except SourceError as error:
-            outcome = error.reason
-            keys = [*headers.values(), *query.values()]
-            detail = hide_keys(error.detail, [self.source.url], keys)
-            # Some providers send their JSON-RPC errors with a 4xx status.
-            is_rpc = outcome == "http_4xx" and error.status not in _UNAUTHORIZED
-            kind = _choose_error(classify(None, error.detail)) if is_rpc else type(error)
-            hidden = kind(outcome, detail, retry_after_s=error.retry_after_s)
-            raise self._throttle.record_failure(hidden) from None
-        finally:
-            self.requests[outcome] += 1
-        self._throttle.latencies_ms.append(self._clock.now().mono_ms - start_ms)
-        if method == "eth_call":  # providers often throttle only the expensive calls
-            self._throttle.record_success()
-        return response
+            query.is_batch_failing = error.reason not in REFUSALS
+            return
+        query.is_batch_failing = False
+        self._batching.record_success()
+        for market in markets:
+            result = self._prices.read(market, outputs, block.time_s)
+            if is_answer(result):
+                query.record(market, result)
+            else:
+                block.failed_in_batch.add(market)
+
+    async def _read_singly(
+        self, query: _Query, block: _Block, markets: Sequence[ChainMarket]
+    ) -> None:
+        async def read(market: ChainMarket) -> None:
+            reading = self._read_market(market, block, query.repeats)
+            if self._prices.needs_check(market):
+                # The first check of many pools may not fit in a short round.
+                reading = self._endpoint.late.run(reading)
+            result = await reading
+            query.record(market, result)
+            if market in block.failed_in_batch and is_answer(result):
+                self._batching.unbatchable.add(market)
+
+        await _gather(*map(read, markets))
+
+    async def _read_market(self, market: ChainMarket, block: _Block, repeats: int) -> QuoteResult:
+        calls = self._prices.list_calls(market)
+        outputs = await asyncio.gather(*(self._call(call, block, repeats) for call in calls))
+        return self._prices.read(market, dict(zip(calls, outputs, strict=True)), block.time_s)
+
+    async def _call(self, call: Call, block: _Block, repeats: int) -> str | SourceError:
+        if call not in block.outputs:
+            try:
+                block.outputs[call] = await self._endpoint.call(
+                    call.address, call.encode(), block.number, repeats=repeats
+                )
+            except SourceError as error:
+                return error
+        return block.outputs[call]
 
 
 async def _gather(*calls: Awaitable[_T]) -> list[_T]:
@@ -316,30 +326,13 @@ async def _gather(*calls: Awaitable[_T]) -> list[_T]:
 
 
 def _may_pass(error: SourceError) -> bool:
-    return error.reason in TRANSIENT or isinstance(error, _EndpointError)
-
-
-def _choose_error(cause: Cause) -> type[SourceError]:
-    return SourceError if cause in NOT_REPEATED else _EndpointError
-
-
-def _parse(body: bytes) -> ParsedResponse:
-    response = ParsedResponse(body)
-    code, message, data = (
-        response.find_text(("error", key)) for key in ("code", "message", "data")
-    )
-    message = message or response.find_text(("error",))
-    if not (code or message):
-        return response
-    cause = classify(code, f"{message} {data}")
-    reason = "throttled" if cause is Cause.RATE_LIMITED else "rpc"
-    raise _choose_error(cause)(reason, f"JSON-RPC error {show(message)}")
+    return error.reason in TRANSIENT or isinstance(error, EndpointError)
 
 
 def _read_quantity(response: ParsedResponse, *path: str) -> int:
     text = response.find_text(path)
     if not _QUANTITY.fullmatch(text):
-        raise SourceError(
+        raise EndpointError(
             "rpc", f"{'.'.join(path)} is not a hex number; check that url is JSON-RPC"
         )
     return int(text, 16)

@@ -21,6 +21,11 @@ NODES_PER_ADDRESS: Final = 4
 #: Bounds of the exponential backoff after throttling without a Retry-After header.
 PAUSE_S_MIN: Final = 10
 PAUSE_S_MAX: Final = 600
+#: A limit per second has passed after a brief pause. More consecutive refusals than this suggest a
+#: spent quota instead.
+BRIEF_PAUSES: Final = 10
+#: The failure reasons with which a source throttles a request.
+REFUSALS: Final = ("http_429", "throttled")
 #: A limit with a longer window is applied pro rata to this one, so a spent budget returns soon.
 WINDOW_S_MAX: Final = 60
 #: Requests take different times to arrive, so a window is extended by this much unless that would
@@ -54,6 +59,9 @@ class Throttle:
         self.latencies_ms: deque[int] = deque(maxlen=_LATENCIES)
         self._slowdown = 1
         self._slowed_ms = 0
+        #: If set, the first refusals cause a pause of this length instead of the backoff.
+        self.brief_pause_s = 0.0
+        self._refusals = 0
         self._backoff_s = 0
         self._paused_until_ms = 0
         #: The error to report while requests are paused.
@@ -117,7 +125,7 @@ class Throttle:
 
     def record_success(self) -> None:
         """Reset the backoff."""
-        self._backoff_s = 0
+        self._refusals = self._backoff_s = 0
 
     def record_failure(self, error: SourceError) -> SourceError:
         """Pause if the error asks for it, and return the error to report.
@@ -125,20 +133,26 @@ class Throttle:
         Exchanges extend their bans for clients that keep sending requests.
         """
         now = self._clock.now()
-        pause_s = error.retry_after_s
+        pause_s: float = error.retry_after_s
         # Concurrent requests fail together and count as one event.
-        if error.reason in ("http_429", "throttled") and not self.get_pause_s():
+        if error.reason in REFUSALS and not self.get_pause_s():
             self._slowdown, self._slowed_ms = min(2 * self._slowdown, SLOWDOWN_MAX), now.mono_ms
-            if not pause_s:
-                self._backoff_s = min(max(PAUSE_S_MIN, 2 * self._backoff_s), PAUSE_S_MAX)
-                pause_s = max(self._backoff_s, self._limit.block_s if self._limit else 0)
-        until_ms = now.mono_ms + pause_s * 1_000
+            pause_s = pause_s or self._back_off()
+        until_ms = now.mono_ms + round(pause_s * 1_000)
         if not pause_s or until_ms < self._paused_until_ms:
             return error
-        until = datetime.fromtimestamp(now.wall_ms // 1_000 + pause_s, UTC)
+        until = datetime.fromtimestamp(now.wall_ms // 1_000 + ceil(pause_s), UTC)
         detail = f"{error.detail}; requests are paused until {until:%Y-%m-%d %H:%M:%S} UTC"
         self.pause_error, self._paused_until_ms = SourceError(error.reason, detail), until_ms
         return self.pause_error
+
+    def _back_off(self) -> float:
+        """Count a refusal that names no pause, and return the pause for it."""
+        self._refusals += 1
+        if self.brief_pause_s and self._refusals <= BRIEF_PAUSES:
+            return self.brief_pause_s
+        self._backoff_s = min(max(PAUSE_S_MIN, 2 * self._backoff_s), PAUSE_S_MAX)
+        return max(self._backoff_s, self._limit.block_s if self._limit else 0)
 
     def _get_slowdown(self) -> int:
         now_ms = self._clock.now().mono_ms

@@ -113,6 +113,7 @@ def test_endpoint_that_is_too_slow_is_named(endpoint, latency_s, pools):
         [error(26, "Unknown block", 400)],
         [(200, {"error": "try later"})],
         [(200, {"result": None})],
+        [error(-32007, "15/second request limit reached")],
         [(502, ""), (503, "")],
     ],
 )
@@ -134,9 +135,8 @@ def test_distant_endpoint_has_time_for_a_repeated_call(endpoint):
         (error(-32015, "VM execution error.", data="Reverted 0x"), "rpc"),
         (error(3, "execution reverted", 400), "http_4xx"),
         (error(-32600, "invalid key", 401), "http_4xx"),
-        (error(-32007, "15/second request limit reached"), "throttled"),
     ],
 )
-def test_revert_refusal_or_rate_limit_is_not_retried(endpoint, reply, reason):
+def test_revert_or_rejected_key_is_not_retried(endpoint, reply, reason):
     endpoint.errors["observe(uint32[])"] = [reply]
     assert endpoint.observe() == [{reason}]

@@ -1,0 +1,178 @@
+"""The contract calls that price a market, and the price that follows from their results."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import Final, NamedTuple
+
+from gossip_price.crypto import keccak256
+from gossip_price.markets.chain_markets import ChainMarket, ContractRate, UniswapV3, parse_word
+from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.markets.sources import Source
+from gossip_price.ports import Clock
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, adjust, to_units
+
+_WORDS: Final = re.compile(r"0x([0-9a-fA-F]{64}){1,64}")
+#: A Uniswap v3 price is this number to the power of the tick.
+_TICK_BASE: Final = Decimal("1.0001")
+_TICK_MAX: Final = 887_272
+_DECIMALS_MAX: Final = 36
+_YOUNG_POOL: Final = (
+    "; the pool has too few observations for the window, so shorten `window` or call the pool's"
+    " increaseObservationCardinalityNext"
+)
+
+
+class Call(NamedTuple):
+    """A call of a view function. `words` is the number of its 32-byte results, or 0 for any."""
+
+    address: str
+    function: str
+    arguments: tuple[int, ...] = ()
+    words: int = 1
+
+    def encode(self) -> bytes:
+        """Return the call's data."""
+        selector = keccak256(self.function.encode())[:4]
+        return selector + b"".join(argument.to_bytes(32) for argument in self.arguments)
+
+
+Outputs = Mapping[Call, str | SourceError]
+"""What each call returned, in hex, or why it failed."""
+
+
+class ContractPrices:
+    """Prices the markets of one source. `max_age_s` is the node's default for a dated rate."""
+
+    def __init__(self, source: Source, max_age_s: float, clock: Clock) -> None:
+        self._source = source
+        self._max_age_s = source.get_max_age_ms(max_age_s) // 1_000
+        self._clock = clock
+        #: For each checked pool, the decimals of the base token minus those of the quote token.
+        self._exponents: dict[UniswapV3, int] = {}
+
+    def needs_check(self, market: ChainMarket) -> bool:
+        """Return whether the market is a pool whose tokens have not been checked yet."""
+        return market.uniswap_v3 is not None and market.uniswap_v3 not in self._exponents
+
+    def list_calls(self, market: ChainMarket) -> list[Call]:
+        """Return the calls whose outputs `read` needs."""
+        if market.call is not None:
+            return [_make_rate_call(market.call)]
+        assert market.uniswap_v3 is not None  # noqa: S101  # the model requires one of the two
+        checks = _list_token_calls(market.uniswap_v3) if self.needs_check(market) else []
+        return checks + _list_twap_calls(market.uniswap_v3)
+
+    def read(self, market: ChainMarket, outputs: Outputs, block_s: int) -> QuoteResult:
+        """Return a market's quote at the block with the Unix time `block_s`, or the failure."""
+        try:
+            price, time_s = self._read_price(market, outputs, block_s)
+            price = adjust(price, self._source.scale, is_inverted=self._source.inverted)
+            to_units(price)
+        except SourceError as error:
+            return error.with_traceback(None)
+        return Quote(price, time_s * 1_000)
+
+    def _read_price(
+        self, market: ChainMarket, outputs: Outputs, block_s: int
+    ) -> tuple[Decimal, int]:
+        if market.call is not None:
+            return self._read_rate(market.call, outputs, block_s)
+        twap = market.uniswap_v3
+        assert twap is not None  # noqa: S101  # the model requires one of the two
+        if twap not in self._exponents:
+            self._exponents[twap] = _check_tokens(twap, outputs)
+        return ARITHMETIC.scaleb(_read_twap(twap, outputs), self._exponents[twap]), block_s
+
+    def _read_rate(self, rate: ContractRate, outputs: Outputs, block_s: int) -> tuple[Decimal, int]:
+        words = _decode(_make_rate_call(rate), outputs)
+        if max(rate.result or 0, rate.time_result or 0) >= len(words):
+            detail = f"{rate.function} has only {len(words)} results; check result and timeResult"
+            raise SourceError("rpc", detail)
+        value = words[rate.result or 0]
+        if not value:
+            raise SourceError("zero", f"{rate.function} returned 0")
+        if value >> 255:
+            raise SourceError("negative", f"{rate.function} returned {value - 2**256}")
+        price = ARITHMETIC.scaleb(Decimal(value), -rate.decimals)
+        if rate.time_result is None:
+            return price, block_s
+        time_s = words[rate.time_result]
+        if time_s > block_s:
+            detail = f"{rate.function} returned a time after the block's; check timeResult"
+            raise SourceError("ahead", detail)
+        if (age_s := self._clock.now().wall_ms // 1_000 - time_s) > self._max_age_s:
+            detail = f"the rate is {age_s} s old; the source's maxAge is {self._max_age_s} s"
+            raise SourceError("stale", detail)
+        return price, time_s
+
+
+def _make_rate_call(rate: ContractRate) -> Call:
+    return Call(rate.address, rate.function, tuple(map(parse_word, rate.arguments)), words=0)
+
+
+def _list_token_calls(twap: UniswapV3) -> list[Call]:
+    return [
+        Call(twap.pool, "token0()"),
+        Call(twap.pool, "token1()"),
+        Call(twap.base, "decimals()"),
+        Call(twap.quote, "decimals()"),
+    ]
+
+
+def _list_twap_calls(twap: UniswapV3) -> list[Call]:
+    return [
+        Call(twap.pool, "liquidity()"),
+        # The argument is the array [window, 0], and the results are two arrays of two values.
+        Call(twap.pool, "observe(uint32[])", (32, 2, twap.window, 0), words=8),
+    ]
+
+
+def _check_tokens(twap: UniswapV3, outputs: Outputs) -> int:
+    """Check the pool's tokens, and return the decimals of the base minus those of the quote."""
+    token0_call, token1_call, base_call, quote_call = _list_token_calls(twap)
+    tokens = _decode(token0_call, outputs) + _decode(token1_call, outputs)
+    if tokens != sorted(int(token, 16) for token in (twap.base, twap.quote)):
+        found = " and ".join(f"0x{token:040x}" for token in tokens)
+        raise SourceError("wrong_pair", f"the pool trades {found}; correct base and quote")
+    (base_decimals,) = _decode(base_call, outputs)
+    (quote_decimals,) = _decode(quote_call, outputs)
+    if max(base_decimals, quote_decimals) > _DECIMALS_MAX:
+        raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
+    return base_decimals - quote_decimals
+
+
+def _read_twap(twap: UniswapV3, outputs: Outputs) -> Decimal:
+    """Return the pool's average price, in the smallest units of its tokens."""
+    liquidity_call, observe_call = _list_twap_calls(twap)
+    (current,) = _decode(liquidity_call, outputs)
+    _, _, _, tick_before, tick_now, _, inverse_before, inverse_now = _decode(observe_call, outputs)
+    # Both accumulators wrap by design: int56 for ticks, uint160 for seconds per liquidity.
+    ticks = (tick_now - tick_before + 2**55) % 2**56 - 2**55
+    mean = (twap.window << 128) // max(1, (inverse_now - inverse_before) % 2**160)
+    # The pool counts an empty period as liquidity 1, so a mean of 1 is not liquidity.
+    liquidity = min(current, mean if mean > 1 else 0)
+    needed = parse_word(twap.min_liquidity)
+    if liquidity < needed:
+        detail = f"the pool's liquidity is {liquidity}; minLiquidity is {needed}"
+        raise SourceError("illiquid", detail)
+    tick = ARITHMETIC.divide(Decimal(ticks), Decimal(twap.window))
+    if abs(tick) > _TICK_MAX:
+        raise SourceError("out_of_range", f"the mean tick {tick:.0f} is not a valid tick")
+    # A tick prices the token with the lower address in the other token.
+    is_base_first = int(twap.base, 16) < int(twap.quote, 16)
+    return ARITHMETIC.power(_TICK_BASE, tick if is_base_first else -tick)
+
+
+def _decode(call: Call, outputs: Outputs) -> list[int]:
+    """Return a call's output as 32-byte words. Raises `SourceError` if it failed or is invalid."""
+    output = outputs[call]
+    if isinstance(output, SourceError):
+        hint = _YOUNG_POOL if "OLD" in output.detail else ""
+        raise type(output)(output.reason, f"{call.function}: {output.detail}{hint}")
+    if not _WORDS.fullmatch(output) or (call.words and len(output) != 2 + 64 * call.words):
+        detail = f"{call.function} at {call.address} returned no valid result; check the address"
+        raise SourceError("rpc", detail)
+    return [int(output[at : at + 64], 16) for at in range(2, len(output), 64)]

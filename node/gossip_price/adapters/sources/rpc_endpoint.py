@@ -1,0 +1,124 @@
+"""Send JSON-RPC requests to an on-chain source, and pause when it refuses them."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
+
+import httpx
+
+from gossip_price.adapters.rpc_errors import NOT_REPEATED, Cause, classify
+from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
+from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
+from gossip_price.adapters.sources.fetch import fetch
+from gossip_price.adapters.sources.late_requests import LateRequests
+from gossip_price.adapters.sources.response import ParsedResponse, show
+from gossip_price.adapters.sources.throttle import Throttle
+from gossip_price.markets.sources import Source
+from gossip_price.ports import Clock
+from gossip_price.pricing.quotes import SourceError
+
+#: HTTP statuses with which providers reject a key, which no retry corrects.
+_UNAUTHORIZED: Final = (401, 402, 403)
+
+
+class EndpointError(SourceError):
+    """An error that the endpoint reported and that is not the contract's, so it may pass."""
+
+
+class RpcEndpoint:
+    """One source's endpoint. `requests` counts the requests by outcome. Call `aclose` when done."""
+
+    def __init__(
+        self, source: Source, client: httpx.AsyncClient, timeout_s: float, clock: Clock
+    ) -> None:
+        self.requests: Counter[str] = Counter()
+        self.throttle = Throttle(None, clock)
+        self.late = LateRequests()
+        self._source = source
+        self._client = client
+        self._timeout_s = timeout_s
+        self._clock = clock
+        self._slots = asyncio.Semaphore(REQUESTS_MAX)
+
+    async def aclose(self) -> None:
+        """Cancel late requests and close the HTTP client."""
+        await self.late.aclose()
+        await self._client.aclose()
+
+    async def call(self, address: str, data: bytes, block: str, *, repeats: int) -> str:
+        """Return the output of a contract call in hex. Otherwise this is like `request`."""
+        fields = {"to": address, "data": f"0x{data.hex()}"}
+        response = await self.request("eth_call", fields, block, repeats=repeats)
+        if output := response.find_text(("result",)):
+            return output
+        raise EndpointError("rpc", "the response has no result")
+
+    async def request(self, method: str, *parameters: object, repeats: int) -> ParsedResponse:
+        """Send one request. Raises `SourceError` without any credential in its text.
+
+        After an `EndpointError` or an empty result, it is repeated at once up to `repeats` times.
+        """
+        async with self._slots:
+            for _ in range(repeats):
+                with suppress(EndpointError):
+                    response = await self.late.run(self._send(method, parameters))
+                    path = ("result", "number") if method == "eth_getBlockByNumber" else ("result",)
+                    if response.find_text(path) not in ("", "0x"):
+                        return response
+            return await self.late.run(self._send(method, parameters))
+
+    async def _send(self, method: str, parameters: Sequence[object]) -> ParsedResponse:
+        headers = read_credentials(self._source.headers)
+        query = read_credentials(self._source.query)
+        payload = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
+        if self.throttle.get_pause_s():
+            raise SourceError(self.throttle.pause_error.reason, self.throttle.pause_error.detail)
+        outcome = "timeout"
+        start_ms = self._clock.now().mono_ms
+        try:
+            body, _ = await fetch(
+                self._client,
+                self._source.url,
+                self._timeout_s,
+                headers=headers,
+                query=query,
+                payload=payload,
+            )
+            response = _parse(body)
+            outcome = GOOD
+        except SourceError as error:
+            outcome = error.reason
+            keys = [*headers.values(), *query.values()]
+            detail = hide_keys(error.detail, [self._source.url], keys)
+            # Some providers send their JSON-RPC errors with a 4xx status.
+            is_rpc = outcome == "http_4xx" and error.status not in _UNAUTHORIZED
+            kind = _choose_error(classify(None, error.detail)) if is_rpc else type(error)
+            hidden = kind(outcome, detail, retry_after_s=error.retry_after_s)
+            raise self.throttle.record_failure(hidden) from None
+        finally:
+            self.requests[outcome] += 1
+        self.throttle.latencies_ms.append(self._clock.now().mono_ms - start_ms)
+        if method == "eth_call":  # providers often throttle only the expensive calls
+            self.throttle.record_success()
+        return response
+
+
+def _choose_error(cause: Cause) -> type[SourceError]:
+    return SourceError if cause in NOT_REPEATED else EndpointError
+
+
+def _parse(body: bytes) -> ParsedResponse:
+    response = ParsedResponse(body)
+    code, message, data = (
+        response.find_text(("error", key)) for key in ("code", "message", "data")
+    )
+    message = message or response.find_text(("error",))
+    if not (code or message):
+        return response
+    cause = classify(code, f"{message} {data}")
+    reason = "throttled" if cause is Cause.RATE_LIMITED else "rpc"
+    raise _choose_error(cause)(reason, f"JSON-RPC error {show(message)}")

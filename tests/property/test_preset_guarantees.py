@@ -1,7 +1,8 @@
-"""The five guarantees of docs/reference/pricing.md, over many rounds and through the presets.
+"""The first five guarantees of docs/reference/pricing.md, over many rounds and through the presets.
 
 Each seed draws a network of four members, and a brief fault of one of its exchanges. What the rate
-limits allow is computed here, without the node's schedule. PRESET_SEEDS=N runs more seeds.
+limits allow is computed here, without the node's schedule. A lending market has 100 exchange pairs
+and 32 contract markets. PRESET_SEEDS=N and LENDING_SEEDS=N run more seeds of each kind.
 """
 
 from __future__ import annotations
@@ -19,11 +20,13 @@ from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.network.bands import add_edges, name_edges
 from gossip_price.pricing.quotes import Quote
 from gossip_price.pricing.trace import trace
-from support.sources.preset_world import ERRORS, Member, World, make_ticker
+from support.sources import rpc_provider
+from support.sources.preset_world import ERRORS, START_S, Member, World, make_ticker
 from support.sources.price_observer import ONE
 from support.sources.wire_formats import VENUES
 
 SEEDS = int(os.environ.get("PRESET_SEEDS", "18"))
+LENDING_SEEDS = int(os.environ.get("LENDING_SEEDS", "2"))
 COINS = "BTC ETH SOL ADA XRP DOGE LINK AVAX DOT LTC UNI AAVE".split()  # noqa: SIM905
 FAULTS = (*ERRORS, "hanging", "malformed", "lagging", "closed", "missing")
 RATE = "USDT-USD"
@@ -31,16 +34,22 @@ ROUNDING = 1e-8
 
 
 class Case:
+    listed = COINS
+    sizes = (1, 1, 3, 3, 5, 10, 12)
+    intervals_s = (1, 2, 5, 7, 10, 15, 30, 60, 600)
+    venues = tuple(VENUES)
+    streaming = 0.5
+
     def __init__(self, seed):
         rng = random.Random(seed)  # noqa: S311 - the cases must be reproducible
-        self.interval_s = interval_s = rng.choice([1, 2, 5, 7, 10, 15, 30, 60, 600])
-        self.coins = COINS[: rng.choice([1, 1, 3, 3, 5, 10, 12])]
+        self.interval_s = interval_s = rng.choice(self.intervals_s)
+        self.coins = self.listed[: rng.choice(self.sizes)]
         self.pairs = [f"{coin}-USD" for coin in self.coins]
-        self.may_stream = rng.random() < 0.5
-        self.faulty, self.fault = list(VENUES)[seed % len(VENUES)], rng.choice(FAULTS)
+        self.may_stream = rng.random() < self.streaming
+        self.faulty, self.fault = self.venues[seed % len(self.venues)], rng.choice(FAULTS)
         # Three exchanges with USD markets keep a majority for the rate.
         tight = rng.choice(["coinbase-exchange", "kraken"])
-        names = [self.faulty, tight, "bitstamp", "cryptocom", rng.choice(list(VENUES))]
+        names = [self.faulty, tight, "bitstamp", "cryptocom", rng.choice(self.venues)]
         self.names = list(dict.fromkeys(names))
         self.has_rate = any(VENUES[name].quote == "USDT" for name in self.names)
         self.levels = {name: rng.uniform(0.98, 1.02) for name in self.names}
@@ -68,7 +77,7 @@ class Case:
     def list_tickers(self, name, time_s):
         """Return prices that fall all the time, so that each shows when it was read."""
         level = self.levels[name] * (1 - 0.1 * time_s / self.end_s)
-        prices = {coin: (100 + at) * level for at, coin in enumerate(COINS)}
+        prices = {coin: (100 + at) * level for at, coin in enumerate(self.listed)}
         if VENUES[name].quote == "USD":
             prices["USDT"] = 0.95 + level / 100
         if self.find_fault(name, time_s) == "missing":
@@ -84,6 +93,56 @@ class Case:
         if self.interval_s >= venue.window_s:
             return 1
         return math.ceil((venue.window_s // self.interval_s + 1) / (venue.requests // 4))
+
+
+class LendingCase(Case):
+    """Adds tokens whose rate comes from one to three endpoints, the first with a brief fault."""
+
+    listed = (*COINS, *(f"C{number}" for number in range(100 - len(COINS))))
+    sizes = (100,)
+    intervals_s = (15, 30, 60)
+    #: The aggregators have no IDs for these coins.
+    venues = tuple(name for name in VENUES if name not in ("coingecko", "coinmarketcap"))
+    streaming = 0.8
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        rng = random.Random(f"rpc {seed}")  # noqa: S311 - the cases must be reproducible
+        self.rpc_fault = rng.choice([*ERRORS, "hanging", "malformed"])
+        self.derived = {
+            f"T{number}-USD": (f"T{number}-{coin}", f"{coin}-USD")
+            for number, coin in enumerate(rng.choices(self.coins[:4], k=32))
+        }
+        rates = [rate for rate, _ in self.derived.values()]
+        markets = [
+            rpc_provider.make_market(number, rate, is_pool=rng.random() < 0.2)
+            for number, rate in enumerate(rates)
+        ]
+        for name in ("rpc", "spare", "third")[: rng.randint(1, 3)]:
+            self.world.providers[name] = self._draw_provider(rng)
+        endpoints = [rpc_provider.make_chain_source(name, markets) for name in self.world.providers]
+        for member in self.members:
+            member.sources = self.names + endpoints
+            member.options["derived"] = self.derived
+
+    def _draw_provider(self, rng):
+        """Return a provider whose limit leaves time for all of the members' requests."""
+        provider = rpc_provider.Provider(
+            per_second=15,
+            limiter=rng.choice(rpc_provider.LIMITERS),
+            refusal=rng.choice(rpc_provider.REFUSALS),
+        )
+        if self.interval_s == 60:
+            provider.faults[rng.randrange(32)] = rng.choice(rpc_provider.SENDER_FAULTS)
+            if rng.random() < 0.3:
+                provider.code = b""
+                provider.per_second = 100
+        return provider
+
+    def find_fault(self, name, time_s):
+        if name == "rpc" and self.from_s <= time_s < self.until_s:
+            return self.rpc_fault
+        return super().find_fault(name, time_s)
 
 
 def check_evidence(node):
@@ -103,7 +162,8 @@ def check_quote(case, member, round_, name, pair):
             return None
         is_after = True
     up_s = min(time_s - from_s for from_s, _ in member.lives if from_s <= time_s)
-    is_streamed = case.may_stream and VENUES[name].stream_host
+    fits_stream = len(case.pairs) < 20 or name == "coinbase-exchange"
+    is_streamed = case.may_stream and VENUES[name].stream_host and fits_stream
     oldest_s = (cycle - 1) * interval_s
     if is_streamed and up_s > 3 * interval_s + 8 and not is_after:
         oldest_s = 1
@@ -143,19 +203,66 @@ def check_price(case, seen, pair):
     return "price and band"
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(SEEDS))
-def test_guarantees_hold_in_every_round(seed):
-    case, applied = Case(seed), Counter()
-    case.world.run(case.members, add_edges(case.pairs, case.pairs), case.end_s)
+def check_token(case, member, round_, number):
+    """Assert all five guarantees for a token whose price is a contract's rate times a coin's."""
+    seen = member.rounds[round_]
+    time_s = round_ - member.lead_s
+    token = f"T{number}-USD"
+    rate, coin = case.derived[token]
+    is_during_fault = case.from_s - 5 <= time_s < case.until_s
+    values = []
+    for name in case.world.providers:
+        quote = seen.results[name, rate]
+        if name == "rpc" and is_during_fault and not isinstance(quote, Quote):
+            continue
+        assert isinstance(quote, Quote), (name, rate, quote)
+        assert quote.time_ms / 1_000 > START_S + time_s - 1
+        values.append(rpc_provider.compute_rate(number, quote.time_ms // 1_000))
+    if not (values and seen.prices[coin]):
+        assert not seen.prices[token]
+        return None
+    factor = seen.prices[token] / seen.prices[coin]
+    assert min(values) * (1 - ROUNDING) <= factor <= max(values) * (1 + ROUNDING)
+    low, high = (seen.prices[edge] / factor for edge in name_edges(token))
+    coin_low, coin_high = (seen.prices[edge] for edge in name_edges(coin))
+    assert 0 < low <= coin_low * (1 + ROUNDING)
+    assert high >= coin_high * (1 - ROUNDING)
+    return "token"
+
+
+def check_rounds(case, tokens=()):
+    """Run the case, assert the guarantees in every round, and count how often each applied."""
+    applied = Counter()
+    pairs = [*case.pairs, *tokens]
+    case.world.run(case.members, add_edges(pairs, pairs), case.end_s)
     # A node forgets at a restart which requests it has sent.
     assert not [one for one in case.world.throttled if one[1] < case.restart_s]
+    quoted = {*case.pairs, RATE}
     for member in case.members:
         for round_, seen in member.rounds.items():
+            keys = [
+                (name, pair) for name, pair in seen.results if name in VENUES and pair in quoted
+            ]
             try:
-                applied.update(check_quote(case, member, round_, *key) for key in seen.results)
+                applied.update(check_quote(case, member, round_, *key) for key in keys)
                 applied.update(check_price(case, seen, pair) for pair in case.pairs)
+                applied.update(check_token(case, member, round_, at) for at in range(len(tokens)))
             except AssertionError as error:
                 error.add_note(f"round {round_}, lives {member.lives}, lead {member.lead_s}")
                 raise
+    return applied
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(SEEDS))
+def test_guarantees_hold_in_every_round(seed):
+    assert check_rounds(Case(seed))["fresh quote"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(LENDING_SEEDS))
+def test_guarantees_hold_for_a_lending_market(seed):
+    case = LendingCase(seed)
+    applied = check_rounds(case, case.derived)
     assert applied["fresh quote"]
+    assert applied["token"]

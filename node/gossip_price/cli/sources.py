@@ -29,7 +29,7 @@ from gossip_price.adapters.sources.cross_check import (
 )
 from gossip_price.adapters.sources.schedule import Misfit, Timing
 from gossip_price.adapters.sources.source_json import describe_sources
-from gossip_price.adapters.sources.stream import PAIRS_MAX
+from gossip_price.adapters.sources.stream import SEPARATE_PAIRS_MAX
 from gossip_price.cli.shared_options import add_pairs_option
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
@@ -195,7 +195,9 @@ async def _query_sources(
     source = make_price_source(settings, pairs, default_bounds)
     try:
         # `coinbase-exchange` gets two requests a second, even for pairs that a node would stream.
-        deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S + min(len(pairs), PAIRS_MAX) // 2
+        requested = list_requested_pairs(pairs, settings.sources, settings.derived)
+        sending_s = min(len(requested), SEPARATE_PAIRS_MAX) // 2
+        deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S + sending_s
         prices = await source.probe(pairs, deadline_s, max_deviation_bp)
         responses, described = source.describe(), dict(describe_sources(source))
         if timing and any((one.latency_ms or 0) > timing.deadline_s * 1_000 for one in responses):
@@ -217,6 +219,7 @@ def _list_warnings(
         min_sources=configured.min_sources,
         bounds=bounds,
         unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
+        quoted={(one.source, one.pair) for one in responses if one.price},
     )
     return dependent + fragile
 
@@ -233,7 +236,7 @@ def _cross_check(
     names = [source.name for source in configured.sources]
     comparisons = []
     for pair in list_requested_pairs(pairs, (), derived):
-        on_chain = any(one.chain and not one.find_exclusion(pair) for one in configured.sources)
+        on_chain = any(one.find_chain_market(pair) for one in configured.sources)
         needed = 1 if on_chain and pair not in pairs else configured.min_sources
         own = (configured.price_bounds or {}).get(pair, UNBOUNDED)
         comparisons.append(

@@ -46,17 +46,22 @@ def find_source_warnings(
     min_sources: int,
     bounds: Mapping[str, PriceBounds],
     unlisted: Collection[tuple[str, str]] = (),
+    quoted: Collection[tuple[str, str]] = (),
 ) -> SourceWarnings:
     """Return the warnings for `pairs`, which include edges. Pairs with the same fault share one.
 
     `sources` and `derived` are the results of `assign_pairs` and `resolve_derived`. A source is
     assumed to list every pair that it is asked for, unless (its name, the pair) is in `unlisted`.
+    Few exchanges list a contract's rate, so for that they must be in `quoted` instead.
     """
     if len(sources) == 1 and sources[0].simulated:
         return SourceWarnings([], [])
 
     def list_sources(pair: str) -> list[Source]:
-        asked = (one for one in sources if not one.find_exclusion(pair))
+        asked = [one for one in sources if not one.find_exclusion(pair)]
+        if any(_may_read_redemption_rate(one, pair) for one in asked):
+            named = bounds.get(pair, UNBOUNDED).sources
+            asked = [one for one in asked if named or one.chain or (one.name, pair) in quoted]
         return [one for one in asked if (one.name, pair) not in unlisted]
 
     dependent = list(_find_shared_providers(sources))
@@ -67,6 +72,7 @@ def find_source_warnings(
     rates = {rate for pair in listing for one in listing[pair] if (rate := one.find_rate(pair))}
     for rate in list_requested_pairs(sorted(rates), (), derived):
         names = [one.name for one in list_sources(rate) if provides_rate(one, rate)]
+        dependent.extend(_find_shared_contracts(rate, list_sources(rate)))
         if len(names) == 1:
             dependent.append(
                 f"only {names[0]} lists the conversion rate {rate}, so it controls every converted"
@@ -75,18 +81,29 @@ def find_source_warnings(
         elif len(names) == 2:
             faults.setdefault(_TWO_FOR_RATE, []).append(rate)
     for pair, listed in sorted(listing.items()):
-        needed = bounds.get(pair, UNBOUNDED).min_sources or min_sources
+        limits = bounds.get(pair, UNBOUNDED)
+        needed = limits.min_sources or min_sources
+        if not limits.sources and (fault := _find_mixture(pair, listed)):
+            faults.setdefault(fault, []).append(pair)
         if fault := _find_pair_fault(pair, listed, needed):
             faults.setdefault(fault, []).append(pair)
+        # A spare endpoint is harmless unless it can outvote another source or reach the minimum.
+        is_waived = pair not in pairs and not limits.min_sources
+        if len(_list_origins(pair, listed)) > 1 or (needed > 1 and not is_waived):
+            dependent.extend(_find_shared_contracts(pair, listed))
     for pair in find_bands(pairs):
         fewest = min(len(listing[part]) for part in list_requested_pairs([pair], (), derived))
         if 0 < fewest < OUTVOTING and not bounds.get(pair, UNBOUNDED).band_floor:
             faults.setdefault(_FEW_FOR_BAND, []).append(pair)
-    return SourceWarnings(dependent, [f"{format_pairs(faults[one])}: {one}" for one in faults])
+    return SourceWarnings(
+        list(dict.fromkeys(dependent)), [f"{format_pairs(faults[one])}: {one}" for one in faults]
+    )
 
 
 def _find_pair_fault(pair: str, sources: Sequence[Source], needed: int) -> str | None:
     count, majority = len(sources), len(sources) // 2 + 1
+    if len(_list_origins(pair, sources)) == 1:
+        return None  # any further sources are spare endpoints for one contract
     if count == 2:
         return _TWO_FOR_PAIR
     if needed >= majority:
@@ -100,19 +117,50 @@ def _find_pair_fault(pair: str, sources: Sequence[Source], needed: int) -> str |
     )
 
 
+def _list_origins(pair: str, sources: Sequence[Source]) -> set[str]:
+    return {source.find_origin(pair) for source in sources}
+
+
+def _may_read_redemption_rate(source: Source, pair: str) -> bool:
+    market = source.find_chain_market(pair)
+    return market is not None and market.may_be_redemption_rate
+
+
+def _find_mixture(pair: str, sources: Sequence[Source]) -> str | None:
+    """Return a warning if a pair has both a contract's rate and a market price."""
+    rates = [source.name for source in sources if _may_read_redemption_rate(source, pair)]
+    markets = [source.name for source in sources if source.name not in rates]
+    if not (rates and markets):
+        return None
+    return (
+        f"the contract rate from {', '.join(rates)} is combined with the market price from"
+        f" {', '.join(markets)}, but a redemption rate does not follow the market in a depeg; add"
+        f" `exclude: [{pair}]` to the sources that you do not mean, or name the pair's sources"
+    )
+
+
 def _find_shared_providers(sources: Sequence[Source]) -> Iterator[str]:
     for one, other in combinations(sources, 2):
-        if _get_provider(one) == _get_provider(other):
-            yield (
-                f"{one.name} and {other.name} have the same provider but count as two sources;"
-                " remove one, or raise minSources by one"
-            )
+        if not (one.chain or other.chain) and _get_provider(one) == _get_provider(other):
+            yield _explain_shared(one, other)
+
+
+def _find_shared_contracts(pair: str, sources: Sequence[Source]) -> Iterator[str]:
+    on_chain = [source for source in sources if source.chain]
+    for one, other in combinations(on_chain, 2):
+        if one.find_origin(pair) == other.find_origin(pair):
+            yield _explain_shared(one, other)
+
+
+def _explain_shared(one: Source, other: Source) -> str:
+    return (
+        f"{one.name} and {other.name} have the same provider but count as two sources;"
+        " remove one, or raise minSources by one"
+    )
 
 
 def _get_provider(source: Source) -> object:
     """Return a value that is equal for two sources if they are known to share their prices."""
-    if source.chain is not None:
-        return source.chain.id, source.chain.markets
     exchange = _EXCHANGE_BY_HOST.get(urlsplit(source.url).hostname)
     # One endpoint may be split between two sources by `exclude`, for assets in different units.
     return exchange or (source.url, source.path, source.aliases, source.quotes, source.scale)

@@ -6,7 +6,7 @@ Read the modules in this order:
 2. `plan`: which source is asked for which pair, and which quotes need a conversion rate.
 3. `dead_markets`: which quotes are usable.
 4. `aggregation`: the conversion of a quote, the median of a pair, and the product of components.
-5. `combining`: the order of those steps, and how many sources each needs.
+5. `combining`: the order of those steps, and how many sources each needs, given their `history`.
 6. `band`: the uncertainty of the result.
 
 `trace` decides nothing. It records these steps for `gossip-price explain`.

@@ -10,7 +10,7 @@ from typing import Final
 from gossip_price.markets.price_policy import OUTVOTING, UNBOUNDED, PriceBounds
 from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive, price_directly
 from gossip_price.pricing.plan import Plan
-from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted
+from gossip_price.pricing.quotes import Quote, QuoteResult, is_dead_market, is_unlisted
 
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2
@@ -28,6 +28,7 @@ class Combination:
 
     `bounds` has the limits of the pairs that have any, and `min_sources` is the default of theirs.
     `has_quoted` takes a source's name and a pair, and returns whether it has quoted it before.
+    `has_counted` returns whether such a quote was usable. `QuoteHistory` provides both.
     """
 
     def __init__(
@@ -39,8 +40,10 @@ class Combination:
         *,
         is_weighted: bool,
         has_quoted: Callable[[str, str], bool],
+        has_counted: Callable[[str, str], bool] = lambda _name, _pair: False,
     ) -> None:
         self._has_quoted = has_quoted
+        self._has_counted = has_counted
         self.plan = plan
         self.by_source = by_source
         self._min_sources = min_sources
@@ -143,13 +146,36 @@ class Combination:
                 results[name] = result
         bounds = self.bounds.get(pair, UNBOUNDED)
         needed = self._get_min_sources(pair)
-        # A contract's rate may have no other source. For a pair that is only a component of others,
-        # it is therefore enough that all its on-chain sources have a quote.
-        if (on_chain := self.plan.on_chain.get(pair)) and not bounds.min_sources:
-            checked = aggregate(pair, results, 1, bounds=bounds).results
-            if all(isinstance(checked.get(name), Quote) for name in on_chain):
-                needed = min(needed, len(on_chain))
+        if pair in self.plan.contract_components and not bounds.min_sources:
+            needed = self._count_component_quotes(pair, aggregate(pair, results, 1, bounds=bounds))
         return aggregate(pair, results, needed, is_weighted=self._is_weighted, bounds=bounds)
+
+    def _count_component_quotes(self, pair: str, checked: Aggregate) -> int:
+        """Return how many quotes a component with a contract needs. `checked` needed only one.
+
+        A contract's rate may have fewer sources than the default minimum. It then needs all that it
+        has, so that an outage cannot lower the number. One contract's endpoints are one source.
+        """
+        contract_of = self.plan.contracts[pair]
+        contracts = set(contract_of.values())
+        others = [
+            name
+            for name in self.plan.asked[pair]
+            if name not in contract_of and self._has_counted(name, pair)
+        ]
+        undoubted = {
+            contract
+            for name, contract in contract_of.items()
+            if isinstance(checked.results.get(name), Quote)
+        }
+        needed = self._min_sources
+        if undoubted == contracts and len(contracts) + len(others) < needed:
+            # A thin market is often without a price although its exchange is up.
+            dead = sum(is_dead_market(checked.results.get(name)) for name in others)
+            needed = len(contracts) + len(others) - dead
+        counted = [contract_of[name] for name in checked.seen.sources if name in contract_of]
+        spare_endpoints = len(counted) - len(set(counted))
+        return needed + spare_endpoints
 
     def _get_min_sources(self, pair: str) -> int:
         return self.bounds.get(pair, UNBOUNDED).min_sources or self._min_sources

@@ -58,12 +58,14 @@ class Plan:
             others = {*only.rates, *(part for parts in derived.values() for part in parts)}
             others.update(self.bands)
             self.direct = tuple(pair for pair in only.requested if pair not in others)
-        #: The on-chain sources of each required pair that is only a component of derived pairs.
-        self.on_chain = {
-            pair: names
-            for pair in self.required.keys() - pairs
-            if (names := [one.name for one in sources if _has_on_chain(one, pair)])
+        #: For each required pair that has on-chain sources, the contract that each of them reads.
+        self.contracts = {
+            pair: contracts
+            for pair in self.required
+            if (contracts := _find_contracts(sources, pair))
         }
+        #: Those of them that are only components of derived pairs.
+        self.contract_components = self.contracts.keys() - pairs
 
     def _plan_source(self, source: Source, derived: Derived) -> SourcePlan:
         required = tuple(pair for pair in self.required if pair not in source.unassigned)
@@ -81,8 +83,9 @@ class Plan:
         return SourcePlan(requested, unavailable, rates)
 
 
-def _has_on_chain(source: Source, pair: str) -> bool:
-    return source.chain is not None and not source.find_exclusion(pair)
+def _find_contracts(sources: Sequence[Source], pair: str) -> dict[str, str]:
+    on_chain = (source for source in sources if source.find_chain_market(pair))
+    return {source.name: source.find_origin(pair) for source in on_chain}
 
 
 def _find_unavailable(

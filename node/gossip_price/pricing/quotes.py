@@ -90,6 +90,11 @@ def is_unlisted(result: QuoteResult | None) -> bool:
     return isinstance(result, SourceError) and result.reason == "unlisted"
 
 
+def is_dead_market(result: QuoteResult | None) -> bool:
+    """Return whether a source has responded with a market that is too inactive for a price."""
+    return isinstance(result, SourceError) and result.reason in ("stale", "illiquid")
+
+
 def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:
     """Return a pair's price, given the price of the source's market for it."""
     if is_inverted:

@@ -6,9 +6,12 @@ from pathlib import Path
 
 import pytest
 
+from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.spec.parse import load_yaml, make_resource, parse_network, review_sources
 from gossip_price_operator.status.events import make_events
 from support.sources.exchanges import Exchanges
+from support.sources.preset_world import Member, World, make_ticker
+from support.sources.rpc_provider import Provider, compute_rate, make_chain_source, make_market
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
 USD, USDT = ["kraken", "bitstamp", "gemini"], ["binance", "okx", "kucoin"]
@@ -80,3 +83,49 @@ async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monke
     (logged,) = (one.detail for one in caplog.records if one.message == "sources_fragile")
     assert logged.startswith("AA-USD, BB-USD: only two sources")
     assert node.warnings == (logged,)
+
+
+@pytest.mark.parametrize(
+    ("exchange", "limits", "is_pool", "is_warned"),
+    [
+        ({}, {}, False, True),
+        ({}, {}, True, False),
+        ({"exclude": ["VAULT-USD"]}, {}, False, False),
+        ({"aliases": {"VAULT": "UNLISTED"}}, {}, False, False),
+        ({}, {"sources": ["bitstamp", "rpc"]}, False, False),
+    ],
+)
+def test_node_warns_if_a_market_price_joins_a_contracts_rate(exchange, limits, is_pool, is_warned):
+    world = World(lambda _name, time_s: {"VAULT": make_ticker(0.97, time_s)}, 60)
+    world.providers["rpc"] = Provider()
+    chain = make_chain_source("rpc", [make_market(0, "VAULT-USD", is_pool=is_pool)])
+    options = {"bounds": parse_bounds({"VAULT-USD": limits})}
+    member = Member([{"name": "bitstamp", **exchange}, chain], options=options)
+    world.run([member], ["VAULT-USD"], 1)
+    seen = member.rounds[0]
+    assert ("add `exclude: [VAULT-USD]`" in str(seen.warnings)) is is_warned
+    assert (seen.prices["VAULT-USD"] == compute_rate(0, 0) * 10**18) is bool(exchange)
+
+
+@pytest.mark.parametrize(
+    ("pair", "is_warned"),
+    [
+        ("VAULT-USD", False),
+        ({"name": "VAULT-ETH", "minSources": 1}, False),
+        ("VAULT-ETH", True),
+        ({"name": "VAULT-ETH", "sources": ["rpc", "spare", "kraken"]}, True),
+    ],
+)
+def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_warned):
+    endpoints = [
+        make_chain_source(name, [make_market(0, "VAULT-ETH")]) for name in ("rpc", "spare")
+    ]
+    price = {"sources": USD + endpoints, "minSources": 2}
+    if pair == "VAULT-USD":
+        price["derived"] = {pair: ["VAULT-ETH", "ETH-USD"]}
+    spec = parse_network(make_resource({"pairs": [pair], "price": price})).spec
+    dependent, fragile = review_sources(spec)
+    assert ["rpc and spare have the same provider" in one for one in dependent] == [
+        True
+    ] * is_warned
+    assert not fragile

@@ -123,6 +123,15 @@ async def test_pair_that_the_manifest_forgot_gets_its_limits_later(member):
     assert await member.observe(START + 75) == [1, 0]
 
 
+async def test_new_settings_remember_which_sources_have_quoted(member):
+    member.start()
+    member.write("new", PAIRS)
+    member.chain = BOTH
+    assert await member.observe(START + 60) == [2, 2]
+    old, new = member.sources
+    assert new.history is old.history
+
+
 async def test_unchanged_sources_keep_their_state(member):
     member.start()
     member.write(pairs=PAIRS, api={"rateLimit": 7})

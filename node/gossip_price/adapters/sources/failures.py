@@ -17,7 +17,7 @@ from gossip_price.adapters.sources.client import GOOD
 from gossip_price.network.pairs import take_omitted
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate
-from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError, get_quote
+from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError
 
 #: Log rate limit for a flapping source: the number of failures that may be logged in a burst.
 LOG_BURST: Final = 5
@@ -49,15 +49,12 @@ class _FailureState:
     #: Number of observations whose failures the rate limit suppressed, and their pairs.
     suppressed: int = 0
     omitted: set[str] = field(default_factory=set)
-    #: The observed pairs for which the source has had a live quote, and any quote at all.
+    #: The observed pairs for which the source has had a live quote.
     served: set[str] = field(default_factory=set)
-    quoted: set[str] = field(default_factory=set)
 
     def remember(self, pair: str, result: QuoteResult) -> None:
         if not isinstance(result, SourceError) or result.reason in _LIVE:
             self.served.add(pair)
-        if get_quote(result):
-            self.quoted.add(pair)
 
 
 class Failures:
@@ -78,10 +75,6 @@ class Failures:
     def get_failing_since(self) -> Mapping[str, float]:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return {name: one.failing_since_ms / 1_000 for name, one in self._states.items()}
-
-    def has_quoted(self, name: str, pair: str) -> bool:
-        """Return whether a source has quoted a pair since this node started, even unusably."""
-        return pair in self._states[name].quoted
 
     def count_expected(self, outcome: Aggregate) -> int:
         """Count the sources that have or had a market for a pair, unless they fail for all."""
@@ -114,7 +107,6 @@ class Failures:
         for name, state in self._states.items():
             failing = errors[name]
             state.served &= results_by_pair.keys()
-            state.quoted &= results_by_pair.keys()
             if quotes[name]:
                 self.outcomes[name, GOOD] += quotes[name]
             self.outcomes.update([(name, error.reason) for error in failing.values()])

@@ -41,6 +41,7 @@ from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate, compute_median, price_directly
 from gossip_price.pricing.band import observe_edges
 from gossip_price.pricing.combining import Combination
+from gossip_price.pricing.history import QuoteHistory
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote, to_units
 from gossip_price.proofs.types import SourcePrice
@@ -208,6 +209,8 @@ class HttpPriceSource:
                 self._pollers[source.name] = poller
         self._plan = Plan((), sources, derived)
         self._failures = Failures(names, clock)
+        #: A price source that replaces this one must take this over.
+        self.history = QuoteHistory()
         #: The most recent observation's quotes and prices, or None before the first.
         self.outcome: Combination | None = None
         self._newest: Mapping[str, Aggregate] = {}
@@ -313,7 +316,8 @@ class HttpPriceSource:
                 self._min_sources,
                 self._bounds,
                 is_weighted=self._is_weighted,
-                has_quoted=self._failures.has_quoted,
+                has_quoted=self.history.has_quoted,
+                has_counted=self.history.has_counted,
             )
 
         def is_outage() -> bool:
@@ -388,6 +392,7 @@ class HttpPriceSource:
         self.outcome = outcome
         self._newest = newest = outcome.aggregated
         self._failures.record({pair: one.results for pair, one in newest.items()}, outcome.direct)
+        self.history.record(outcome)
         seen = price_directly(self._sources[0].name, outcome.direct)
         seen.update({pair: one.seen for pair, one in newest.items()})
         self.seen = tuple(map(seen.__getitem__, plan.pairs))
@@ -396,9 +401,10 @@ class HttpPriceSource:
     def _warn(self, plan: Plan, unlisted: set[tuple[str, str]]) -> None:
         """Update `warnings` if their causes have changed, and log each one once."""
         misfits = self.find_misfits(self._get_timing()) if self._get_timing else {}
-        if self._checked == (plan, unlisted, misfits):
+        counted = frozenset(self.history.counted)
+        if self._checked == (plan, unlisted, counted, misfits):
             return
-        self._checked = plan, unlisted, misfits
+        self._checked = plan, unlisted, counted, misfits
         dependent, fragile = find_source_warnings(
             plan.with_edges,
             self._sources,
@@ -406,6 +412,7 @@ class HttpPriceSource:
             min_sources=self._min_sources,
             bounds=self._bounds,
             unlisted=unlisted,
+            quoted=counted,
         )
         self.warnings = (*dependent, *fragile, *(one.message for one in misfits.values()))
         for warning in filterfalse(self._logged.__contains__, self.warnings):

@@ -1,0 +1,39 @@
+"""Remember which sources have quoted a pair, so that their outage cannot lower what it needs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from gossip_price.pricing.combining import Combination
+from gossip_price.pricing.quotes import Quote, get_quote
+
+
+class QuoteHistory:
+    """The quotes since a node started. It has at most one entry for each source and pair."""
+
+    def __init__(self) -> None:
+        #: The sources' names by pair.
+        self._quoted: defaultdict[str, set[str]] = defaultdict(set)
+        #: Each (source name, pair) with a usable quote, for the pairs that have a contract.
+        self.counted: set[tuple[str, str]] = set()
+
+    def has_quoted(self, name: str, pair: str) -> bool:
+        """Return whether a source has quoted a pair, even unusably."""
+        return name in self._quoted.get(pair, ())
+
+    def has_counted(self, name: str, pair: str) -> bool:
+        """Return whether a source has had a usable quote for a pair that has a contract."""
+        return (name, pair) in self.counted
+
+    def record(self, outcome: Combination) -> None:
+        """Add a finished observation."""
+        for pair, found in outcome.aggregated.items():
+            for name, result in found.results.items():
+                if get_quote(result):
+                    self._quoted[pair].add(name)
+        for pair in outcome.aggregated.keys() & outcome.plan.contracts.keys():
+            found = outcome.aggregated[pair]
+            for name, result in found.results.items():
+                is_usable = isinstance(result, Quote) or result.reason == "outlier"
+                if is_usable or name in found.seen.sources:
+                    self.counted.add((name, pair))

@@ -1,0 +1,95 @@
+"""The sixth guarantee of docs/reference/pricing.md: an outage never lowers what a pair needs.
+
+Each seed draws the exchanges and contracts of a derived pair's component, and their outages after
+a first round without any. OUTAGE_SEEDS=N runs more seeds.
+"""
+
+from __future__ import annotations
+
+import os
+import random
+from collections import Counter
+
+import pytest
+
+from gossip_price.markets.price_bounds import parse_bounds
+from support.sources.preset_world import ERRORS, Member, World, make_ticker
+from support.sources.rpc_provider import Provider, make_chain_source, make_market
+
+SEEDS = int(os.environ.get("OUTAGE_SEEDS", "40"))
+EXCHANGES = ("bitstamp", "cryptocom", "kraken", "bitfinex")
+COMPONENT, DERIVED = "VAULT-USD", "USD-VAULT"
+INTERVAL_S = 600
+
+
+def observe(listing, contracts, faults, **options):
+    """Return whether each round has a price.
+
+    `contracts` has the number of each endpoint's contract, and `faults` each round's by source.
+    """
+
+    def find_fault(name, time_s):
+        return faults[int(time_s // INTERVAL_S)].get(name)
+
+    def list_tickers(name, time_s):
+        ticker = make_ticker(1, time_s)
+        tickers = dict.fromkeys(["BTC", "ETH"], ticker)
+        fault = find_fault(name, time_s)
+        if name in listing and fault != "missing":
+            tickers["VAULT"] = ticker._replace(volume=0) if fault == "dead" else ticker
+        return tickers
+
+    world = World(list_tickers, INTERVAL_S)
+    world.fault = find_fault
+    sources = list(EXCHANGES)
+    for name, number in contracts.items():
+        world.providers[name] = Provider()
+        sources.append(make_chain_source(name, [make_market(number, COMPONENT)]))
+    member = Member(sources, options={"derived": {DERIVED: [COMPONENT]}, **options})
+    world.run([member], [DERIVED, "BTC-USD"], len(faults) * INTERVAL_S)
+    return [bool(seen.prices[DERIVED]) for seen in member.rounds.values()]
+
+
+def draw_faults(rng, endpoints):
+    share = rng.choice([0.2, 0.6])
+    faults = {name: rng.choice([*ERRORS, "hanging", "missing"]) for name in EXCHANGES}
+    faults |= {name: rng.choice([*ERRORS, "hanging"]) for name in endpoints}
+    return {name: fault for name, fault in faults.items() if rng.random() < share}
+
+
+@pytest.mark.slow
+def test_component_needs_the_same_number_of_sources_in_every_outage():
+    outcomes = Counter()
+    for seed in range(SEEDS):
+        rng = random.Random(seed)  # noqa: S311  # seeded
+        listing = rng.sample(EXCHANGES, rng.choice([0, 0, 1, 2, 3, 4]))
+        contracts = {f"rpc{at}": rng.choice([0, 0, 0, 1]) for at in range(rng.randint(1, 4))}
+        min_sources = rng.randint(1, 5)
+        faults = [{}, *(draw_faults(rng, contracts) for _ in range(5))]
+        live = [
+            {contracts.get(name, name) for name in [*listing, *contracts] if name not in down}
+            for down in faults
+        ]
+        needed = min(min_sources, len(live[0]))
+        expected = [len(sources) >= needed for sources in live]
+        assert observe(listing, contracts, faults, min_sources=min_sources) == expected, seed
+        outcomes.update(expected[1:])
+    assert min(outcomes[True], outcomes[False]) > SEEDS
+
+
+@pytest.mark.parametrize(("listing", "has_price"), [(EXCHANGES[:1], True), (EXCHANGES[:2], False)])
+def test_dead_market_is_excused_only_if_the_minimum_was_never_in_reach(listing, has_price):
+    faults = [{}, dict.fromkeys(listing, "dead")]
+    assert observe(listing, {"rpc": 0}, faults, min_sources=3) == [True, has_price]
+
+
+def test_market_that_was_always_dead_is_not_needed():
+    faults = [dict.fromkeys(EXCHANGES, fault) for fault in ("dead", "dead", "overloaded")]
+    assert all(observe(EXCHANGES, {"rpc": 0}, faults, min_sources=3))
+
+
+def test_only_the_pairs_own_minimum_holds_after_a_restart_in_an_outage():
+    faults = [dict.fromkeys(EXCHANGES, "overloaded")]
+    bounds = parse_bounds({COMPONENT: {"minSources": 3}})
+    assert observe(EXCHANGES, {"rpc": 0}, faults, min_sources=3) == [True]
+    assert observe(EXCHANGES, {"rpc": 0}, faults, min_sources=3, bounds=bounds) == [False]

@@ -16,9 +16,10 @@ from itertools import groupby
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from lending import report_lending
 from panic import NAMES, PRICE, report_panic
 from replay import QUORUM, Observed, Scenario, peaks, replay, serve_trades
-from trades import HOUR_S, Trades, generate_trades, list_medians, read_trades
+from trades import HOUR_S, Trades, generate_trades, list_medians, read_trades, repeat_coins
 
 from gossip_price.core.observations import compute_price
 from gossip_price.markets.presets import PRESETS
@@ -133,6 +134,20 @@ def report_mean(hour: Hour, scenario: Scenario) -> float:
     return mean
 
 
+def report_size(hour: Hour, coins: int) -> float:
+    """Print the losses with so many coins and 60 s rounds, and return that at the widest limit."""
+    repeated = hour._replace(trades=repeat_coins(hour.trades, coins))
+    observed, age_s = repeated.replay(Scenario("no failures"))
+    rounds = [one for pair in omit_edges(list(observed)) for one in observed[pair]]
+    lost = {
+        limit: statistics.mean(not compute_price(one, QUORUM, limit) for one in rounds)
+        for limit in DEVIATIONS_BP
+    }
+    shown = ", ".join(f"{share:.2%} at {limit // 100}%" for limit, share in lost.items())
+    print(f"{coins:3} coins  lost {shown}; age, 99%: {age_s:.1f} s")
+    return lost[DEVIATIONS_BP[-1]]
+
+
 def report_bands(observed: dict[str, list[list[int]]], coins: list[str]) -> None:
     """Print how often a report has a price and both edges, and their confidence over the price."""
     for limit in (500, 100):
@@ -200,6 +215,9 @@ def main() -> int:
     for hour, scenarios in sets:
         report(hour, scenarios)
     panic = report_panic()
+    print(f"\n{first.title}, with its coins repeated")
+    lost_by_size = [report_size(first, coins) for coins in (30, 100)]
+    lending = report_lending()
     print("\nPeak use of each limit:", ", ".join(f"{name} {peaks[name]:.0%}" for name in peaks))
     targets = {
         f"at most {LOST_MAX:.0%} lost on average at 15 s and 60 s": max(lost[:2]) <= LOST_MAX,
@@ -212,7 +230,10 @@ def main() -> int:
         f"{CONTAINED_MIN:.0%} of its bands contain their median": all(
             one.contained >= CONTAINED_MIN for one in panic
         ),
-        "four members on one address stay within every limit": max(peaks.values()) <= 1,
+        f"30 and 100 coins lose at most {LOST_MAX:.0%} at 5%": max(lost_by_size) <= LOST_MAX,
+        "the lending market loses no contract rate": not lending.rates,
+        f"it loses at most {LOST_MAX:.0%} of its prices": lending.prices <= LOST_MAX,
+        "four members on one address stay within every exchange's limit": max(peaks.values()) <= 1,
     }
     print()
     for target, is_met in targets.items():

@@ -39,10 +39,10 @@ def compute_stress(time_s: float) -> float:
     return math.exp(-(((time_s - 900) / (300 if time_s < 900 else 1_800)) ** 2))
 
 
-def generate_trades(exchanges: int, *, is_calm: bool = False) -> Trades:
-    """Return a calm hour, or one in which ten coins fall by 40 to 70% and exchanges drift apart."""
+def generate_trades(exchanges: int, coins: int = 10, *, is_calm: bool = False) -> Trades:
+    """Return a calm hour, or one in which the coins fall by 40 to 70% and exchanges drift apart."""
     trades: Trades = {}
-    for coin in range(10):
+    for coin in range(coins):
         rng = random.Random(coin)
         depth, walk, market = rng.uniform(0.5, 1.2), 0.0, []
         for second in range(HOUR_S + 1):
@@ -59,6 +59,16 @@ def generate_trades(exchanges: int, *, is_calm: bool = False) -> Trades:
                     times.append(second + rng.random() * bool(second))
                     prices.append(float(f"{math.exp(level + offset):.6g}"))
     return trades
+
+
+def repeat_coins(trades: Trades, count: int) -> Trades:
+    """Return the trades of `count` coins, which repeat the given ones under new names."""
+    coins = sorted(set().union(*trades.values()))
+    originals = {f"C{number}": coins[number % len(coins)] for number in range(count)}
+    return {
+        venue: {name: listed[coin] for name, coin in originals.items() if coin in listed}
+        for venue, listed in trades.items()
+    }
 
 
 def list_trades(trades: Trades, venue: str, time_s: float) -> dict[str, tuple[float, float]]:

@@ -32,11 +32,18 @@ def observe(listing, contracts, faults, **options):
         return faults[int(time_s // INTERVAL_S)].get(name)
 
     def list_tickers(name, time_s):
-        ticker = make_ticker(1, time_s)
-        tickers = dict.fromkeys(["BTC", "ETH"], ticker)
         fault = find_fault(name, time_s)
+        ticker = make_ticker(1, time_s)
+        if fault == "halted":
+            ticker = ticker._replace(volume=0)
+        tickers = dict.fromkeys(["BTC", "ETH"], ticker)
+        changed = {
+            "dead": ticker._replace(volume=0),
+            "far": make_ticker(4, time_s),
+            "wide": make_ticker(1, time_s, spread=0.1),
+        }
         if name in listing and fault != "missing":
-            tickers["VAULT"] = ticker._replace(volume=0) if fault == "dead" else ticker
+            tickers["VAULT"] = changed.get(fault, ticker)
         return tickers
 
     world = World(list_tickers, INTERVAL_S)
@@ -52,7 +59,7 @@ def observe(listing, contracts, faults, **options):
 
 def draw_faults(rng, endpoints):
     share = rng.choice([0.2, 0.6])
-    faults = {name: rng.choice([*ERRORS, "hanging", "missing"]) for name in EXCHANGES}
+    faults = {name: rng.choice([*ERRORS, "hanging", "missing", "halted"]) for name in EXCHANGES}
     faults |= {name: rng.choice([*ERRORS, "hanging"]) for name in endpoints}
     return {name: fault for name, fault in faults.items() if rng.random() < share}
 
@@ -77,10 +84,20 @@ def test_component_needs_the_same_number_of_sources_in_every_outage():
     assert min(outcomes[True], outcomes[False]) > SEEDS
 
 
-@pytest.mark.parametrize(("listing", "has_price"), [(EXCHANGES[:1], True), (EXCHANGES[:2], False)])
-def test_dead_market_is_excused_only_if_the_minimum_was_never_in_reach(listing, has_price):
-    faults = [{}, dict.fromkeys(listing, "dead")]
-    assert observe(listing, {"rpc": 0}, faults, min_sources=3) == [True, has_price]
+@pytest.mark.parametrize("min_sources", [2, 3, 4])
+@pytest.mark.parametrize(("count", "has_price"), [(1, True), (2, False)])
+def test_only_a_single_dead_market_is_excused(count, has_price, min_sources):
+    faults = [{}, dict.fromkeys(EXCHANGES, "dead")]
+    assert observe(EXCHANGES[:count], {"rpc": 0}, faults, min_sources=min_sources) == [
+        True,
+        has_price,
+    ]
+
+
+@pytest.mark.parametrize(("count", "doubt"), [(1, "far"), (3, "wide")])
+def test_doubted_quote_is_remembered(count, doubt):
+    faults = [dict.fromkeys(EXCHANGES, fault) for fault in (doubt, "overloaded")]
+    assert not observe(EXCHANGES[:count], {"rpc": 0}, faults, min_sources=3)[1]
 
 
 def test_market_that_was_always_dead_is_not_needed():

@@ -87,17 +87,18 @@ def find_source_warnings(
             faults.setdefault(fault, []).append(pair)
         if fault := _find_pair_fault(pair, listed, needed):
             faults.setdefault(fault, []).append(pair)
-        # A spare endpoint is harmless unless it can outvote another source or reach the minimum.
-        is_waived = pair not in pairs and not limits.min_sources
-        if len(_list_origins(pair, listed)) > 1 or (needed > 1 and not is_waived):
+        # A spare endpoint is harmless unless it can outvote another source, or meet a minimum that
+        # was not chosen for this pair.
+        has_default_minimum = pair in pairs and not limits.min_sources and needed > 1
+        if len(_list_origins(pair, listed)) > 1 or has_default_minimum:
             dependent.extend(_find_shared_contracts(pair, listed))
     for pair in find_bands(pairs):
-        fewest = min(len(listing[part]) for part in list_requested_pairs([pair], (), derived))
+        parts = list_requested_pairs([pair], (), derived)
+        fewest = min(len(_list_origins(part, listing[part])) for part in parts)
         if 0 < fewest < OUTVOTING and not bounds.get(pair, UNBOUNDED).band_floor:
             faults.setdefault(_FEW_FOR_BAND, []).append(pair)
-    return SourceWarnings(
-        list(dict.fromkeys(dependent)), [f"{format_pairs(faults[one])}: {one}" for one in faults]
-    )
+    fragile = [f"{format_pairs(faults[one])}: {one}" for one in faults]
+    return SourceWarnings(list(dict.fromkeys(dependent)), fragile)
 
 
 def _find_pair_fault(pair: str, sources: Sequence[Source], needed: int) -> str | None:

@@ -79,7 +79,10 @@ def _find_ranges(
             if (quote := get_live_quote(result)) and not is_thin(quote, bounds):
                 rate = prices.plan.by_source[name].rates.get(pair)
                 quotes.append((quote, rates[rate] if rate else _EXACT))
-        has_lost = outcome.live < OUTVOTING <= len(prices.list_sources(pair, is_rate=is_rate))
+        contract_of = prices.plan.contracts.get(pair, {})
+        listing = prices.list_sources(pair, is_rate=is_rate)
+        origins = {contract_of.get(name, name) for name in listing}
+        has_lost = outcome.live < OUTVOTING <= len(origins)
         is_degraded = has_lost or any(rate.is_degraded for _, rate in quotes)
         ranges[pair] = _Range(*_find_quartiles(outcome.price, quotes), outcome.price, is_degraded)
     for pair, factors in prices.plan.factors.items():

@@ -168,14 +168,19 @@ class Combination:
             for name, contract in contract_of.items()
             if isinstance(checked.results.get(name), Quote)
         }
+        if len(others) == 1 and self._has_dead_market(others[0], checked):
+            others = []  # a rate's only market is usually thin, and often without a price
         needed = self._min_sources
-        if undoubted == contracts and len(contracts) + len(others) < needed:
-            # A thin market is often without a price although its exchange is up.
-            dead = sum(is_dead_market(checked.results.get(name)) for name in others)
-            needed = len(contracts) + len(others) - dead
+        if undoubted == contracts:
+            needed = min(needed, len(contracts) + len(others))
         counted = [contract_of[name] for name in checked.seen.sources if name in contract_of]
         spare_endpoints = len(counted) - len(set(counted))
         return needed + spare_endpoints
+
+    def _has_dead_market(self, name: str, outcome: Aggregate) -> bool:
+        """Return whether a source reports a dead market, while its other quotes show no outage."""
+        is_up = any(isinstance(result, Quote) for result in self.by_source[name].values())
+        return is_up and is_dead_market(outcome.results.get(name))
 
     def _get_min_sources(self, pair: str) -> int:
         return self.bounds.get(pair, UNBOUNDED).min_sources or self._min_sources

@@ -72,6 +72,8 @@ class Provider:
     #: The response to every batch if it is not the proper one, and how much longer one takes.
     batch_response: tuple | None = None
     batch_s: float = 0
+    #: How much longer the request for the code takes.
+    code_s: float = 0
     refused: int = 0
     #: The time, the block and the markets' numbers of each accepted `eth_call`.
     calls: list = field(default_factory=list)
@@ -91,7 +93,8 @@ class Provider:
             body = {"result": self._execute(request["method"], request["params"], unix_s)}
         except _CallError as error:
             body = {"error": {"code": -32000, "message": str(error)}}
-        return (200, json.dumps(body), {}), self.batch_s * is_batch
+        delay_s = self.code_s if request["method"] == "eth_getCode" else self.batch_s * is_batch
+        return (200, json.dumps(body), {}), delay_s
 
     def _admit(self, unix_s):
         if self.limiter == "bucket":

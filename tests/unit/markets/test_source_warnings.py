@@ -112,6 +112,7 @@ def test_node_warns_if_a_market_price_joins_a_contracts_rate(exchange, limits, i
     [
         ("VAULT-USD", False),
         ({"name": "VAULT-ETH", "minSources": 1}, False),
+        ({"name": "VAULT-ETH", "minSources": 2}, False),
         ("VAULT-ETH", True),
         ({"name": "VAULT-ETH", "sources": ["rpc", "spare", "kraken"]}, True),
     ],

@@ -31,6 +31,8 @@ from gossip_price.ports import Clock
 from gossip_price.pricing.quotes import QuoteResult, SourceError
 
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
+#: After so many refusals of a query's batch, the limit may be on its size and not on the rate.
+_BATCH_REFUSALS_MAX: Final = 3
 
 _T = TypeVar("_T")
 
@@ -43,8 +45,6 @@ class _Block:
     time_s: int
     #: The outputs of single calls, which a retry need not repeat.
     outputs: dict[Call, str] = field(default_factory=dict)
-    #: The markets whose own calls failed in a batch.
-    failed_in_batch: set[ChainMarket] = field(default_factory=set)
 
 
 @dataclass
@@ -53,8 +53,7 @@ class _Query:
 
     pairs: Mapping[ChainMarket, Sequence[str]]
     results: dict[str, QuoteResult]
-    #: How long a batch may take before its markets are also read singly.
-    patience_s: float
+    deadline_s: float
     #: How often a request is repeated at once.
     repeats: int = READ_ATTEMPTS - 1
     #: The responses from which `block` follows, by method. Members that repeated them after each
@@ -66,8 +65,9 @@ class _Query:
     errors: dict[ChainMarket, SourceError] = field(default_factory=dict)
     #: The markets for which a single call has failed, other than on its way.
     failed_alone: set[ChainMarket] = field(default_factory=set)
-    #: Whether the last batch has failed as a whole, or is overdue.
+    #: Whether the last batch was refused, has failed as a whole or is overdue.
     is_batch_failing: bool = False
+    batch_refusals: int = 0
 
     def record(self, market: ChainMarket, result: QuoteResult) -> None:
         """Add the result of a market's calls, unless it has answered already."""
@@ -130,7 +130,7 @@ class ChainClient:
         deadline_s = observation.timing.deadline_s
         # Most providers count requests per second, but a short round cannot wait that long.
         self._endpoint.throttle.brief_pause_s = min(1, deadline_s / 4)
-        query = _Query(by_market, results, patience_s=deadline_s / 2)
+        query = _Query(by_market, results, deadline_s)
         try:
             await self._read_with_retries(query, observation)
         finally:  # also when the observation's deadline cancels the query
@@ -165,12 +165,15 @@ class ChainClient:
 
     def _learn(self, query: _Query) -> None:
         """Decide from a finished query how the next ones use batches."""
-        if not query.answered:
-            return  # the endpoint itself may have failed
+        batching = self._batching
         if query.is_batch_failing:
-            self._batching.record_failure()
-        self._batching.broken -= query.answered
-        self._batching.broken |= query.failed_alone - query.answered
+            batching.record_failure()
+        if not query.answered or query.pairs.keys() - query.answered - query.failed_alone:
+            batching.resume()
+        batching.unbatchable -= query.failed_alone - query.answered
+        batching.broken -= query.answered
+        if query.answered:  # otherwise the endpoint itself may have failed
+            batching.broken |= query.failed_alone - query.answered
 
     async def _read_once(self, query: _Query, markets: Sequence[ChainMarket]) -> None:
         start_ms = self._clock.now().mono_ms
@@ -181,9 +184,8 @@ class ChainClient:
                 query.record_failure(market, error)
             return
         batched = []
-        if self._batching.is_deployed:
-            failed = block.failed_in_batch | query.failed_alone
-            batched = self._choose_batch(market for market in markets if market not in failed)
+        if self._batching.is_deployed and query.batch_refusals < _BATCH_REFUSALS_MAX:
+            batched = self._choose_batch(one for one in markets if one not in query.failed_alone)
         singles = [market for market in markets if market not in batched]
         await _gather(
             self._read_together(query, block, batched), self._read_singly(query, block, singles)
@@ -228,7 +230,10 @@ class ChainClient:
         """Request the code at Multicall3's address if needed. An endpoint need not support that."""
         try:
             if self._needs_code(query):
-                return await self._request_once(query, "eth_getCode", multicall.ADDRESS, "latest")
+                request = self._request_once(query, "eth_getCode", multicall.ADDRESS, "latest")
+                return await asyncio.wait_for(request, query.deadline_s / 2)
+        except TimeoutError:
+            pass
         except SourceError as error:
             if error.reason in REFUSALS:
                 raise
@@ -253,9 +258,14 @@ class ChainClient:
         """
         if not markets:
             return
+        patience_s = query.deadline_s / 2
+        if self._batching.has_failed:
+            # Leave time for the block and three waves of single calls, in case it fails again.
+            spare_s = query.deadline_s - 4 * self._endpoint.throttle.get_latency_s()
+            patience_s = max(0, min(patience_s, spare_s))
         async with asyncio.TaskGroup() as tasks:
             batch = tasks.create_task(self._read_batch(query, block, markets))
-            await asyncio.wait([batch], timeout=query.patience_s)
+            await asyncio.wait([batch], timeout=patience_s)
             unanswered = [market for market in markets if market not in query.answered]
             await self._read_singly(query, block, unanswered)
             if query.answered.issuperset(markets):
@@ -273,7 +283,7 @@ class ChainClient:
             )
             outputs = multicall.decode_batch(calls, output)
         except SourceError as error:
-            query.is_batch_failing = error.reason not in REFUSALS
+            query.batch_refusals += error.reason in REFUSALS
             return
         query.is_batch_failing = False
         self._batching.record_success()
@@ -282,7 +292,7 @@ class ChainClient:
             if is_answer(result):
                 query.record(market, result)
             else:
-                block.failed_in_batch.add(market)
+                self._batching.unbatchable.add(market)
 
     async def _read_singly(
         self, query: _Query, block: _Block, markets: Sequence[ChainMarket]
@@ -292,10 +302,7 @@ class ChainClient:
             if self._prices.needs_check(market):
                 # The first check of many pools may not fit in a short round.
                 reading = self._endpoint.late.run(reading)
-            result = await reading
-            query.record(market, result)
-            if market in block.failed_in_batch and is_answer(result):
-                self._batching.unbatchable.add(market)
+            query.record(market, await reading)
 
         await _gather(*map(read, markets))
 

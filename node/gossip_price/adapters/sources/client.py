@@ -99,6 +99,8 @@ class SourceClient:
         self._tables: dict[str, tuple[Request, Table | None]] = {}
         #: The pairs of the last query.
         self._pairs: tuple[str, ...] = ()
+        #: Its results, which are complete when its observation ends.
+        self._results: Mapping[str, QuoteResult] = {}
 
     async def aclose(self) -> None:
         """Cancel late requests and close the HTTP client."""
@@ -133,6 +135,7 @@ class SourceClient:
         context = _QueryContext(self.source.url, headers, query, results, observation.retries)
         self._record_streamed(observation, context)
         self.streamed = context.streamed
+        self._results = results
         is_search = self._is_search_due
         requests = [self.source.make_all_markets_request(pairs)] if is_search else self._plan()
         await self._send_in_turns(requests, observation, context)
@@ -142,11 +145,19 @@ class SourceClient:
 
     def find_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
         """Return why the last query's pairs cannot all have a new quote in each round, if so."""
-        if self._stream and not self._stream.is_failing:
-            listed = set(self._pairs).difference(self._unlisted.errors)
-            if len(listed) <= compute_pairs_max(self.source, self._pairs):
-                return None
-        return self._find_request_misfit(timing, rates)
+        return None if self._is_stream_enough() else self._find_request_misfit(timing, rates)
+
+    def _is_stream_enough(self) -> bool:
+        if self._stream is None or self._stream.is_failing:
+            return False
+        # A market that rarely trades needs requests although it is streamed.
+        expired = self._stream.find_quiet().keys() - self._stream.get_quotes().keys()
+        for pair in expired:
+            result = self._results.get(pair)
+            if isinstance(result, SourceError) and result.reason == "rate_limit":
+                return False
+        listed = set(self._pairs).difference(self._unlisted.errors)
+        return len(listed) <= compute_pairs_max(self.source, self._pairs)
 
     def _find_request_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
         requests = self._plan()

@@ -37,12 +37,17 @@ class Batching:
     def __init__(self) -> None:
         #: Whether Multicall3's code has been seen at its address.
         self.is_deployed = False
-        #: The markets that work only in a single call.
+        #: The markets that have failed in a batch, and not in a single call.
         self.unbatchable: set[ChainMarket] = set()
         #: The markets that fail in a single call too. They could use up a batch's gas.
         self.broken: set[ChainMarket] = set()
         self._backoff = 0
         self._queries_to_wait = 0
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the last attempt to use a batch has failed."""
+        return self._backoff > 0
 
     def start_query(self) -> None:
         """Count a query towards the end of a pause."""
@@ -61,10 +66,15 @@ class Batching:
             self.record_failure()
 
     def record_failure(self) -> None:
-        """Pause batches, for longer with each query in which only single calls have worked."""
+        """Pause batches, for longer with each query in which they have failed."""
         if not self._queries_to_wait:
             self._backoff = min(max(1, 2 * self._backoff), RETRY_QUERIES_MAX)
             self._queries_to_wait = self._backoff
+
+    def resume(self) -> None:
+        """End a pause early, because single calls fare no better."""
+        self._backoff = min(self._backoff, 1)
+        self._queries_to_wait = 0
 
     def record_success(self) -> None:
         """End a pause, and reset the backoff."""

@@ -106,7 +106,9 @@ def explain_limited(
     if source.stream is not None:
         pairs = [reading.pair for request in requests for reading in request.readings]
         pairs_max = compute_pairs_max(source, pairs)
-        remedy += f", or let it use its stream, which serves up to {pairs_max} pairs and rates"
+        remedy += (
+            f", or let it use its stream, which serves up to {pairs_max} pairs that trade often"
+        )
     message = (
         f"the rate limit of {source.name} does not allow all its requests in each round of"
         f" {format_duration(timing.interval_s)}, so expect {effect}; {remedy}"

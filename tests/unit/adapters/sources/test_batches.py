@@ -11,8 +11,10 @@ from eth_abi import encode
 
 from gossip_price.adapters.sources.contract_prices import Call
 from gossip_price.adapters.sources.multicall import decode_batch, encode_batch
+from gossip_price.adapters.sources.schedule import Timing
+from gossip_price.network.bands import name_edges
 from gossip_price.pricing.quotes import Quote, SourceError
-from support.sources.preset_world import START_S, Member, World
+from support.sources.preset_world import START_S, Member, World, make_ticker
 from support.sources.rpc_provider import (
     CODE,
     LIMITERS,
@@ -125,7 +127,9 @@ def test_broken_market_costs_no_other_and_returns_to_the_batch(fault):
         {"batch_response": (504, "", {})},
         {"batch_response": (200, '{"result":"0x1234"}', {})},
         {"batch_response": (200, '{"error":{"code":-32000,"message":"out of gas"}}', {})},
+        {"batch_response": REFUSALS[2]},
         {"batch_s": 30},
+        {"code_s": 30},
     ],
     ids=str,
 )
@@ -133,6 +137,44 @@ def test_endpoint_that_cannot_serve_batches_costs_no_price(fields):
     network = Network(Provider(**fields))
     assert not any(network.run(rounds=7))
     assert network.count_requests()[4:] == [10, 10, 10]
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"batch_response": (413, "", {})},
+        {"batch_s": 0.5},
+        {"faults": {2: SENDER_FAULTS[0]}},
+        {"faults": {0: "burns gas"}},
+    ],
+    ids=str,
+)
+def test_deadline_without_time_for_a_second_try_costs_only_the_first_round(fields):
+    network = Network(Provider(**fields))
+    network.world.timing = Timing(60, 1, 5)
+    network.world.draw_latency_s = lambda: 0.45
+    # With another pair's price, the round does not wait beyond its deadline.
+    network.world.list_tickers = lambda _name, time_s: {"ETH": make_ticker(100, time_s)}
+    (member,) = network.members
+    member.sources.append({"name": "bitstamp", "exclude": network.pairs})
+    network.world.run([member], [*network.pairs, "ETH-USD"], 600)
+    for seen in list(member.rounds.values())[1:]:
+        assert all(seen.prices[pair] for pair in network.pairs[1:])
+
+
+def test_retry_repeats_only_the_refused_requests():
+    network = Network(Provider(per_second=1, limiter="sliding"))
+    assert not any(network.run())
+
+
+def test_outage_of_a_spare_endpoint_leaves_the_band_unchanged():
+    world = World(None, 60)
+    world.providers = {name: Provider() for name in "abc"}
+    world.fault = lambda name, _time_s: "overloaded" if name == "a" else None
+    member = Member([make_chain_source(name, [make_market(0, "T0-ETH")]) for name in "abc"])
+    world.run([member], ["T0-ETH", *name_edges("T0-ETH")], 1)
+    price, low, _ = member.rounds[0].prices.values()
+    assert low / price == pytest.approx(0.9995)
 
 
 def test_batches_resume_right_after_an_outage_of_all_calls():

@@ -99,6 +99,15 @@ def test_source_with_a_request_per_pair_streams_128_listed_pairs(listed, unliste
         assert ("serves up to 128 pairs" in str(member.rounds[30].warnings)) == (listed > 128)
 
 
+def test_streamed_markets_that_rarely_trade_cause_a_warning():
+    def list_quiet(name, time_s):
+        return list_tickers(name, min(time_s, 20)) | {"ETH": make_ticker(100, time_s)}
+
+    member = run(World(list_quiet, 60), [COINBASE], 21, 241, may_stream=True)
+    assert not member.rounds[60].warnings
+    assert "rate limit of coinbase-exchange" in member.rounds[240].warnings[0]
+
+
 def test_needed_stream_that_keeps_failing_causes_a_warning(caplog):
     world = World(list_tickers, 60)
     fail(world, "closed", 0, math.inf)

@@ -75,6 +75,11 @@ class Cluster:
             deadline_s=_LOAD_DEADLINE_S,
         )
 
+    def tag(self, image: str, *names: str) -> None:
+        """Give a loaded image more names on every Kubernetes node."""
+        for kube_node in run("kind", "get", "nodes", "--name", self.name).split():
+            self.run_on(kube_node, "ctr", "-n", "k8s.io", "images", "tag", "--force", image, *names)
+
     @staticmethod
     def run_on(kube_node: str, *command: str) -> str:
         """Run a command as root on a Kubernetes node."""

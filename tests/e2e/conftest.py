@@ -20,7 +20,7 @@ from e2e.outage import Outage
 from e2e.quickstart import Quickstart, open_quickstart
 from e2e.recovery import apply_rotating
 from e2e.release import NAMESPACE as RELEASE_NAMESPACE
-from e2e.release import Release
+from e2e.release import Release, read_image
 
 #: Execution order of the test files. Tests that disrupt Kubernetes nodes run last.
 _ORDER: Final = (
@@ -80,9 +80,13 @@ def quickstart(
 
 @pytest.fixture(scope="session")
 def cluster(quickstart: Quickstart) -> Cluster:
-    """The quickstart cluster, with the additional images that tests deploy."""
-    quickstart.cluster.load(images.build())
-    return quickstart.cluster
+    """The quickstart cluster, whose images also have the names that tests deploy."""
+    cluster = quickstart.cluster
+    node = read_image(cluster, "nodeImage")
+    operator = read_image(cluster, "image")
+    cluster.tag(str(node), str(images.NODE), str(images.NODE_NEXT))
+    cluster.tag(str(operator), str(images.OPERATOR), str(images.OPERATOR_NEXT))
+    return cluster
 
 
 @pytest.fixture(scope="session")

@@ -1,6 +1,6 @@
-"""Builds the node and operator images under test, in two versions each.
+"""Names and builds the node and operator images under test.
 
-The second version differs only by a label, which is enough to test upgrades. PYTHON_IMAGE and
+In the shared cluster, each has a second tag, which is enough to test upgrades. PYTHON_IMAGE and
 POSTGRES_IMAGE override the default public images.
 """
 
@@ -60,10 +60,7 @@ def _build() -> list[str]:
     arguments = ("--build-arg", f"PYTHON_IMAGE={base}") if base else ()
     for image, file in ((NODE, "Dockerfile.node"), (OPERATOR, "Dockerfile.operator")):
         run("docker", "build", "-q", "-f", file, *arguments, "-t", str(image), ".", deadline_s=900)
-    for image, first in ((NODE_NEXT, NODE), (OPERATOR_NEXT, OPERATOR)):
-        second = f'FROM {first}\nLABEL org.opencontainers.image.version="{image.tag}"\n'
-        run("docker", "build", "-q", "-t", str(image), "-", stdin=second)
-    images = [str(image) for image in (NODE, NODE_NEXT, OPERATOR, OPERATOR_NEXT)]
+    images = [str(NODE), str(OPERATOR)]
     # If the Postgres image is not available locally, the kubelet pulls it.
     is_local = attempt("docker", "image", "inspect", get_postgres()).returncode == 0
     return [*images, get_postgres()] if is_local else images

@@ -16,6 +16,12 @@ NAMESPACE: Final = "gossip-price-system"
 _VALUES: Final = {"operator": {"resync": "10s", "resyncMoving": "2s"}}
 
 
+def read_image(cluster: Cluster, value: str) -> Image:
+    """Return the image in one of the installed release's values: `image` or `nodeImage`."""
+    values = json.loads(cluster.helm("get", "values", NAME, "-n", NAMESPACE, "-o", "json"))
+    return Image(**values[value])
+
+
 class Release:
     """The chart's Helm release in the cluster."""
 
@@ -25,8 +31,7 @@ class Release:
     @classmethod
     def adopt(cls, cluster: Cluster) -> Release:
         """Upgrade the installed release to the suite's values, keeping its node image."""
-        values = json.loads(cluster.helm("get", "values", NAME, "-n", NAMESPACE, "-o", "json"))
-        release = cls(cluster, Image(**values["nodeImage"]))
+        release = cls(cluster, read_image(cluster, "nodeImage"))
         release.upgrade(CHART, OPERATOR)
         return release
 

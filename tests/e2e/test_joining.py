@@ -42,7 +42,7 @@ RECONNECT_S: Final = 60
 def remote_cluster() -> Iterator[Cluster]:
     """A second, single-node cluster with its own operator."""
     with open_cluster(artefacts.DIRECTORY / "remote", f"{NAME}-remote") as cluster:
-        cluster.load([str(images.NODE), str(images.OPERATOR), images.get_postgres()])
+        cluster.load(images.build())
         cluster.apply(*price_feed.make_feed("feed", str(images.NODE)))
         Release(cluster).install()
         yield cluster

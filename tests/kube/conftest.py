@@ -55,7 +55,7 @@ async def kubelet(cluster: Cluster, api: Api) -> AsyncIterator[Kubelet]:
 
 @pytest.fixture
 async def operator(cluster: Cluster, api: Api) -> AsyncIterator[Operator]:
-    operator = Operator(cluster, api.namespace)
+    operator = Operator(cluster, api.namespace, fork=True)
     await operator.start()
     yield operator
     await operator.stop()

@@ -26,7 +26,7 @@ async def proxy(cluster: Cluster) -> AsyncIterator[Proxy]:
 @pytest.fixture
 async def proxied_operator(cluster: Cluster, api: Api, proxy: Proxy) -> AsyncIterator[Operator]:
     """An operator, not yet started, that reaches the API server through the proxy."""
-    operator = Operator(cluster, api.namespace, url=proxy.url)
+    operator = Operator(cluster, api.namespace, url=proxy.url, fork=True)
     yield operator
     await operator.stop()
 

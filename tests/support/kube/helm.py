@@ -57,4 +57,4 @@ def render_golden(case: str) -> str:
 
 
 def read(text: str) -> list[dict[str, Any]]:
-    return [manifest for manifest in yaml.safe_load_all(text) if manifest]
+    return [manifest for manifest in yaml.load_all(text, yaml.CSafeLoader) if manifest]

@@ -204,8 +204,10 @@ def find_assets() -> Path:
 
 @contextmanager
 def _run(log: Path, *command: str) -> Iterator[None]:
+    # Less frequent garbage collection saves CPU, which limits the suite's speed.
+    environ = {"GOGC": "300", **os.environ}
     with log.open("wb") as out:
-        process = subprocess.Popen(command, stdout=out, stderr=out)
+        process = subprocess.Popen(command, stdout=out, stderr=out, env=environ)
     try:
         yield
     finally:
@@ -224,7 +226,7 @@ async def _prepare(cluster: Cluster) -> None:
 
 async def _install_crd(cluster: Cluster) -> None:
     async with cluster.make_client("admin") as client:
-        crd = yaml.safe_load(find_crd().read_text())
+        crd = yaml.load(find_crd().read_text(), yaml.CSafeLoader)
         response = await client.post(
             "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", json=crd
         )

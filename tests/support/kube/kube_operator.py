@@ -11,9 +11,10 @@ from typing import Final
 
 import httpx
 
+from support.kube.forked_process import ForkedProcess
 from support.kube.kube_api import eventually
 from support.kube.kube_cluster import Cluster, allocate_port
-from support.kube.kube_rbac import grant, revoke
+from support.kube.kube_rbac import grant, revoke, wait_for_grant
 
 #: The `gossip-price-operator` entry point, with a shorter delay before a new epoch starts.
 _PROGRAM: Final = """\
@@ -30,6 +31,9 @@ class Operator:
     """An operator process that watches one namespace and uses short intervals.
 
     `setup` is Python code that the process runs first, for example to shorten a delay.
+
+    With `fork`, the first start saves the seconds that importing the operator takes. A restart
+    always runs a new interpreter, so that it has another hash seed, as it does in a cluster.
     """
 
     def __init__(
@@ -40,6 +44,7 @@ class Operator:
         user: str = "operator",
         url: str | None = None,
         setup: str = "",
+        fork: bool = False,
     ) -> None:
         self.setup = setup
         self.exit_code: int | None = None
@@ -61,7 +66,8 @@ class Operator:
         }
         self._cluster = cluster
         self._user = user
-        self._process: asyncio.subprocess.Process | None = None
+        self._should_fork = fork
+        self._process: asyncio.subprocess.Process | ForkedProcess | None = None
 
     async def start(self, **environ: str) -> None:
         """Start the operator with exactly the RBAC permissions that the chart would grant it."""
@@ -74,16 +80,18 @@ class Operator:
                 own=merged["GPO_NAMESPACE"],
                 watched=[name for name in merged["GPO_NAMESPACES"].split(",") if name],
             )
-        out = self.log.open("ab")
-        self._process = await asyncio.create_subprocess_exec(
-            sys.executable,
-            "-c",
-            _PROGRAM.format(setup=self.setup),
-            env=self.environ | environ,
-            stdout=out,
-            stderr=out,
-        )
-        out.close()
+            if self._should_fork:
+                # A fork can send requests before the authorizer has seen the new RoleBindings.
+                await wait_for_grant(client, self._user, merged["GPO_NAMESPACE"])
+        program = _PROGRAM.format(setup=self.setup)
+        if self._should_fork:
+            self._should_fork = False
+            self._process = await asyncio.to_thread(ForkedProcess, program, merged, self.log)
+            return
+        with self.log.open("ab") as out:
+            self._process = await asyncio.create_subprocess_exec(
+                sys.executable, "-c", program, env=merged, stdout=out, stderr=out
+            )
 
     @property
     def pid(self) -> int:

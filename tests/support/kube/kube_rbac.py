@@ -12,6 +12,7 @@ from typing import Any, Final
 import httpx
 
 from gossip_price_operator.manifests.rbac import PARTS, make_rules
+from support.kube.kube_api import eventually
 
 _RBAC: Final = "/apis/rbac.authorization.k8s.io/v1"
 _GROUP: Final = "rbac.authorization.k8s.io"
@@ -34,6 +35,19 @@ async def grant(client: httpx.AsyncClient, user: str, *, own: str, watched: Iter
     if not watched:
         await bind(client, user, "networks", None)
     await bind(client, user, "own", own)
+
+
+async def wait_for_grant(client: httpx.AsyncClient, user: str, own: str) -> None:
+    """Wait until the last RoleBinding of `grant` is in effect, and with it the earlier ones."""
+    lease = {"namespace": own, "verb": "get", "group": "coordination.k8s.io", "resource": "leases"}
+    review = {"spec": {"user": user, "resourceAttributes": lease}}
+
+    async def is_allowed() -> bool:
+        path = "/apis/authorization.k8s.io/v1/subjectaccessreviews"
+        response = await client.post(path, json=review)
+        return response.raise_for_status().json()["status"]["allowed"]
+
+    await eventually(f"{user} has its permissions", is_allowed)
 
 
 async def revoke(client: httpx.AsyncClient, user: str) -> None:

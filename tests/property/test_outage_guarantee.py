@@ -94,6 +94,11 @@ def test_only_a_single_dead_market_is_excused(count, has_price, min_sources):
     ]
 
 
+def test_exchange_that_has_halted_all_markets_is_not_excused():
+    faults = [{}, dict.fromkeys(EXCHANGES, "halted")]
+    assert observe(EXCHANGES[:1], {"rpc": 0}, faults, min_sources=3) == [True, False]
+
+
 @pytest.mark.parametrize(("count", "doubt"), [(1, "far"), (3, "wide")])
 def test_doubted_quote_is_remembered(count, doubt):
     faults = [dict.fromkeys(EXCHANGES, fault) for fault in (doubt, "overloaded")]

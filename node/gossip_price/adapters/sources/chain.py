@@ -166,14 +166,16 @@ class ChainClient:
     def _learn(self, query: _Query) -> None:
         """Decide from a finished query how the next ones use batches."""
         batching = self._batching
+        failed = query.failed_alone - query.answered
+        unreached = query.pairs.keys() - query.answered - failed
         if query.is_batch_failing:
             batching.record_failure()
-        if not query.answered or query.pairs.keys() - query.answered - query.failed_alone:
+        if unreached or not query.answered:
             batching.resume()
-        batching.unbatchable -= query.failed_alone - query.answered
+        batching.unbatchable -= failed
         batching.broken -= query.answered
         if query.answered:  # otherwise the endpoint itself may have failed
-            batching.broken |= query.failed_alone - query.answered
+            batching.broken |= failed
 
     async def _read_once(self, query: _Query, markets: Sequence[ChainMarket]) -> None:
         start_ms = self._clock.now().mono_ms

@@ -78,6 +78,7 @@ async def test_every_working_market_is_read_in_every_round(markets, code, functi
     assert totals[2] - totals[1] == requests
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("code", ["Multicall3", None])
 def test_members_sign_every_market(markets, tmp_path, code):
     markets.place(code)

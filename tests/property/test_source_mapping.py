@@ -42,6 +42,7 @@ STREAMS = st.builds(
     ping=st.none() | PLAIN,
     bid_path=st.none(),
     ask_path=st.none(),
+    burst=st.just(0),
     heartbeat=st.none(),
 )
 EXCLUSIONS = st.lists(st.sampled_from(["A", "A-*", "*-B", "A-B"]), max_size=2).map(tuple)

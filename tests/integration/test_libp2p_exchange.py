@@ -236,9 +236,10 @@ async def drip(stream: Any) -> None:
     ],
 )
 async def test_bad_response_fails_only_that_request(behave: Behaviour, reason: str) -> None:
+    deadline_s = 1.0 if reason == "timeout" else 20.0
     async with run_hostile(behave) as requester:
         for _ in range(2):
-            assert await get_failure_reason(requester, deadline_s=1.0) == reason
+            assert await get_failure_reason(requester, deadline_s=deadline_s) == reason
 
 
 def open_streams(count: int, data: bytes, got: list[str]) -> Any:

@@ -58,10 +58,7 @@ def find_source_warnings(
         return SourceWarnings([], [])
 
     def list_sources(pair: str) -> list[Source]:
-        asked = [one for one in sources if not one.find_exclusion(pair)]
-        if any(_may_read_redemption_rate(one, pair) for one in asked):
-            named = bounds.get(pair, UNBOUNDED).sources
-            asked = [one for one in asked if named or one.chain or (one.name, pair) in quoted]
+        asked = _list_likely_sources(pair, sources, bounds.get(pair, UNBOUNDED), quoted)
         return [one for one in asked if (one.name, pair) not in unlisted]
 
     dependent = list(_find_shared_providers(sources))
@@ -71,8 +68,9 @@ def find_source_warnings(
     }
     rates = {rate for pair in listing for one in listing[pair] if (rate := one.find_rate(pair))}
     for rate in list_requested_pairs(sorted(rates), (), derived):
-        names = [one.name for one in list_sources(rate) if provides_rate(one, rate)]
-        dependent.extend(_find_shared_contracts(rate, list_sources(rate)))
+        listed = list_sources(rate)
+        names = [one.name for one in listed if provides_rate(one, rate)]
+        dependent.extend(_find_shared_contracts(rate, listed))
         if len(names) == 1:
             dependent.append(
                 f"only {names[0]} lists the conversion rate {rate}, so it controls every converted"
@@ -80,6 +78,7 @@ def find_source_warnings(
             )
         elif len(names) == 2:
             faults.setdefault(_TWO_FOR_RATE, []).append(rate)
+    published = set(pairs)
     for pair, listed in sorted(listing.items()):
         limits = bounds.get(pair, UNBOUNDED)
         needed = limits.min_sources or min_sources
@@ -89,7 +88,7 @@ def find_source_warnings(
             faults.setdefault(fault, []).append(pair)
         # A spare endpoint is harmless unless it can outvote another source, or meet a minimum that
         # was not chosen for this pair.
-        has_default_minimum = pair in pairs and not limits.min_sources and needed > 1
+        has_default_minimum = pair in published and not limits.min_sources and needed > 1
         if len(_list_origins(pair, listed)) > 1 or has_default_minimum:
             dependent.extend(_find_shared_contracts(pair, listed))
     for pair in find_bands(pairs):
@@ -99,6 +98,16 @@ def find_source_warnings(
             faults.setdefault(_FEW_FOR_BAND, []).append(pair)
     fragile = [f"{format_pairs(faults[one])}: {one}" for one in faults]
     return SourceWarnings(list(dict.fromkeys(dependent)), fragile)
+
+
+def _list_likely_sources(
+    pair: str, sources: Sequence[Source], limits: PriceBounds, quoted: Collection[tuple[str, str]]
+) -> list[Source]:
+    """Return the sources that are asked for a pair and can be expected to list it."""
+    asked = [source for source in sources if not source.find_exclusion(pair)]
+    if limits.sources or not any(_may_read_redemption_rate(source, pair) for source in asked):
+        return asked
+    return [source for source in asked if source.chain or (source.name, pair) in quoted]
 
 
 def _find_pair_fault(pair: str, sources: Sequence[Source], needed: int) -> str | None:

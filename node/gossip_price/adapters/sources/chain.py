@@ -63,7 +63,7 @@ class _Query:
     answered: set[ChainMarket] = field(default_factory=set)
     #: The last error of each other market.
     errors: dict[ChainMarket, SourceError] = field(default_factory=dict)
-    #: The markets for which a single call has failed, other than on its way.
+    #: The markets for which a single call has failed for a reason that is not in `TRANSIENT`.
     failed_alone: set[ChainMarket] = field(default_factory=set)
     #: Whether the last batch was refused, has failed as a whole or is overdue.
     is_batch_failing: bool = False

@@ -2,6 +2,8 @@
 
 A call in a batch has another `msg.sender` and shares its gas with the others. A failure in a batch
 therefore proves nothing about the market until a single call has confirmed it.
+
+Batches are encoded here because eth-abi is installed only with the `push` extra.
 """
 
 from __future__ import annotations

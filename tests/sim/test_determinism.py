@@ -35,9 +35,8 @@ def run_in_subprocess(seed: int, hash_seed: str) -> str:
         "PYTHONPATH": os.pathsep.join(path for path in sys.path if path),
     }
     command = [sys.executable, "-c", _PROGRAM, str(seed)]
-    done = subprocess.run(
-        command, env=environment, capture_output=True, text=True, check=True, timeout=120
-    )
+    # No timeout, because CI gives this suite only the CPU that others leave idle.
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
     return done.stdout.strip()
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from gossip_price import core
+from gossip_price import core, crypto
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.simulator import run
 from gossip_price.simulator.changes import Announcer
@@ -20,10 +20,12 @@ from gossip_price.simulator.checkers.bounds import Attributes, measure
 from gossip_price.simulator.checkers.cost import CostChecker
 from gossip_price.simulator.checkers.derivation import hash_prices, list_row_ids
 from gossip_price.simulator.checkers.liveness import LivenessChecker
-from gossip_price.simulator.facts import Alarms, Claim, Moment, Proven, Row, Watcher
+from gossip_price.simulator.facts import Alarms, Claim, LoggedEvent, Moment, Proven, Row, Watcher
 from gossip_price.simulator.plan import Options, Plan, make_plan
 from gossip_price.simulator.run import Outcome, run_plan
 from gossip_price.simulator.scheme import CHEAP
+from support.protocol.crafted import pack
+from support.protocol.networks import make_network
 
 KINDS = frozenset(kind.value for kind in DiagnosticKind)
 WATCHERS: tuple[type[Watcher], ...] = (Announcer, *Checker.__subclasses__())
@@ -207,6 +209,43 @@ def test_simultaneous_writes_after_a_reconnect_are_a_herd_despite_slowness(
     assert not write_at(cost, 21_000)
     cost.connected(Moment(23_500, 23_500, 23_500), 0)
     assert write_at(cost, 24_000, 24_001, 24_002)
+
+
+@pytest.mark.parametrize(
+    ("actions", "expected"),
+    [
+        ("fetch observe", []),
+        ("fetch observe observe", ["sent an observation twice"]),
+        ("fetch fetch", ["fetched prices twice"]),
+        ("fetch observe step fetch observe", []),
+        ("fetch step observe fetch observe", []),
+        ("fetch step fetch observe observe", []),
+        ("fetch step fetch observe observe observe", ["sent an observation twice"]),
+        ("fetch observe step observe", ["sent an observation twice"]),
+    ],
+)
+def test_each_fetch_of_a_repeated_round_allows_one_observation(actions, expected) -> None:
+    """A `step` sets the clock back, which repeats the round even if its fetch is still running."""
+    network = make_network()
+    epoch = network.document.hash
+    round_ = network.round(0)
+    evidence = Evidence(network.document.separator, crypto.recover)
+    checker = CostChecker(Setting(evidence, (), frozenset(), (), ()))
+    entered = LoggedEvent("round_entered", "", round_, b"", 0, "", "")
+    at = Moment(true_ms=0, wall_ms=60_000, mono_ms=0)
+    checker.began(at, 0, lost_volume=False)
+    checker.logged(at, 0, entered)
+
+    for action in actions.split():
+        if action == "step":
+            at = Moment(true_ms=0, wall_ms=at.wall_ms - 10_000, mono_ms=0)
+            checker.logged(at, 0, entered)
+        elif action == "fetch":
+            checker.fetched(at, 0, epoch, round_)
+        else:
+            checker.published(at, 0, pack(network.observation(0)))
+
+    assert [violation.text for violation in checker.violations] == expected
 
 
 @pytest.mark.parametrize("is_journaled", [False, True])

@@ -9,6 +9,8 @@ time. Retries of a remote signer are bounded.
 
 from __future__ import annotations
 
+from collections import Counter
+
 from gossip_price.simulator.checkers.checker import Checker, Setting
 from gossip_price.simulator.facts import EpochParams, LoggedEvent, Moment, Row
 
@@ -55,6 +57,9 @@ class CostChecker(Checker):
         super().__init__(setting)
         #: Actions already performed, as (action, node, incarnation, epoch, round).
         self._done: set[tuple[str, int, int, bytes, int]] = set()
+        #: Numbers of fetches and of observations sent, by (node, incarnation, epoch, round).
+        self._fetches: Counter[tuple[int, int, bytes, int]] = Counter()
+        self._observations: Counter[tuple[int, int, bytes, int]] = Counter()
         #: Number of messages per round.
         self._messages: dict[int, int] = {}
         self._incarnations: dict[int, int] = {}
@@ -141,8 +146,7 @@ class CostChecker(Checker):
 
     def fetched(self, at: Moment, node: int, epoch: bytes, round_: int) -> None:
         self._record_once(at, node, "fetched prices", epoch, round_)
-        # Each fetch allows one observation, even if an earlier fetch ended only after the step.
-        self._done.discard(("sent an observation", node, self._incarnations[node], epoch, round_))
+        self._fetches[node, self._incarnations[node], epoch, round_] += 1
 
     def sign_requested(self, at: Moment, node: int, digest: bytes, purpose: str) -> None:
         key = (node, self._incarnations[node], digest)
@@ -156,7 +160,7 @@ class CostChecker(Checker):
             return
         observations, reports = self.evidence.read(data)
         for observation in observations:
-            self._record_once(at, node, "sent an observation", observation.epoch, observation.round)
+            self._count_observation(at, node, observation.epoch, observation.round)
         for report in reports:
             verb = "proposed" if report.observations else "sent a vote"
             self._record_once(at, node, verb, report.claim.epoch, report.claim.round)
@@ -165,6 +169,17 @@ class CostChecker(Checker):
         }
         for round_ in rounds:
             self._messages[round_] = self._messages.get(round_, 0) + 1
+
+    def _count_observation(self, at: Moment, node: int, epoch: bytes, round_: int) -> None:
+        """Allow one observation per round, and another each time the round is fetched again.
+
+        A clock that steps back can repeat a round while its first fetch is still running, so the
+        fetches and observations need not alternate.
+        """
+        key = (node, self._incarnations[node], epoch, round_)
+        self._observations[key] += 1
+        if self._observations[key] > max(1, self._fetches[key]):
+            self.add_violation(at, node, "sent an observation twice", round_)
 
     def _record_once(self, at: Moment, node: int, verb: str, epoch: bytes, round_: int) -> None:
         """Record an action that a process may perform only once per round."""

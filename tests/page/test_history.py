@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from datetime import datetime
+from itertools import pairwise, product
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
+import pytest_asyncio
 from playwright.async_api import Page, expect
 
 from page.checks import MANY_PAIRS, MARKUP, expect_text
@@ -28,6 +30,25 @@ HAS_LINE = """(fractions) => {
     return column.some((at) => data[at] < 50 && data[at + 3] > 200);
   });
 }"""
+#: Draws a new chart and returns the text that it paints. No other drawing can run in between.
+DRAW_FLAT_CHART = """async ({ toS, rangeName, ageS, price }) => {
+  const directory = document.querySelector("script[type=module]").src;
+  const { drawChart } = await import(new URL("chart.js", directory));
+  const { RANGES } = await import(new URL("candles.js", directory));
+  const { spanS, stepS } = RANGES.get(rangeName);
+  const findStart = (timeS) => Math.floor(timeS / stepS) * stepS;
+  const startS = findStart(toS - Math.min(ageS, spanS));
+  const candles = [{ startS, open: price, close: price, low: price, high: price }];
+  const loaded = { candles, isComplete: true, fromS: findStart(toS - spanS), toS };
+  drawChart(null);
+  drawChart({ ...loaded, runs: [candles], gaps: [], stepS, tip: null });
+  const labels = { time: [], price: [] };
+  const context = document.querySelector("#chart canvas").getContext("2d");
+  context.fillText = (text) => labels[context.textAlign === "center" ? "time" : "price"].push(text);
+  await new Promise(queueMicrotask); // uPlot paints in a microtask
+  return structuredClone(labels);
+}"""
+YEAR_S = 365 * DAY_S
 
 
 async def choose_range(page: Page, name: str) -> None:
@@ -142,3 +163,56 @@ async def test_never_shows_a_response_for_a_previous_selection(
     await page.get_by_label("Search pairs").fill("btc")  # waits for a redraw
     await expect_text(page, "#pairs-count", "2 of 200")
     assert await page.locator("#chart-summary").inner_text() == shown
+
+
+@pytest_asyncio.fixture(loop_scope="session")
+async def chart_page(node: FakeNode, open_page: OpenPage) -> Page:
+    """A page with a chart, in a time zone that has daylight saving time."""
+    page = await open_page(node.url, timezone_id="Europe/Berlin")
+    await expect(page.locator("#chart canvas")).to_be_visible()
+    return page
+
+
+async def draw_flat_chart(
+    page: Page,
+    range_name: str = "1h",
+    age_s: int = 0,
+    price: str = "3000",
+    now: str = "2027-01-16T17:20:20Z",
+) -> dict[str, list[str]]:
+    """Draw a constant price that began `age_s` ago, and return the "time" and "price" labels."""
+    now_s = datetime.fromisoformat(now).timestamp()
+    history = {"toS": now_s, "rangeName": range_name, "ageS": age_s, "price": price}
+    labels: dict[str, list[str]] = await page.evaluate(DRAW_FLAT_CHART, history)
+    return labels
+
+
+async def test_new_network_has_one_label_per_minute(chart_page: Page) -> None:
+    labels = await draw_flat_chart(chart_page)
+    assert labels["time"] == ["17:15", "17:16", "17:17", "17:18", "17:19", "17:20"]
+
+
+async def test_long_ranges_show_utc_dates_after_a_clock_change(chart_page: Page) -> None:
+    # Berlin's clocks go back on 25 October, when the month's range starts.
+    now = "2026-11-24T05:00:00Z"
+    month = await draw_flat_chart(chart_page, "1M", YEAR_S, now=now)
+    assert month["time"][:3] == ["26 Oct", "28 Oct", "30 Oct"]
+    year = await draw_flat_chart(chart_page, "1y", YEAR_S, now=now)
+    assert year["time"][:3] == ["Dec", "2026", "Feb"]
+
+
+async def test_price_labels_are_not_rounded(chart_page: Page) -> None:
+    labels = await draw_flat_chart(chart_page, price="12340")
+    assert labels["price"] == ["12,339.50", "12,339.75", "12,340.00", "12,340.25", "12,340.50"]
+
+
+async def test_axes_always_have_labels_and_never_repeat_one(chart_page: Page) -> None:
+    ranges = ("1h", "1d", "1w", "1M", "1y")
+    prices = ("3000", "0.000012417", "0.000000000000000008")
+    for width in (260, 360, 1920):
+        await chart_page.set_viewport_size({"width": width, "height": 900})
+        for case in product(ranges, (0, YEAR_S), prices):
+            axes = await draw_flat_chart(chart_page, *case)
+            for labels in axes.values():
+                assert labels, (width, case, axes)
+                assert all(left != right for left, right in pairwise(labels)), (width, case, axes)

@@ -5,7 +5,23 @@ import uPlot from "./vendor/uplot/dist/uPlot.esm.js";
 import { find, setText } from "./dom.js";
 import { formatMinute, formatShortPrice, formatTime } from "./format.js";
 
+const MINUTE_S = 60;
+const HOUR_S = 3600;
 const DAY_S = 86_400;
+/** A nominal month, which stands for a calendar month in `TICK_STEPS_S`. */
+const MONTH_S = 30 * DAY_S;
+/** The possible distances between time ticks. None is below a minute, the shortest candle. */
+const TICK_STEPS_S = [
+  ...[1, 2, 5, 10, 15, 30].map((minutes) => minutes * MINUTE_S),
+  ...[1, 2, 3, 4, 6, 8, 12].map((hours) => hours * HOUR_S),
+  ...[1, 2, 3, 5, 7, 10, 15].map((days) => days * DAY_S),
+  ...[1, 2, 3, 4, 6, 12].map((months) => months * MONTH_S),
+];
+const TICK_SPACE_PX = 56;
+/** Less than half, because the next possible step can be over twice as long as necessary. */
+const TICK_SPACE_SHARE_MAX = 0.45;
+/** The smallest distance between price ticks that uPlot supports. */
+const PRICE_STEP_MIN = 1e-16;
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
 /** The least part of a range that the time axis covers. */
 const RANGE_SHARE_MIN = 0.1;
@@ -78,22 +94,23 @@ function makePlot(data) {
   return new uPlot(
     {
       ...measure(box),
-      tzDate: (s) => uPlot.tzDate(new Date(s * 1000), "UTC"),
       legend: { show: false },
       cursor: {
         y: false,
         drag: { x: false, y: false },
         points: { size: 8, stroke: line, fill: line },
       },
-      scales: { x: { time: true, range: findTimeRange }, y: { range: padRange } },
+      scales: { x: { time: false, range: findTimeRange }, y: { range: padRange } },
       padding: [10, 0, 0, 16],
       axes: [
         {
           ...axis,
           grid: { show: false },
-          space: 56,
+          space: findTickSpace,
           size: 30,
-          values: (_, splits) => splits.map(formatTimeTick),
+          incrs: TICK_STEPS_S,
+          splits: (_chart, _axis, fromS, toS, stepS) => findTimeTicks(fromS, toS, stepS),
+          values: (_chart, ticks, _axis, _space, stepS) => formatTimeTicks(ticks, stepS),
         },
         {
           ...axis,
@@ -102,7 +119,7 @@ function makePlot(data) {
           grid: { stroke: grid, width: 1 },
           space: 44,
           size: (_, values) => 16 + 7.2 * Math.max(4, ...(values ?? []).map((one) => one.length)),
-          values: (_, splits) => formatTicks(splits),
+          values: (_chart, ticks, _axis, _space, step) => formatPriceTicks(ticks, step),
         },
       ],
       series: [
@@ -130,7 +147,7 @@ function findTimeRange() {
 
 /** Leave room above and below the prices, also if they are constant. */
 function padRange(_, low, high) {
-  const margin = Math.max(0.08 * (high - low), 0.00005 * high);
+  const margin = Math.max(0.08 * (high - low), 0.00005 * high, PRICE_STEP_MIN);
   return [Math.max(0, low - margin), high + margin];
 }
 
@@ -145,25 +162,47 @@ function shadeGaps(chart, colour) {
   ctx.restore();
 }
 
-/** Label a tick with its time, or at midnight with its day, or in long ranges with its month. */
-function formatTimeTick(timeS, _, splits) {
-  const date = new Date(1000 * timeS);
-  if (timeS % DAY_S !== 0) return formatMinute(1000 * timeS);
-  const month = MONTHS[date.getUTCMonth()];
-  if (!(splits[1] - splits[0] >= 28 * DAY_S)) return `${date.getUTCDate()} ${month}`;
-  return date.getUTCMonth() === 0 ? String(date.getUTCFullYear()) : month;
+/** Return the least distance between time ticks, reduced so that a narrow axis still has one. */
+function findTickSpace(_chart, _axis, _fromS, _toS, widthPx) {
+  return Math.min(TICK_SPACE_PX, TICK_SPACE_SHARE_MAX * widthPx);
 }
 
-/** Format axis labels with enough decimals to distinguish adjacent ticks. */
-function formatTicks(splits) {
-  const step = Math.abs((splits[1] ?? 1) - (splits[0] ?? 0)) || 1;
-  const decimals = Math.min(18, Math.max(0, Math.ceil(-Math.log10(step) + 0.001)));
-  return splits.map((value) =>
-    value.toLocaleString("en", {
-      minimumFractionDigits: decimals,
-      maximumFractionDigits: decimals,
-    }),
-  );
+/**
+ * Return the multiples of `stepS` in a range, or for longer steps the starts of calendar months.
+ *
+ * uPlot's own time ticks use the browser's time zone, and miss midnight UTC after a clock change.
+ */
+function findTimeTicks(fromS, toS, stepS) {
+  if (stepS < MONTH_S) return findMultiples(fromS, toS, stepS);
+  const months = stepS / MONTH_S;
+  return findMultiples(fromS, toS, DAY_S).filter((timeS) => {
+    const date = new Date(1000 * timeS);
+    return date.getUTCDate() === 1 && date.getUTCMonth() % months === 0;
+  });
+}
+
+function findMultiples(from, to, step) {
+  const multiples = [];
+  for (let value = Math.ceil(from / step) * step; value <= to; value += step) multiples.push(value);
+  return multiples;
+}
+
+/** Label each tick with its time, or at midnight with its day, or in long ranges with its month. */
+function formatTimeTicks(ticks, stepS) {
+  return ticks.map((timeS) => {
+    if (timeS % DAY_S !== 0) return formatMinute(1000 * timeS);
+    const date = new Date(1000 * timeS);
+    const month = MONTHS[date.getUTCMonth()];
+    if (stepS < MONTH_S) return `${date.getUTCDate()} ${month}`;
+    return date.getUTCMonth() === 0 ? String(date.getUTCFullYear()) : month;
+  });
+}
+
+/** Label each tick with as many decimals as `step` has, so that no label is rounded. */
+function formatPriceTicks(ticks, step) {
+  const [, fraction = ""] = step.toLocaleString("en", { maximumFractionDigits: 18 }).split(".");
+  const decimals = { minimumFractionDigits: fraction.length, maximumFractionDigits: fraction.length };
+  return ticks.map((price) => price.toLocaleString("en", decimals));
 }
 
 const measure = (box) => ({ width: Math.max(200, box.clientWidth), height: box.clientHeight });

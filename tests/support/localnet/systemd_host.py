@@ -43,7 +43,7 @@ class Host(Organisation):
         self.services: dict[str, subprocess.Popen[str]] = {}
         self.variables |= {"CHECKOUT": str(ROOT), "PUBLIC_HOST": "localhost"}
         (self.root / "etc/systemd/system").mkdir(parents=True)
-        self.run(read_block(HOST, "Install", 1))
+        self.run(read_block(HOST, "Install", -1))
         self.directory = self.root / "etc/gossip-price"
 
     def localise(self, text: str) -> str:

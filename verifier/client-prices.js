@@ -8,7 +8,8 @@ import { HASH, PRICE, checkProtocol } from "./verify-encoding.js";
 import { openBook } from "./verify-epochs.js";
 import { Unproven } from "./verify-errors.js";
 
-const PRICES_MAX = 100;
+/** Limit on the prices in a response or a stream event. */
+export const PRICES_MAX = 100;
 const PROOF_HASHES_MAX = 16;
 
 const bands = new WeakMap();
@@ -63,6 +64,8 @@ export class PriceChecker {
   /** The book of each view of the chain, which replaces a view instead of changing it. */
   #books = new WeakMap();
   #requireBand;
+  /** The round of a stream's last price, which has begun even if this clock is behind. */
+  streamedRound = 0;
 
   constructor(epochs, maxAge, requireBand) {
     this.epochs = epochs;
@@ -100,6 +103,17 @@ export class PriceChecker {
   /** Whether another node may have a band for this price. */
   lacksBand({ pair, band }) {
     return !band && getBands(this.epochs.chain.listLive()[0]).has(pair);
+  }
+
+  /** Whether no node can have a newer price, or a band that this one lacks. */
+  isBestPossible(price) {
+    const nextRound = price.round + this.epochs.chain.listLive()[0].interval;
+    return Math.max(Date.now() / 1000, this.streamedRound) < nextRound && !this.lacksBand(price);
+  }
+
+  /** Whether the price's round has not begun by this host's clock. */
+  isEarly({ round }) {
+    return Date.now() / 1000 < round;
   }
 
   /** Return a current report's epoch, after a refresh if necessary. Throws Unproven. */

@@ -208,6 +208,7 @@ export class Subscription {
   #offer(node, price) {
     if (!this.#isNewer(price.pair, price.round)) return;
     this.#rounds.set(price.pair, price.round);
+    this.#checker.streamedRound = price.round;
     this.#unread.set(price.pair, { node, price });
     this.#arrivedAt = monotonicS();
     this.#wake();

@@ -16,6 +16,18 @@ export function sleep(seconds, signal) {
   });
 }
 
+/** Let timers and responses run. A timer would take 1 ms, or 1 s in a browser's hidden tab. */
+export function yieldToEventLoop() {
+  const { port1, port2 } = new MessageChannel();
+  return new Promise((resolve) => {
+    port1.onmessage = () => {
+      port1.close();
+      resolve();
+    };
+    port2.postMessage(null);
+  });
+}
+
 /** Wait for `promise`, but at most `seconds`. Return whether it was fulfilled in time. */
 export async function within(seconds, promise) {
   const done = new AbortController();

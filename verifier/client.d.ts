@@ -58,7 +58,11 @@ export class Client {
   constructor(options: ClientOptions);
   /** The hash of the newest trusted epoch, which may not have started yet. */
   readonly trustedEpoch: string;
-  /** Return the newest verified price that any node has, or throw ClientError. */
+  /**
+   * Return the newest verified price that any node has, or throw ClientError. Call it as often as
+   * you like. A price is reused until its round ends, and calls share their requests. In a busy
+   * program, a new price can therefore arrive up to 1 s late.
+   */
   latest(pair: string): Promise<CurrentPrice>;
   /**
    * Yield the current price of each pair, and then every newer one when it is proven. A slow reader

@@ -62,7 +62,8 @@ export class Client {
 
   async latest(pair) {
     this.#checkCall([pair]);
-    return this.#latest.find(pair);
+    // A caller may change its price, which must not affect other calls.
+    return structuredClone(await this.#latest.find(pair));
   }
 
   async *stream(...pairs) {

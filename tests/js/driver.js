@@ -11,6 +11,20 @@ const commands = {
   },
   trustedEpoch: () => client.trustedEpoch,
   latest: (pair) => client.latest(pair),
+  async latestTogether(pairs) {
+    const results = await Promise.allSettled(pairs.map((pair) => client.latest(pair)));
+    return results.map((one) => one.value?.round ?? one.reason.reason);
+  },
+  async latestUntilTimer(pair, limit) {
+    let hasFired = false;
+    setTimeout(() => (hasFired = true));
+    let count = 0;
+    for (; count < limit && !hasFired; count++) await client.latest(pair);
+    return count;
+  },
+  async spoilLatest(pair) {
+    (await client.latest(pair)).signers.pop();
+  },
   stream(...pairs) {
     stream = client.stream(...pairs);
   },

@@ -84,7 +84,7 @@ class AsyncClient:
         return format_hash(pinned[-1]) if pinned else self._chain.trust
 
     async def latest(self, pair: str) -> CurrentPrice:
-        """Ask all nodes for a pair's price, and return the newest one that passes verification.
+        """Return the newest price of a pair that any node has and that passes verification.
 
         See `Client.latest` for the argument and the errors.
         """

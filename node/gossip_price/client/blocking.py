@@ -75,7 +75,10 @@ class Client:
         return self._client.trusted_epoch
 
     def latest(self, pair: str) -> CurrentPrice:
-        """Ask all nodes for a pair's price, and return the newest one that passes verification.
+        """Return the newest price of a pair that any node has and that passes verification.
+
+        Call it as often as you like. A price is reused until its round ends, and calls share their
+        requests. In a busy program, a new price can therefore arrive up to 1 s late.
 
         Args:
             pair: A pair in upper case, such as `ETH-USD`.

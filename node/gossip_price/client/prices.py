@@ -28,7 +28,8 @@ from gossip_price.proofs.proof import Price, format_price, parse_hash, parse_pri
 from gossip_price.proofs.types import Report
 from gossip_price.verifier import UnprovenError
 
-_PRICES_MAX: Final = 100
+#: Limit on the prices in a response or a stream event.
+PRICES_MAX: Final = 100
 _Proof = Annotated[tuple[str, ...], msgspec.Meta(max_length=PROOF_HASHES_MAX)]
 
 
@@ -95,7 +96,7 @@ class _ClaimJson(msgspec.Struct, frozen=True):
 
 
 class _ClaimsJson(msgspec.Struct, frozen=True):
-    prices: Annotated[tuple[_ClaimJson, ...], msgspec.Meta(max_length=_PRICES_MAX)]
+    prices: Annotated[tuple[_ClaimJson, ...], msgspec.Meta(max_length=PRICES_MAX)]
 
 
 class _Quorum(NamedTuple):
@@ -118,7 +119,7 @@ def skim_rounds(body: bytes) -> list[tuple[str, float]] | None:
 
 def list_prices(body: bytes) -> dict[str, dict[str, Any]]:
     """Return the unread prices of a response or event by pair. Raises NodeError."""
-    items = parse_list(body, "prices", _PRICES_MAX)
+    items = parse_list(body, "prices", PRICES_MAX)
     listed = {pair: one for one in items if isinstance(pair := one.get("pair"), str)}
     if len(listed) < len(items):
         raise NodeError("invalid list of prices: a pair is missing or repeated")
@@ -183,6 +184,8 @@ class PriceChecker:
         self.epochs = epochs
         self.max_age_s = max_age_s
         self._require_band = require_band
+        #: The round of a stream's last price, which has begun even if this clock is behind.
+        self.streamed_round = 0
 
     async def require_pairs(self, pairs: frozenset[str]) -> None:
         """Check that the active or an announced epoch has each pair, and its band if required.
@@ -203,7 +206,20 @@ class PriceChecker:
 
     def lacks_band(self, price: CurrentPrice) -> bool:
         """Return whether another node may have a band for this price."""
-        return not price.band and price.pair in self.epochs.chain.list_live(time.time())[0].bands
+        return not price.band and price.pair in self.list_live()[0].bands
+
+    def is_best_possible(self, price: CurrentPrice) -> bool:
+        """Return whether no node can have a newer price, or a band that this one lacks."""
+        next_round = price.round + self.list_live()[0].interval
+        return max(time.time(), self.streamed_round) < next_round and not self.lacks_band(price)
+
+    def is_early(self, price: CurrentPrice) -> bool:
+        """Return whether the price's round has not begun by this host's clock."""
+        return time.time() < price.round
+
+    def list_live(self) -> list[Document]:
+        """Return the active epoch, followed by those that are announced."""
+        return self.epochs.chain.list_live(time.time())
 
     async def admit(self, report: Report) -> Document:
         """Return a current report's epoch, after a refresh if necessary. Raises UnprovenError."""
@@ -227,7 +243,7 @@ class PriceChecker:
         book.find_current(parse_hash(price.epoch), price.round, time.time(), self.max_age_s)
 
     def _find_unknown(self, pairs: frozenset[str]) -> ClientError | None:
-        live = self.epochs.chain.list_live(time.time())
+        live = self.list_live()
         if unknown := ", ".join(sorted(pairs.difference(*(one.pairs for one in live)))[:10]):
             return ClientError("unknown_pair", f"the network has no pair {unknown}")
         unknown = ", ".join(sorted(pairs.difference(*(one.bands for one in live)))[:10])

@@ -221,6 +221,7 @@ class Subscription:
     def _offer(self, node: Node, price: CurrentPrice) -> None:
         if self._is_newer(price.pair, price.round):
             self._rounds[price.pair] = price.round
+            self._checker.streamed_round = price.round
             self._unread[price.pair] = (node, price)
             self._arrived_at = time.monotonic()
             self._arrived.set()

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip_price.client import Client, epochs, latest, prices, subscription
+from gossip_price.client import Client, epochs, latest, poll, poller, prices, subscription
 from support.client.js_client import JsClient
 from support.client.scripted_nodes import (
     FORGED,
@@ -83,32 +83,39 @@ def connect(serve, way, js_directory, monkeypatch):
 
 
 @pytest.fixture
-def set_clock(monkeypatch):
+def offsets(monkeypatch):
+    """How many seconds the Python client's two clocks are ahead of the host's."""
+    ahead = SimpleNamespace(wall=0, monotonic=0)
+    clock = SimpleNamespace(
+        time=lambda: time.time() + ahead.wall,
+        monotonic=lambda: time.monotonic() + ahead.monotonic,
+    )
+    for module in (epochs, latest, poll, poller, prices, subscription):
+        monkeypatch.setattr(module, "time", clock)
+    return ahead
+
+
+@pytest.fixture
+def set_clock(offsets):
     """Return a function that sets a client's wall clock some seconds ahead of the host's."""
 
     def set_offset(client, seconds):
         if isinstance(client, JsClient):
             client.call("setClock", seconds)
-            return
-        clock = SimpleNamespace(time=lambda: time.time() + seconds, monotonic=time.monotonic)
-        for module in (epochs, latest, prices, subscription):
-            monkeypatch.setattr(module, "time", clock)
+        else:
+            offsets.wall = seconds
 
     return set_offset
 
 
 @pytest.fixture
-def advance(monkeypatch):
+def advance(offsets):
     """Return a function that moves a client's monotonic clock forward."""
-    offsets = []
-    clock = SimpleNamespace(time=time.time, monotonic=lambda: time.monotonic() + sum(offsets))
-    monkeypatch.setattr(epochs, "time", clock)
-    monkeypatch.setattr(subscription, "time", clock)
 
     def move(client, seconds):
         if isinstance(client, JsClient):
             client.call("advance", seconds)
         else:
-            offsets.append(seconds)
+            offsets.monotonic += seconds
 
     return move

@@ -19,7 +19,7 @@ from support.kube.kube_api import eventually
 from support.kube.kube_cluster import OPERATORS, run_cluster
 from support.kube.kube_networks import make_network, wait_condition
 from support.kube.kube_rbac import find_denied
-from support.kube.pusher_cases import ACCEPTED, KEY, REJECTED, URL
+from support.kube.pusher_cases import ACCEPTED, KEY, REJECTED, REJECTED_BY_CRD, URL
 
 ROOT = Path(__file__).parents[2]
 OLDEST = yaml.safe_load((CHART / "Chart.yaml").read_text())["kubeVersion"][2:].rpartition(".")[0]
@@ -62,7 +62,7 @@ async def _wait_for_crd(api):
 
 async def test_admission_rules_apply(api):
     path = api.path("pricenetworks") + "?dryRun=All"
-    for pushers, text in REJECTED:
+    for pushers, text in (*REJECTED, *REJECTED_BY_CRD):
         response = await api.client.post(path, json=make_network(pushers=pushers))
         assert (response.status_code, text in response.json()["message"]) == (422, True), pushers
     for pushers in ACCEPTED:

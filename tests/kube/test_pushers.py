@@ -15,6 +15,7 @@ from support.kube.pusher_cases import (
     ACCEPTED,
     CONTRACT,
     REJECTED,
+    REJECTED_BY_CRD,
     WALLET,
     make_pusher,
     make_pusher_secret,
@@ -35,7 +36,7 @@ spec:
 
 async def test_admission_agrees_with_the_parser(api: Api) -> None:
     path = api.path("pricenetworks") + "?dryRun=All"
-    for pushers, text in REJECTED:
+    for pushers, text in (*REJECTED, *REJECTED_BY_CRD):
         response = await api.client.post(path, json=make_network(pushers=pushers))
         assert response.status_code == 422, pushers
         assert text in response.json()["message"]

@@ -13,6 +13,7 @@ from gossip_price.network.document import Document
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed, parse_pyth_feeds
 from gossip_price.pusher.status import list_names
 from gossip_price.spec.parse import parse_network
+from gossip_price.spec.resource_warnings import find_resource_warnings
 
 #: Default decimals of a feed. As at Chainlink, a price in ether has 18 and any other has 8.
 DECIMALS: Final = 8
@@ -45,8 +46,10 @@ def make_plan(
     feeds = [feed for feed in dict.fromkeys(options.feed) if feed not in existing]
     chosen, grid_s = _parse_pull_feeds(options.pull_feed, pairs, bands), options.grid
     banded: list[str] = []
+    warnings: list[str] = []
     if options.file is not None:
         spec = parse_network(read_resource(options.file)).spec
+        warnings += (str(one.within(str(options.file))) for one in find_resource_warnings(spec))
         listed, banded = list(pairs), list(bands)
         if spec.document_ref is None:
             listed, banded = list(spec.listed_pairs), list(spec.banded_pairs)
@@ -62,13 +65,12 @@ def make_plan(
             grid_s = grid_s or api.pyth_grid
     if options.grid is not None and not (options.grid and (chosen or banded)):
         raise ValueError("--grid: expected at least 1s, together with --pull-feed or -f")
-    warnings = []
     if last := next((one for one in reversed(recorded) if one.name == "PullFeed"), None):
         # Consumers rely on its IDs and grid, and the nodes have one setting for all contracts.
         kept = {one.pair: one for one in last.pyth_feeds if one != make_pyth_feed(one.pair)}
         is_served = all(one == kept.get(pair, make_pyth_feed(pair)) for pair, one in chosen.items())
         if is_served and grid_s in (None, last.grid):
-            return Plan(feeds, (), 0)
+            return Plan(feeds, (), 0, warnings)
         warnings.append(
             f"the PullFeed at {last.address} cannot be changed, so the requested IDs, decimals or"
             " grid need a new address; move its consumers there, then remove it from the record"

@@ -24,6 +24,7 @@ from gossip_price.spec.parse import (
 )
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price.spec.pushers import warn_of_local_pushers
+from gossip_price.spec.resource_warnings import find_resource_warnings
 from gossip_price.spec.serving import warn_of_local_replicas
 from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
@@ -79,7 +80,7 @@ def print_warnings(
     local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
     weaknesses = chain(*review_sources(spec)) if review else ()
     sources = (*find_unpriced(spec), *make_source_problems(weaknesses))
-    for warning in (*find_deprecations(spec), *sources, *local):
+    for warning in (*find_deprecations(spec), *sources, *local, *find_resource_warnings(spec)):
         print(f"gossip-price: warning: {locate(warning)}", file=sys.stderr)
 
 

@@ -163,10 +163,8 @@ def parse_network(raw: object) -> PriceNetwork:
     """Validate a decoded PriceNetwork resource. Raises SpecError with every problem."""
     problems: list[Problem] = []
     network = None
-    metadata = raw.get("metadata") if isinstance(raw, Mapping) else None
-    is_admitted = isinstance(metadata, Mapping) and "uid" in metadata
     try:
-        network = PriceNetwork.model_validate(raw, context={"is_new": not is_admitted})
+        network = PriceNetwork.model_validate(raw)
     except ValidationError as error:
         problems += collect_problems(error, PriceNetwork)
     else:

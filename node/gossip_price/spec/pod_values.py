@@ -17,12 +17,11 @@ from pydantic import (
     StrictBool,
     StrictInt,
     StrictStr,
-    ValidationInfo,
     WithJsonSchema,
 )
 from typing_extensions import TypedDict  # pydantic accepts typing.TypedDict only from Python 3.12
 
-from gossip_price.parsing.quantities import QUANTITY_PATTERN, parse_quantity
+from gossip_price.parsing.quantities import QUANTITY_PATTERN
 
 BYTES_MIN: Final = 1_000_000
 BYTES_ALLOWED: Final = "at least a megabyte, such as 512Mi or 10Gi (a plain number means bytes)"
@@ -47,7 +46,7 @@ def _check_volume_size(value: object) -> object:
     return value
 
 
-def _check_resources(quantities: dict[str, Any], info: ValidationInfo) -> dict[str, Any]:
+def _check_resources(quantities: dict[str, int | str]) -> dict[str, int | str]:
     for name in quantities:
         if (
             name not in _BUILT_IN_RESOURCES
@@ -62,10 +61,6 @@ def _check_resources(quantities: dict[str, Any], info: ValidationInfo) -> dict[s
         raise ValueError(
             "a memory quantity such as 384Mi; the suffix m means thousandths of a byte"
         )
-    # A network that an earlier CRD admitted with such a request runs, and must stay valid.
-    for name in ("memory", "ephemeral-storage") if (info.context or {}).get("is_new") else ():
-        if 0 < parse_quantity(str(quantities.get(name, 0))) < BYTES_MIN:
-            raise ValueError(f"{name} of {BYTES_ALLOWED}")
     return quantities
 
 

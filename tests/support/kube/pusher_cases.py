@@ -59,8 +59,6 @@ REJECTED: Final = [
     _with("pairs[0]", pairs=["--dry-run"]),
     _with("heartbeat", heartbeat="25h"),
     _with("heartbeat", heartbeat="2d"),
-    _with("at least a megabyte", resources={"limits": {"memory": 512}}),
-    _with("at least a megabyte", resources={"requests": {"ephemeral-storage": "10"}}),
     _with("standby", standby="0s"),
     _with("pollInterval", pollInterval="fast"),
     _with("walletSecret", walletSecret={"name": "base"}),
@@ -70,6 +68,11 @@ REJECTED: Final = [
     ([make_pusher(chainId=1), make_pusher("b", "base")], "its own wallet"),
     ([make_pusher(chainId=1), make_pusher("b", "base", chainId=1)], "its own wallet"),
     ([make_pusher(f"p{number}") for number in range(17)], "16"),
+]
+#: Mistakes that only the CRD rejects, because they do no harm on a host.
+REJECTED_BY_CRD: Final = [
+    _with("at least a megabyte", resources={"limits": {"memory": 512}}),
+    _with("at least a megabyte", resources={"requests": {"ephemeral-storage": "10"}}),
 ]
 #: Valid values at the limits.
 ACCEPTED: Final = [

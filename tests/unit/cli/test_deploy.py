@@ -17,6 +17,7 @@ from gossip_price.crypto import get_address
 from gossip_price.evm.decimals import find_loss, find_pull_fault
 from gossip_price.formats.price_json import make_price
 from gossip_price.network.bands import add_edges, name_edges
+from gossip_price.spec.parse import make_resource
 from support.evm.evm_chain import RevertedError
 from support.evm.evm_rpc import GWEI, RpcChain, RpcError, decode_transaction, serve
 from support.protocol.networks import PAIR, make_network
@@ -62,6 +63,14 @@ def test_passing_failure_does_not_lose_the_address(run_deploy, capsys) -> None:
     assert run_deploy(chain, "--history") == 0
     (receipt,) = chain.receipts.values()
     assert capsys.readouterr().out.lower() == f"pricenetwork {receipt['contractAddress']}\n"
+
+
+def test_memory_without_a_unit_is_only_a_warning(run_deploy, tmp_path, capsys) -> None:
+    manifest = tmp_path / "manifest.json"
+    spec = {"nodes": {"resources": {"requests": {"memory": 512}}}}
+    manifest.write_text(json.dumps(make_resource(spec)))
+    assert run_deploy(FailingChain(0), "-f", str(manifest)) == 0
+    assert "requests.memory: a cluster refuses 512" in capsys.readouterr().err
 
 
 def test_lasting_failure_names_the_transaction(run_deploy, capsys, monkeypatch) -> None:

@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 from contextlib import nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -40,6 +40,7 @@ from gossip_price.parsing.durations import format_duration
 from gossip_price.parsing.redaction import show_url
 from gossip_price.spec.consumer_impact import describe_change
 from gossip_price.spec.parse import SpecError
+from gossip_price.system.extras import describe_missing
 
 if TYPE_CHECKING:
     from gossip_price.cli.overview.responses import Network, Overview
@@ -56,6 +57,12 @@ _PROTOCOL_RISK: Final = (
 )
 
 
+class _NoMember(NamedTuple):
+    """Why --url gave no member's view of the network."""
+
+    reason: str
+
+
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options to its parser."""
     add = parser.add_argument
@@ -64,7 +71,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_change_options(parser)
     add("--url",
         help="HTTP address of a member, used to check that FILE has that member's epochs, and that"
-        " all members are online and support a new band or protocol version"
+        " all members are online and support a new band or protocol version; if no member"
+        " responds there, only such a change fails, and others cause a warning"
         " (default: no check)")  # fmt: skip
     add("--all-upgraded", action="store_true",
         help="confirm that all nodes and pushers support bands; this lets you add one without"
@@ -113,17 +121,7 @@ def _change(options: argparse.Namespace) -> int:
             f"{manifest or '--add-band'}: the members' versions are unknown, and {_BAND_RISK}; pass"
             " --url with a member's HTTP address to check them, or --all-upgraded to skip the check"
         )
-    overview = None if options.url is None else _ask_member(options.url, network)
-    plan = plan_next(
-        newest,
-        target.document,
-        is_proven=options.proven or options.dry_run,
-        now_s=int(time.time()),
-        lead_s=lead_s,
-        is_resumable=True,
-    )
-    if plan.document is not None and overview is not None:
-        plan = _check_support(plan, newest, plan.document, overview.network)
+    plan = _make_plan(options, network, target.document, lead_s)
     peers = change_peers(network.peers, options)
 
     updated = network
@@ -159,6 +157,27 @@ def _change(options: argparse.Namespace) -> int:
     risks = list_risks(replace(network, peers=peers), target.document)
     warn(risk for risk in risks if risk not in known)
     return 0 if options.dry_run or plan.document is not None or not plan.steps else 1
+
+
+def _make_plan(
+    options: argparse.Namespace, file: NetworkFile, target: Document, lead_s: int
+) -> Plan:
+    """Plan the steps to `target`, and check them with the member at --url. Raises DocumentError."""
+    view = None if options.url is None else _ask_member(options.url, file)
+    newest = file.epochs[-1]
+    plan = plan_next(
+        newest,
+        target,
+        is_proven=options.proven or options.dry_run,
+        now_s=int(time.time()),
+        lead_s=lead_s,
+        is_resumable=True,
+    )
+    if plan.document is not None and view is not None:
+        plan = _check_support(plan, newest, plan.document, view)
+    if isinstance(view, _NoMember):
+        warn([f"{options.file} was not checked against the network's epochs: {view.reason}"])
+    return plan
 
 
 def _adds_band(before: Document, after: Document) -> bool:
@@ -211,42 +230,57 @@ def _require_protocol_consent(target: Target, url: str | None) -> None:
         )
 
 
-def _ask_member(url: str, file: NetworkFile) -> Overview:
-    """Return the view of a member whose epochs are all in `file`. Raises DocumentError."""
-    # Imported here so that offline use of the command does not need the HTTP client.
-    from gossip_price.cli.overview import UnreachableError, fetch_overview  # noqa: PLC0415
-
+def _ask_member(url: str, file: NetworkFile) -> Network | _NoMember:
+    """Return the view of the member at `url`. Raises DocumentError if it conflicts with `file`."""
+    try:
+        # Imported here so that offline use of the command does not need the HTTP client.
+        from gossip_price.cli.overview import UnreachableError, fetch_overview  # noqa: PLC0415
+    except ModuleNotFoundError as error:
+        return _NoMember(describe_missing(error, "--url", ["client"]))
     try:
         overview = fetch_overview(url)
     except UnreachableError as error:
-        raise DocumentError(f"--url: {error}") from error
-    network, newest = overview.network, file.epochs[-1]
-    if network.network_id != newest.network_id or network.role == "bootstrap":
-        raise DocumentError(
-            f"--url: {show_url(url)} is not a member of this network; use a member's address"
-        )
-    theirs, state = overview.status.epoch, overview.status.network_file
+        return _NoMember(f"--url: {error}")
+    if overview.network.network_id == file.epochs[-1].network_id:
+        _refuse_conflict(overview, file)  # a bootstrap node knows the epochs too
+        if overview.network.role != "bootstrap":
+            return overview.network
+    return _NoMember(
+        f"--url: {show_url(url)} is not a member of this network; use a member's address"
+    )
+
+
+def _refuse_conflict(overview: Overview, file: NetworkFile) -> None:
+    """Raise DocumentError if the node has an epoch that `file` lacks, or is itself outdated."""
+    theirs = overview.status.epoch
     if all(theirs.hash != f"0x{one.hash.hex()}" for one in file.epochs):
-        is_behind = theirs.number > newest.epoch
+        is_behind = theirs.number > file.epochs[-1].epoch
         raise DocumentError(
             f"--url: {overview.url} has {'an' if is_behind else 'another'} epoch {theirs.number}"
             " that the file lacks, so a new epoch would split the network;"
             f" {'run `gossip-price network update` first' if is_behind else SPLIT_REMEDY}"
         )
+    state = overview.status.network_file
     if state is not None and state.problem:
         raise DocumentError(f"--url: {overview.url} says that {make_printable(state.problem)}")
-    return overview
 
 
-def _check_support(plan: Plan, newest: Document, document: Document, network: Network) -> Plan:
-    """Return `plan`, without its document if a member may not support its new protocol or bands."""
+def _check_support(
+    plan: Plan, newest: Document, document: Document, view: Network | _NoMember
+) -> Plan:
+    """Return `plan`, without its document if a member may not support its new protocol or bands.
+
+    Raises DocumentError if it has either, and no member can be asked.
+    """
     adds_band = _adds_band(newest, document)
     if document.protocol <= newest.protocol and not adds_band:
         return plan
+    if isinstance(view, _NoMember):
+        raise DocumentError(view.reason)
     # A silent member may have been rolled back since its last heartbeat.
     protocols = {
         member.address: parse_advertised_protocol(member.version)
-        for member in network.members
+        for member in view.members
         if member.version is not None and member.state in ("alive", "late")
     }
     level = compute_level(document.protocol, has_bands=adds_band)

@@ -518,3 +518,22 @@ def test_warns_of_a_lead_of_over_a_week(file, capsys, lead, warns):
 def test_says_what_a_change_of_signers_does_to_pending_orders(file, capsys, change, is_said):
     assert next_epoch(file, *change, "--dry-run") == 0
     assert ("pending orders" in capsys.readouterr().err) == is_said
+
+
+@pytest.mark.parametrize(
+    ("network", "known", "code", "expected"),
+    [
+        ({"networkId": "0x" + "00" * 32}, FOUR, 0, "was not checked"),
+        ({"role": "bootstrap"}, PAST, 0, "was not checked"),
+        ({"role": "bootstrap"}, FOUR, 2, "has another epoch 1 that the file lacks"),
+    ],
+)
+def test_url_of_a_non_member_stops_an_ordinary_change_only_for_a_conflict(
+    file, capsys, *, network, known, code, expected
+):
+    responses = describe_upgraded_network(known)
+    responses["/api/v1/network"] |= network
+    with run_node() as node:
+        node.serve(responses)
+        assert next_epoch(file, "--add-pair=BTC-USD", "--url", node.url, "--proven") == code
+    assert expected in capsys.readouterr().err

@@ -15,7 +15,7 @@ import time
 from collections.abc import Mapping, Sequence
 from decimal import Context
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from gossip_price.adapters.network_file import read_network
 from gossip_price.adapters.sources import SourceAnswer
@@ -42,12 +42,16 @@ from gossip_price.config.settings import (
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
 from gossip_price.markets.presets import PRESETS
-from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
 from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
 from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import DocumentError, NetworkFile
+from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.problems import ProblemsError
+from gossip_price.pricing.combining import Combination, ResultsBySource
+from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.quotes import Quote
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice
 
@@ -62,6 +66,39 @@ _DIGITS: Final = Context(prec=10)
 _HEADINGS: Final = ("source", "market", "price", "deviation", "age", "latency", "")
 #: Whether each column is numeric, and therefore right-aligned.
 _IS_NUMBER: Final = (False, False, True, True, True, True, False)
+
+
+class _Query(NamedTuple):
+    """What to query. `settings` are the `configured` ones with the presets that the command adds.
+
+    `timing` is None if neither a manifest nor a network file gives the interval.
+    """
+
+    configured: SourceSettings
+    settings: SourceSettings
+    pairs: Sequence[str]
+    default_bounds: Mapping[str, PriceBounds] = {}
+    max_deviation_bp: int = MAX_DEVIATION_BP
+    timing: Timing | None = None
+
+
+class _Results(NamedTuple):
+    """The outcome of a query. `described` has the responses in the API's format.
+
+    `prices` include the edges of bands, and `misfits` has only configured sources.
+    """
+
+    prices: Sequence[SourcePrice]
+    responses: Sequence[SourceAnswer]
+    described: Mapping[str, Any]
+    by_source: ResultsBySource
+    misfits: Mapping[str, Misfit]
+
+
+class _Band(NamedTuple):
+    low: int
+    high: int
+    confidence: int
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -96,84 +133,101 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "Queries the sources in the manifest or in GP_SOURCES as a node with the same settings"
         " would. If no source is configured, it queries all built-in sources (presets), and"
         " --cross-check compares the default source with the others. Exit codes: 0 all sources"
-        " agree; 1 a source failed, deviates by more than 1% or is too slow for the interval, or a"
-        " pair has no price; 2 the configuration is invalid and no source was queried."
+        " agree; 1 a source failed or deviates by more than 1%, or a pair has no price or too few"
+        " sources that are fast enough for the interval; 2 the configuration is invalid and no"
+        " source was queried."
     )
 
 
 def run(options: argparse.Namespace) -> int:
     """Query the sources and print the results.
 
-    Returns 0 if all sources agree, 1 if a source fails, deviates or is too slow or a pair has no
-    price, and 2 if the configuration is invalid.
+    Returns 0 if all sources agree, 1 if a source fails or deviates or a pair has no timely price,
+    and 2 if the configuration is invalid.
     """
     try:
-        given, pairs = read_raw_settings(os.environ, options.config), options.pairs
-        known: Sequence[str] = ()
-        deviation_bp, timing = 0, None
-        if options.file is not None:
-            manifest = HostManifest(options.file, os.environ)
-            given |= manifest.make_source_variables() | manifest.find_source_files(given)
-            known, deviation_bp = manifest.spec.pairs, manifest.spec.price.max_deviation
-            if manifest.spec.document_ref is None:
-                timing = Timing.from_interval(manifest.spec.price.interval)
-        settings = load_source_settings(given)
-        configured = settings
-        if options.cross_check:
-            sources = add_references(settings.sources)
-            bounds = settings.price_bounds and admit_references(settings.price_bounds)
-            settings = settings.model_copy(
-                update={"sources": sources, "min_sources": 1, "price_bounds": bounds}
-            )
-        elif "sources" not in settings.model_fields_set:
-            settings = settings.model_copy(update={"sources": tuple(PRESETS.values())})
-        network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not (pairs or known))
-        known = known or (network.epochs[-1].pairs if network else (PAIR_DEFAULT,))
-        deviation_bp = deviation_bp or (
-            network.epochs[-1].max_deviation if network else MAX_DEVIATION_BP
-        )
-        timing = timing or (Timing.of(network.epochs[-1]) if network else None)
-        pairs = _complete_bands(pairs or known, known)
-        default_bounds = find_price_bounds(network) if options.file is None else {}
-        prices, responses, described, found = asyncio.run(
-            _query_sources(settings, pairs, default_bounds, deviation_bp, timing)
-        )
+        query = _read_query(options)
+        results = asyncio.run(_query_sources(query))
     except (ProblemsError, DocumentError, OSError) as error:
         print(f"gossip-price sources: {error}", file=sys.stderr)
         return EXIT_CONFIGURATION
-    units = {one.pair: one.price for one in prices}
-    bands = {
-        pair: (units[low], units[high], compute_confidence(units[pair], units[low], units[high]))
-        for pair, (low, high) in find_bands(pairs).items()
-        if units[pair]
-    }
-    if bands:
-        described["bands"] = {
-            pair: dict(zip(("low", "high", "confidence"), map(format_price, band), strict=True))
-            for pair, band in bands.items()
-        }
-    listed = set(omit_edges(pairs))
-    prices = tuple(one for one in prices if one.pair in listed)
-    lines = _format(prices, bands, responses, int(time.time() * 1000))
-    misfits = [found[one.name] for one in configured.sources if one.name in found]
-    described["warnings"] = [
-        *_list_warnings(configured, pairs, responses),
-        *(one.message for one in misfits),
-        *find_deviation_warnings(deviation_bp),
-    ]
-    lines += [f"warning: {one}" for one in described["warnings"]]
-    is_ok = not any(map(_has_problem, responses)) and all(one.price for one in prices)
+
+    listed = set(omit_edges(query.pairs))
+    prices = [one for one in results.prices if one.pair in listed]
+    bands = _compute_bands(query.pairs, results.prices)
+    late_pairs = _find_late_pairs(query, results)
+    warnings = _list_warnings(query, results, late_pairs)
+    comparisons = None
     if options.cross_check:
-        comparisons = _cross_check(configured, settings, prices, responses)
-        described = {**described, "crossCheck": [one._asdict() for one in comparisons]}
-        lines += ["", *map(_format_comparison, comparisons)]
+        comparisons = _cross_check(query, prices, results.responses)
+
+    if options.json:
+        print(_format_json(results.described, bands, warnings, comparisons))
+    else:
+        lines = _format(prices, bands, results.responses, int(time.time() * 1000))
+        lines += [f"warning: {one}" for one in warnings]
+        if comparisons is not None:
+            lines += ["", *map(_format_comparison, comparisons)]
+        print("\n".join(lines))
+
+    if comparisons is None:
+        is_ok = not any(map(_has_problem, results.responses)) and all(one.price for one in prices)
+    else:
         is_ok = not any(one.problem for one in comparisons)
-    print(json.dumps(described) if options.json else "\n".join(lines))
-    if is_ok and not any(one.is_slow for one in misfits):
+    if is_ok and not late_pairs:
         return EXIT_OK
-    if settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
+    if query.settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
         print(f"gossip-price sources: {unused}", file=sys.stderr)
     return EXIT_SOURCE_PROBLEM
+
+
+def _read_query(options: argparse.Namespace) -> _Query:
+    """Read the settings. The options override the manifest, which overrides the network file."""
+    given = read_raw_settings(os.environ, options.config)
+    spec = None
+    if options.file is not None:
+        manifest = HostManifest(options.file, os.environ)
+        given |= manifest.make_source_variables() | manifest.find_source_files(given)
+        spec = manifest.spec
+    configured = load_source_settings(given)
+    network = _read_network(given.get("GP_NETWORK_FILE"), is_needed=not (options.pairs or spec))
+
+    known_pairs: Sequence[str] = (PAIR_DEFAULT,)
+    max_deviation_bp = MAX_DEVIATION_BP
+    timing = None
+    default_bounds = find_price_bounds(network)
+    if network is not None:
+        epoch = network.epochs[-1]
+        known_pairs = epoch.pairs
+        max_deviation_bp = epoch.max_deviation
+        timing = Timing.of(epoch)
+    if spec is not None:
+        known_pairs = spec.pairs
+        max_deviation_bp = spec.price.max_deviation
+        default_bounds = {}
+        if spec.document_ref is None:
+            timing = Timing.from_interval(spec.price.interval)
+    return _Query(
+        configured=configured,
+        settings=_add_presets(configured, is_cross_check=options.cross_check),
+        pairs=_complete_bands(options.pairs or known_pairs, known_pairs),
+        default_bounds=default_bounds,
+        max_deviation_bp=max_deviation_bp,
+        timing=timing,
+    )
+
+
+def _add_presets(configured: SourceSettings, *, is_cross_check: bool) -> SourceSettings:
+    """Return the settings with every preset, for a cross-check or if no source is configured."""
+    if is_cross_check:
+        sources = add_references(configured.sources)
+        bounds = configured.price_bounds and admit_references(configured.price_bounds)
+        return configured.model_copy(
+            update={"sources": sources, "min_sources": 1, "price_bounds": bounds}
+        )
+    if "sources" not in configured.model_fields_set:
+        return configured.model_copy(update={"sources": tuple(PRESETS.values())})
+    return configured
 
 
 def _complete_bands(pairs: Sequence[str], known: Sequence[str]) -> tuple[str, ...]:
@@ -184,36 +238,81 @@ def _complete_bands(pairs: Sequence[str], known: Sequence[str]) -> tuple[str, ..
     return (*pairs, *rest)
 
 
-async def _query_sources(
-    settings: SourceSettings,
-    pairs: Sequence[str],
-    default_bounds: Mapping[str, PriceBounds],
-    max_deviation_bp: int = MAX_DEVIATION_BP,
-    timing: Timing | None = None,
-) -> tuple[tuple[SourcePrice, ...], tuple[SourceAnswer, ...], Any, dict[str, Misfit]]:
-    """Return the prices, the responses, those in the API's format, and the misfits for `timing`."""
-    source = make_price_source(settings, pairs, default_bounds)
+async def _query_sources(query: _Query) -> _Results:
+    settings = query.settings
+    timing = query.timing
+    source = make_price_source(settings, query.pairs, query.default_bounds)
     try:
         # `coinbase-exchange` gets two requests a second, even for pairs that a node would stream.
-        requested = list_requested_pairs(pairs, settings.sources, settings.derived)
+        requested = list_requested_pairs(query.pairs, settings.sources, settings.derived)
         sending_s = min(len(requested), SEPARATE_PAIRS_MAX) // 2
         deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S + sending_s
-        prices = await source.probe(pairs, deadline_s, max_deviation_bp)
-        responses, described = source.describe(), dict(describe_sources(source))
-        if timing and any((one.latency_ms or 0) > timing.deadline_s * 1_000 for one in responses):
-            await source.probe(pairs, deadline_s)  # over open connections, as a node would
-        return prices, responses, described, source.find_misfits(timing) if timing else {}
+        prices = await source.probe(query.pairs, deadline_s, query.max_deviation_bp)
+        responses = source.describe()
+        described = dict(describe_sources(source))
+        by_source = source.outcome.by_source if source.outcome else {}
+        misfits = {}
+        if timing is not None:
+            if any((one.latency_ms or 0) > timing.deadline_s * 1_000 for one in responses):
+                # Measure again over open connections, as a node would.
+                await source.probe(query.pairs, deadline_s)
+            misfits = source.find_misfits(timing)
     finally:
         await source.aclose()
+    names = (one.name for one in query.configured.sources)
+    own_misfits = {name: misfits[name] for name in names if name in misfits}
+    return _Results(prices, responses, described, by_source, own_misfits)
 
 
-def _list_warnings(
-    configured: SourceSettings, pairs: Sequence[str], responses: Sequence[SourceAnswer]
-) -> list[str]:
+def _compute_bands(pairs: Sequence[str], prices: Sequence[SourcePrice]) -> dict[str, _Band]:
+    """Return the band of each pair that has one and is priced."""
+    units = {one.pair: one.price for one in prices}
+    bands = {}
+    for pair, (low, high) in find_bands(pairs).items():
+        if units[pair]:
+            confidence = compute_confidence(units[pair], units[low], units[high])
+            bands[pair] = _Band(units[low], units[high], confidence)
+    return bands
+
+
+def _find_late_pairs(query: _Query, results: _Results) -> list[str]:
+    """Return the pairs that the configured sources price only with the help of a slow one."""
+    slow = [name for name, misfit in results.misfits.items() if misfit.is_slow]
+    if not slow:
+        return []
+    timely = dict(results.by_source)
+    for name in slow:
+        # Its errors stay, because they show which pairs it does not list.
+        received = timely[name].items()
+        timely[name] = {pair: one for pair, one in received if not isinstance(one, Quote)}
+    priced_in_time = set(_list_priced(query, timely))
+    return [pair for pair in _list_priced(query, results.by_source) if pair not in priced_in_time]
+
+
+def _list_priced(query: _Query, by_source: ResultsBySource) -> list[str]:
+    """Return the pairs that a node would price from these results, without the added presets."""
+    configured = query.configured
+    bounds = query.default_bounds if configured.price_bounds is None else configured.price_bounds
+    sources = assign_pairs(configured.sources, bounds)
+    plan = Plan(query.pairs, sources, resolve_derived(configured.derived, sources))
+    outcome = Combination(
+        plan,
+        {source.name: by_source[source.name] for source in sources},
+        configured.min_sources,
+        bounds,
+        is_weighted=configured.weights is Weights.VOLUME,
+        has_quoted=lambda _name, _pair: False,
+    )
+    return [pair for pair in plan.pairs if outcome.has_price(pair)]
+
+
+def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) -> list[str]:
     """Return the warnings about the user's settings, without the presets that the command adds."""
+    configured = query.configured
+    responses = results.responses
     bounds = configured.price_bounds or {}
     dependent, fragile = find_source_warnings(
-        pairs,
+        query.pairs,
         assign_pairs(configured.sources, bounds),
         resolve_derived(configured.derived, configured.sources),
         min_sources=configured.min_sources,
@@ -221,16 +320,23 @@ def _list_warnings(
         unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
         quoted={(one.source, one.pair) for one in responses if one.price},
     )
-    return dependent + fragile
+    warnings = dependent + fragile
+    warnings += (misfit.message for misfit in results.misfits.values())
+    if late_pairs:
+        warnings.append(
+            f"{format_pairs(late_pairs)}: too few sources respond in time for a price; add a faster"
+            " source, or use longer rounds"
+        )
+    warnings += find_deviation_warnings(query.max_deviation_bp)
+    return warnings
 
 
 def _cross_check(
-    configured: SourceSettings,
-    extended: SourceSettings,
-    prices: Sequence[SourcePrice],
-    responses: Sequence[SourceAnswer],
+    query: _Query, prices: Sequence[SourcePrice], responses: Sequence[SourceAnswer]
 ) -> list[Comparison]:
-    """Compare the configured sources with those that `extended` adds to them."""
+    """Compare the configured sources with the presets that were added to them."""
+    configured = query.configured
+    extended = query.settings
     pairs = [one.pair for one in prices]
     derived = resolve_derived(extended.derived, extended.sources)
     names = [source.name for source in configured.sources]
@@ -251,7 +357,8 @@ def _cross_check(
         references = extended.model_copy(
             update={"sources": add_references(()), "derived": {}, "price_bounds": bounds}
         )
-        _, direct, *_ = asyncio.run(_query_sources(references, computed, {}))
+        direct_query = _Query(configured, references, computed)
+        direct = asyncio.run(_query_sources(direct_query)).responses
     return compare_derived(prices, direct, comparisons, derived)
 
 
@@ -261,9 +368,27 @@ def _has_problem(response: SourceAnswer) -> bool:
     return is_wrong or abs(response.deviation_bp or 0) > MAX_DEVIATION_BP
 
 
+def _format_json(
+    described: Mapping[str, Any],
+    bands: Mapping[str, _Band],
+    warnings: Sequence[str],
+    comparisons: Sequence[Comparison] | None,
+) -> str:
+    output = dict(described)
+    if bands:
+        output["bands"] = {
+            pair: {name: format_price(units) for name, units in band._asdict().items()}
+            for pair, band in bands.items()
+        }
+    output["warnings"] = warnings
+    if comparisons is not None:
+        output["crossCheck"] = [one._asdict() for one in comparisons]
+    return json.dumps(output)
+
+
 def _format(
     prices: Sequence[SourcePrice],
-    bands: Mapping[str, tuple[int, int, int]],
+    bands: Mapping[str, _Band],
     responses: Sequence[SourceAnswer],
     now_ms: int,
 ) -> list[str]:

@@ -137,7 +137,7 @@ def split(scene, count, pair):
     scene.wait_for_status(kept[0], "the network has split" if count == 2 else "a different epoch")
     counting = read_block(RUNBOOK, "Choose a branch", 0, {"NODE_URL": "http://127.0.0.1:8080"})
     for host, signers in ((kept[0], count), (others[0], 4 - count)):
-        wait_for_output(scene, host, counting, f"{signers} of the 3 required signatures")
+        wait_for_output(scene, host, counting, f"signed by {signers} of 4 members (3 required)")
     for one in others:
         scene.leave_branch(one, read_file(kept[0]))
     scene.wait_for_recovery(epoch)

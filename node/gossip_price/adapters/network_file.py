@@ -46,11 +46,16 @@ def read_network(path: Path) -> NetworkFile:
     file.
     """
     try:
-        network = parse_network_file(_decode(_read_text(path)))
-        EpochChain(network.epochs)  # raises if the epochs do not form a chain
-        return network
+        return decode_network(_read_text(path))
     except DocumentError as error:
         raise DocumentError(f"{path}: {error}; {REMEDY}") from error
+
+
+def decode_network(text: str) -> NetworkFile:
+    """Parse and validate the text of a network file. Raises DocumentError."""
+    network = parse_network_file(_decode(text))
+    EpochChain(network.epochs)  # raises if the epochs do not form a chain
+    return network
 
 
 def parse_documents(text: str) -> tuple[Document | Format1Document, ...]:

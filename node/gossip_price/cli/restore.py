@@ -6,7 +6,6 @@ import argparse
 from collections.abc import Sequence
 from pathlib import Path
 
-from gossip_price.adapters.network_file import REMEDY, read_network
 from gossip_price.cli.cluster_options import (
     add_cluster_options,
     make_kubectl,
@@ -15,7 +14,7 @@ from gossip_price.cli.cluster_options import (
     say,
 )
 from gossip_price.cli.verify.result import UncheckableError
-from gossip_price.cli.verify.trust import read_saved_epochs
+from gossip_price.cli.verify.trust import EpochsFile
 from gossip_price.network.document import Document, DocumentError
 from gossip_price.proofs.succession import extend_epochs, list_successors
 from gossip_price.recovery.backup_files import BackupFiles, read_backup_files
@@ -140,11 +139,15 @@ def _read_epochs(options: argparse.Namespace, contents: Contents | None) -> Sequ
     if contents is None or options.database_only:
         raise RecoveryError("--epochs: --database-only restores no epochs; omit one of the options")
     try:
-        return read_network(options.epochs).epochs
-    except (DocumentError, OSError) as error:
-        as_network_file = str(error).removesuffix(f"; {REMEDY}")
+        file = EpochsFile(str(options.epochs))
+    except UncheckableError as error:
+        raise RecoveryError(str(error)) from None
     try:
-        found = read_saved_epochs(str(options.epochs))
+        return file.read_network().epochs
+    except (DocumentError, OSError) as error:
+        as_network_file = str(error)
+    try:
+        found = file.read_saved()
         epochs = extend_epochs(contents.read_file().epochs, found)
     except UncheckableError as error:
         raise RecoveryError(f"{error}; nor is it a network file ({as_network_file})") from None

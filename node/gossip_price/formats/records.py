@@ -71,7 +71,7 @@ def open_records(name: str) -> Iterator[Iterator[Record]]:
         if file := _open_parquet(name, stack):
             yield _read_parquet(stack.enter_context(closing(read_parquet(file))))
         else:
-            yield _read_text(stack.enter_context(open_stream(name)))
+            yield read_text_records(stack.enter_context(open_stream(name)))
 
 
 def _open_parquet(name: str, stack: ExitStack) -> BinaryIO | None:
@@ -93,7 +93,8 @@ def _open_parquet(name: str, stack: ExitStack) -> BinaryIO | None:
     return None
 
 
-def _read_text(chunks: Iterator[str]) -> Iterator[Record]:
+def read_text_records(chunks: Iterator[str]) -> Iterator[Record]:
+    """Return the records of JSON or CSV text. Raises PriceFormatError."""
     start, is_json = "", False
     for chunk in chunks:
         start += chunk

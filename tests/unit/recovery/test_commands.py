@@ -28,6 +28,7 @@ from gossip_price.spec import object_names as names
 from gossip_price_operator.cluster import kube as k
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import make_raw
+from support.pipes import open_pipe
 from support.recovery.saved_network import list_objects, save, select
 
 Capture = pytest.CaptureFixture[str]
@@ -266,6 +267,10 @@ def test_newest_dump_is_chosen_only_among_those_of_one_database() -> None:
             choose_dump(given, wanted)
 
 
+#: An earlier CRD admitted this, so the operator creates epochs from such a spec.
+UNITLESS_MEMORY = {"resources": {"requests": {"memory": 512}}}
+
+
 class Changed:
     """A network that has changed since `eth.zip` was taken, with its manifest and network file."""
 
@@ -314,6 +319,7 @@ def restore(cluster: Listed, monkeypatch: pytest.MonkeyPatch, capsys: Capture):
     ("spec", "field"),
     [
         ({"pairs": ["ETH-USD", "BTC-USD"]}, "pairs"),
+        ({"pairs": ["BTC-USD"], "migration": UNITLESS_MEMORY}, "pairs"),
         ({"price": {"maxDeviation": "3%"}}, "maxDeviation"),
         ({"consensus": {"minimumSigners": 4}}, "minimumSigners"),
     ],
@@ -350,6 +356,15 @@ def test_missing_epochs_need_their_keys(restore, change) -> None:
     Path("keys.yaml").write_text(json.dumps({"items": secrets}))
     assert "differs from epoch 1 in members" in restore("eth.yaml", "keys.yaml")
     assert "ConfigMap/eth-epochs" in restore("eth.yaml", "keys.yaml", "--epochs=network.json")
+
+
+def test_epochs_may_come_from_a_pipe(restore) -> None:
+    changed = Changed(edit(pairs=["ETH-USD", "BTC-USD"]))
+    with open_pipe(Path("network.json").read_bytes()) as pipe:
+        assert "ConfigMap/eth-epochs" in restore("eth.yaml", "--epochs", pipe)
+    response = make_epochs(dict.fromkeys(changed.epochs, ()))
+    with open_pipe(json.dumps(response).encode()) as pipe:
+        assert "epoch 2 has no handover from a quorum" in restore("eth.yaml", "--epochs", pipe)
 
 
 def test_unusable_epochs_are_refused(restore, capsys: Capture) -> None:

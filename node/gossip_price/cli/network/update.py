@@ -58,8 +58,8 @@ def run(options: argparse.Namespace) -> int:
     unsigned = list_successors(newest, found)
     for one in unsigned:
         print(
-            f"not yet    epoch {one.epoch}, 0x{one.hash.hex()}: its handover has"
-            f" {_count_signatures(newest, one, found)}; try another source, or get the network file"
+            f"not yet    epoch {one.epoch}, 0x{one.hash.hex()}: its handover is"
+            f" {_describe_signers(newest, one, found)}; try another source, or get the network file"
             " from its proposer"
         )
     return 1 if unsigned else 0
@@ -91,7 +91,7 @@ def _print_changes(known: NetworkFile, updated: NetworkFile, found: Epochs) -> N
         newest = known.epochs[-1]
         print(f"no change  the newest epoch is still {newest.epoch}, 0x{newest.hash.hex()}")
     for before, after in pairwise(updated.epochs[-2:]):
-        print(f"handover   to epoch {after.epoch}: {_count_signatures(before, after, found)}")
+        print(f"handover   to epoch {after.epoch}: {_describe_signers(before, after, found)}")
     print(f"fingerprint {compute_fingerprint(updated)}")
     note = (
         "confirm the fingerprint with another member; it also covers the file's `peers`, which no"
@@ -100,6 +100,6 @@ def _print_changes(known: NetworkFile, updated: NetworkFile, found: Epochs) -> N
     warn([note], "note")
 
 
-def _count_signatures(before: Document, after: Document, found: Epochs) -> str:
+def _describe_signers(before: Document, after: Document, found: Epochs) -> str:
     count = count_handover_signers(before, after, found.get(before) or ())
-    return f"{count} of the {before.minimum_signers} required signatures"
+    return f"signed by {count} of {len(before.members)} members ({before.minimum_signers} required)"

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import argparse
+import io
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -12,11 +13,12 @@ from gossip_price.cli.verify.result import UncheckableError
 from gossip_price.formats.export_rows import ExportError, read_epochs_cell
 from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.price_json import PriceFormatError, read_epochs
-from gossip_price.formats.records import open_records
+from gossip_price.formats.records import Record, open_records, read_text_records
 from gossip_price.legacy.trust import Epochs, MixedEpochBook
+from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.proofs.epoch_book import HANDOVER_SIGNATURES_MAX, merge_epochs
 from gossip_price.proofs.proof import UnprovenError
-from gossip_price.system.user_files import JSON_BYTES_MAX, UserFileError, read_text
+from gossip_price.system.user_files import JSON_BYTES_MAX, UserFileError, read_stream, read_text
 
 EPOCHS_MAX: Final = 10_000
 
@@ -32,6 +34,54 @@ class Trust(NamedTuple):
         merged = dict(self.epochs)
         merge_epochs(merged, found)
         return MixedEpochBook(merged, self.hashes)
+
+
+class EpochsFile:
+    """The file that --epochs names, which can be tried in several formats even if it is a pipe.
+
+    Raises UncheckableError if it is not a regular file and cannot be read.
+    """
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._option = f"--epochs {name}"
+        self._piped_text: str | None = None
+        with _reading(self._option):
+            if not Path(name).is_file():  # a pipe can be read only once
+                self._piped_text = read_text(name, limit=JSON_BYTES_MAX)
+
+    def read_saved(self) -> Epochs:
+        """Read it as an export or a response of /api/v1/epochs. Raises UncheckableError."""
+        with _reading(self._option):
+            with self._open_records() as records:
+                exported = _read_exported(records)
+            return exported or dict(read_epochs(self._read_text()).items())
+
+    def read_network(self) -> NetworkFile:
+        """Read it as a network file. Raises DocumentError and OSError."""
+        # Every worker imports this module, and needs neither network files nor their asyncio.
+        from gossip_price.adapters.network_file import decode_network  # noqa: PLC0415  # see above
+
+        return decode_network(self._read_text())
+
+    def is_network_file(self) -> bool:
+        """Return whether `read_network` succeeds."""
+        try:
+            self.read_network()
+        except (DocumentError, OSError):
+            return False
+        return True
+
+    def _read_text(self) -> str:
+        if self._piped_text is None:
+            return read_text(self._name, limit=JSON_BYTES_MAX)
+        return self._piped_text
+
+    def _open_records(self) -> AbstractContextManager[Iterator[Record]]:
+        if self._piped_text is None:
+            return open_records(self._name)
+        chunks = read_stream(io.BytesIO(self._piped_text.encode()))
+        return nullcontext(read_text_records(chunks))
 
 
 def add_trust_options(parser: argparse.ArgumentParser) -> None:
@@ -79,10 +129,16 @@ def read_trust(options: argparse.Namespace) -> Trust:
 
 def read_saved_epochs(name: str) -> Epochs:
     """Read an export or a response of /api/v1/epochs. Raises UncheckableError."""
-    with _reading(f"--epochs {name}"):
-        return _read_exported(name) or dict(
-            read_epochs(read_text(name, limit=JSON_BYTES_MAX)).items()
-        )
+    file = EpochsFile(name)
+    try:
+        return file.read_saved()
+    except UncheckableError:
+        if not file.is_network_file():
+            raise
+    raise UncheckableError(
+        f"--epochs {name}: this is a network file, which has no handover signatures; pass an"
+        " export, or the response that `curl NODE_URL/api/v1/epochs > epochs.json` saves"
+    )
 
 
 def collect_epochs(found: Epochs, epochs: Epochs) -> None:
@@ -97,23 +153,20 @@ def collect_epochs(found: Epochs, epochs: Epochs) -> None:
         )
 
 
-def _read_exported(name: str) -> Epochs:
-    """Return the epochs in an export, or none if the file is not one."""
+def _read_exported(records: Iterator[Record]) -> Epochs:
+    """Return the epochs in an export, or none if the records are not from one."""
     epochs: Epochs = {}
-    if not Path(name).is_file():  # a pipe can be read only once
-        return epochs
-    with open_records(name) as records:
-        is_export = False
-        try:
-            for record in records:
-                is_export |= record.is_row
-                if not is_export:
-                    break
-                if record.is_row:
-                    collect_epochs(epochs, read_epochs_cell(record.fields.get("epochs") or None))
-        except PriceFormatError as error:
-            if is_export or isinstance(error, ExportError):
-                raise
+    is_export = False
+    try:
+        for record in records:
+            is_export |= record.is_row
+            if not is_export:
+                break
+            if record.is_row:
+                collect_epochs(epochs, read_epochs_cell(record.fields.get("epochs") or None))
+    except PriceFormatError as error:
+        if is_export or isinstance(error, ExportError):
+            raise
     if is_export and not epochs:
         raise ValueError("this export has no epochs; pass the file as it was exported")
     return epochs

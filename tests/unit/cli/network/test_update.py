@@ -10,9 +10,11 @@ import pytest
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.cli import run
 from gossip_price.cli.network.review import compute_fingerprint
+from gossip_price.cli.verify.trust import read_saved_epochs
 from gossip_price.formats.price_json import make_epochs
 from gossip_price.network.document import NetworkFile, Peers
 from support.api.canned_node import run_node
+from support.pipes import open_pipe
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PAIR, START, make_network
 
@@ -54,7 +56,7 @@ def test_appends_each_epoch_with_a_handover(update, encoding):
     code, epochs, output = update([FIRST], found, encoding)
     assert (code, epochs) == (0, list(found))
     assert "change     + pair BTC-USD" in output
-    assert "handover   to epoch 3: 3 of the 3 required signatures" in output
+    assert "handover   to epoch 3: signed by 3 of 4 members (3 required)" in output
     assert f"fingerprint {compute_fingerprint(NetworkFile(tuple(found), PEERS))}" in output
 
 
@@ -107,11 +109,29 @@ def test_source_that_is_behind_or_foreign_changes_nothing(update):
     assert (code, "none of the network file's epochs" in output) == (2, True)
 
 
+def test_epochs_may_come_from_a_pipe(update, capsys):
+    update([FIRST], unsigned(FIRST))
+    with open_pipe(Path("network.json").read_bytes()) as pipe:
+        assert run(["network", "update", "network.json", "--epochs", pipe]) == 2
+    assert "this is a network file" in capsys.readouterr().err
+    response = make_epochs(sign(FIRST, SECOND, range(4)) | unsigned(SECOND))
+    with open_pipe(json.dumps(response).encode()) as pipe:
+        assert run(["network", "update", "network.json", "--epochs", pipe]) == 0
+    assert "to epoch 2: signed by 4 of 4 members (3 required)" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("name", ["export.csv", "export.jsonl"])
+def test_piped_export_has_the_same_epochs_as_its_file(name):
+    export = Path(__file__).parents[3] / "compat/releases/fb3ef91" / name
+    with open_pipe(export.read_bytes()) as pipe:
+        assert read_saved_epochs(pipe) == read_saved_epochs(str(export))
+
+
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
         (["network.json"], "no source: pass --url"),
-        (["network.json", "--epochs", "network.json"], "--epochs network.json:"),
+        (["network.json", "--epochs", "network.json"], "network.json: this is a network file"),
         (["absent.json", "--epochs", "epochs.json"], "absent.json"),
         (["absent/network.json", "--epochs", "epochs.json"], "absent/network.json"),
         (["network.json", "--database", "nonsense"], "--database:"),

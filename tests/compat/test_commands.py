@@ -1,0 +1,188 @@
+"""Commands that succeeded in 0.3.0, and that a later check must only warn about."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import shutil
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+
+from gossip_price.adapters.network_file import read_network
+from gossip_price.cli import run
+from gossip_price.config.host_manifest import HostManifest
+from gossip_price.localnet.overrides import Overrides
+from gossip_price.markets.source_mapping import parse_source
+from gossip_price.spec.parse import make_resource, merge_overrides
+from gossip_price_operator.manifests.crd_rules import POD_PARTS
+from support.api.canned_node import run_node
+from support.kube.pusher_cases import make_pusher
+from support.sources.exchanges import Exchanges
+
+NETWORK_FILE = Path(__file__).parent / "releases/fb3ef91/data/network.json"
+UNCHECKED = "network.json was not checked against the network's epochs: --url: "
+
+
+@pytest.fixture(autouse=True)
+def _work_in_a_copy(tmp_path, monkeypatch):
+    shutil.copy(NETWORK_FILE, tmp_path)
+    monkeypatch.chdir(tmp_path)
+
+
+def write_manifest(spec):
+    Path("manifest.json").write_text(json.dumps(make_resource(spec)))
+    return "manifest.json"
+
+
+# Quantities without a unit
+
+
+def test_new_network_and_next_epoch_ignore_memory_without_a_unit(capsys):
+    manifest = write_manifest({"nodes": {"resources": {"requests": {"memory": 512}}}})
+    warning = "manifest.json: spec.nodes.resources.requests.memory: a cluster refuses 512; use at"
+    assert run(["network", "new", "--data=new", "-f", manifest]) == 0
+    assert capsys.readouterr().err.count(warning) == 1
+    assert run(["network", "next", "new/network.json", "-f", manifest, "--dry-run"]) == 0
+    assert capsys.readouterr().err.count(warning) == 1
+
+
+@pytest.mark.parametrize("section", POD_PARTS)
+def test_node_and_up_warn_of_each_quantity_that_the_crd_refuses(section, capsys):
+    resources = {
+        "requests": {"memory": "512", "ephemeral-storage": 0, "cpu": 1},
+        "limits": {"memory": "1M", "ephemeral-storage": 999_999},
+    }
+    if section == "pushers[]":
+        spec = {"pushers": [make_pusher(resources=resources)]}
+    else:
+        sections = {"backup": {"schedule": "@daily"}, "readReplicas": {"count": 1}}
+        spec = merge_overrides(sections, {f"{section}.resources": resources})
+    path = f"spec.{section.replace('[]', '[0]')}.resources"
+
+    HostManifest(Path(write_manifest(spec)), {})  # as `node -f` reads it
+    Overrides().apply_to(make_resource(spec))  # as `up -f` does
+    warnings = capsys.readouterr().err
+    assert warnings.count(f"{path}.requests.memory: a cluster refuses '512'") == 2
+    assert warnings.count(f"{path}.limits.ephemeral-storage: a cluster refuses 999999") == 2
+    assert warnings.count("a cluster refuses") == 4
+
+
+# `network next --url` without a member that responds
+
+
+@pytest.fixture(params=["refused", "silent", "failing", "junk", "no route", "invalid", "no extra"])
+def useless_url(request, monkeypatch):
+    with socket.socket() as unserved, run_node() as node:
+        unserved.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{unserved.getsockname()[1]}"
+        match request.param:
+            case "silent":
+                unserved.listen()
+                monkeypatch.setattr("gossip_price.cli.overview.responses.TIMEOUT_S", 0.01)
+            case "failing":
+                node.responses = {"/api/v1/network": (503, b"")}
+                url = node.url
+            case "junk":
+                node.responses = dict.fromkeys(("/api/v1/network", "/api/v1/status"), (200, b"<p>"))
+                url = node.url
+            case "no route":
+                url = node.url
+            case "invalid":
+                url += " "
+            case "no extra":
+                monkeypatch.setitem(sys.modules, "httpx", None)
+                for module in ("cli.overview", "cli.overview.responses", "adapters.node_api"):
+                    monkeypatch.delitem(sys.modules, f"gossip_price.{module}", raising=False)
+        yield url
+
+
+def test_next_epoch_needs_a_member_only_to_check_versions(useless_url, capsys):
+    command = ["network", "next", "network.json", "--url", useless_url]
+    epochs = read_network(NETWORK_FILE).epochs
+
+    for change in (["--add-pair=S-USD"], ["--add-pair=XRP-USD", "--add-band=XRP-USD"]):
+        assert run([*command, *change, "--proven"]) == 2
+        assert capsys.readouterr().err.startswith("gossip-price network: --url: ")
+    assert run([*command, "--add-pair=S-USD"]) == 1  # without --proven, there is nothing to check
+    assert UNCHECKED in capsys.readouterr().err
+    assert read_network(Path("network.json")).epochs == epochs
+
+    for flag in ("--dry-run", "--proven"):
+        assert run([*command, "--add-pair=XRP-USD", flag]) == 0
+        assert UNCHECKED in capsys.readouterr().err
+    assert read_network(Path("network.json")).epochs[:-1] == epochs
+
+
+# `sources` with a slow source
+
+
+class UnevenExchanges(Exchanges):
+    """Every pair costs 3, except at `far` and `down`. `slow` takes 2 s on the manual clock."""
+
+    async def _handle(self, request):
+        if request.url.host == "slow.example":
+            for _ in range(100):  # the other sources share the clock, so let them finish first
+                await asyncio.sleep(0)
+            self.advance(2)
+        replies = {"down.example": (404, ""), "far.example": {"p": 3.1}}
+        self.reply = lambda url: replies.get(url.host, {"p": 3})
+        return super()._handle(request)
+
+
+@pytest.fixture
+def exchanges(monkeypatch):
+    clock = UnevenExchanges(monkeypatch).clock
+    monkeypatch.setattr("gossip_price.config.price_source.SystemClock", lambda: clock)
+
+
+def make_price(names, min_sources):
+    sources = [
+        {"name": name, "url": f"https://{name}.example/{{pair}}", "path": ["p"]} for name in names
+    ]
+    return {"interval": "5s", "sources": sources, "minSources": min_sources}
+
+
+@pytest.mark.usefixtures("exchanges")
+@pytest.mark.parametrize(
+    ("others", "min_sources", "pair", "code", "is_late"),
+    [
+        (["a", "b"], 2, {}, 0, False),
+        (["a", "b"], 3, {}, 1, True),
+        (["a", "b"], 3, {"minSources": 2}, 0, False),
+        (["a", "b"], 2, {"minSources": 3}, 1, True),
+        (["a", "b"], 2, {"sources": ["a", "slow"]}, 1, True),
+        (["a", "b", "down"], 2, {}, 1, False),
+        (["a", "b", "far"], 2, {}, 1, False),
+    ],
+)
+def test_slow_source_fails_only_if_a_pair_needs_it(
+    capsys, *, others, min_sources, pair, code, is_late
+):
+    price = make_price([*others, "slow"], min_sources)
+    manifest = write_manifest({"pairs": [{"name": "ETH-USD", **pair}], "price": price})
+    assert run(["sources", "-f", manifest]) == code
+    output = capsys.readouterr().out
+    assert "warning: slow needs longer than the 1 s" in output
+    assert ("warning: ETH-USD: too few sources respond in time" in output) == is_late
+
+
+@pytest.mark.usefixtures("exchanges")
+def test_slow_component_delays_its_derived_pair(capsys):
+    price = make_price(["a", "slow"], 1) | {"derived": {"ETH-BTC": ["ETH-USD", "BTC-USD"]}}
+    price["sources"][0]["exclude"] = ["BTC-USD"]
+    manifest = write_manifest({"pairs": ["ETH-USD", "ETH-BTC"], "price": price})
+    assert run(["sources", "-f", manifest]) == 1
+    assert "warning: ETH-BTC: too few sources respond in time" in capsys.readouterr().out
+
+
+@pytest.mark.usefixtures("exchanges")
+@pytest.mark.parametrize(("min_sources", "code"), [(1, 0), (2, 1)])
+def test_cross_check_counts_only_configured_sources_as_timely(monkeypatch, min_sources, code):
+    (reference,) = make_price(["reference"], 1)["sources"]
+    presets = {"reference": parse_source(reference)}
+    monkeypatch.setattr("gossip_price.adapters.sources.cross_check.PRESETS", presets)
+    manifest = write_manifest({"price": make_price(["a", "slow"], min_sources)})
+    assert run(["sources", "-f", manifest, "--cross-check"]) == code

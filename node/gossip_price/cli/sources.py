@@ -8,12 +8,10 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import json
 import os
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from decimal import Context
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -31,6 +29,7 @@ from gossip_price.adapters.sources.schedule import Misfit, Timing
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.adapters.sources.stream import SEPARATE_PAIRS_MAX
 from gossip_price.cli.shared_options import add_pairs_option
+from gossip_price.cli.sources_output import BandUnits, format_comparison, format_json, format_tables
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import (
@@ -52,7 +51,6 @@ from gossip_price.parsing.problems import ProblemsError
 from gossip_price.pricing.combining import Combination, ResultsBySource
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote
-from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice
 
 EXIT_OK: Final = 0
@@ -62,10 +60,6 @@ EXIT_CONFIGURATION: Final = 2
 PAIR_DEFAULT: Final = "ETH-USD"
 #: Time added to the request timeout to allow for work outside the request.
 TIMEOUT_MARGIN_S: Final = 1
-_DIGITS: Final = Context(prec=10)
-_HEADINGS: Final = ("source", "market", "price", "deviation", "age", "latency", "")
-#: Whether each column is numeric, and therefore right-aligned.
-_IS_NUMBER: Final = (False, False, True, True, True, True, False)
 
 
 class _Query(NamedTuple):
@@ -93,12 +87,6 @@ class _Results(NamedTuple):
     described: Mapping[str, Any]
     by_source: ResultsBySource
     misfits: Mapping[str, Misfit]
-
-
-class _Band(NamedTuple):
-    low: int
-    high: int
-    confidence: int
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -162,12 +150,12 @@ def run(options: argparse.Namespace) -> int:
         comparisons = _cross_check(query, prices, results.responses)
 
     if options.json:
-        print(_format_json(results.described, bands, warnings, comparisons))
+        print(format_json(results.described, bands, warnings, comparisons))
     else:
-        lines = _format(prices, bands, results.responses, int(time.time() * 1000))
+        lines = format_tables(prices, bands, results.responses, int(time.time() * 1000))
         lines += [f"warning: {one}" for one in warnings]
         if comparisons is not None:
-            lines += ["", *map(_format_comparison, comparisons)]
+            lines += ["", *map(format_comparison, comparisons)]
         print("\n".join(lines))
 
     if comparisons is None:
@@ -264,14 +252,14 @@ async def _query_sources(query: _Query) -> _Results:
     return _Results(prices, responses, described, by_source, own_misfits)
 
 
-def _compute_bands(pairs: Sequence[str], prices: Sequence[SourcePrice]) -> dict[str, _Band]:
+def _compute_bands(pairs: Sequence[str], prices: Sequence[SourcePrice]) -> dict[str, BandUnits]:
     """Return the band of each pair that has one and is priced."""
     units = {one.pair: one.price for one in prices}
     bands = {}
     for pair, (low, high) in find_bands(pairs).items():
         if units[pair]:
             confidence = compute_confidence(units[pair], units[low], units[high])
-            bands[pair] = _Band(units[low], units[high], confidence)
+            bands[pair] = BandUnits(units[low], units[high], confidence)
     return bands
 
 
@@ -366,96 +354,6 @@ def _has_problem(response: SourceAnswer) -> bool:
     """Return whether a source failed or deviates. Not listing a pair is not a failure."""
     is_wrong = response.reason not in ("", "unlisted")
     return is_wrong or abs(response.deviation_bp or 0) > MAX_DEVIATION_BP
-
-
-def _format_json(
-    described: Mapping[str, Any],
-    bands: Mapping[str, _Band],
-    warnings: Sequence[str],
-    comparisons: Sequence[Comparison] | None,
-) -> str:
-    output = dict(described)
-    if bands:
-        output["bands"] = {
-            pair: {name: format_price(units) for name, units in band._asdict().items()}
-            for pair, band in bands.items()
-        }
-    output["warnings"] = warnings
-    if comparisons is not None:
-        output["crossCheck"] = [one._asdict() for one in comparisons]
-    return json.dumps(output)
-
-
-def _format(
-    prices: Sequence[SourcePrice],
-    bands: Mapping[str, _Band],
-    responses: Sequence[SourceAnswer],
-    now_ms: int,
-) -> list[str]:
-    """Return the output lines: for each pair, its price, its band and a table of sources."""
-    lines = []
-    shown = {one.pair: one for one in prices}
-    for pair in dict.fromkeys([*shown, *(one.pair for one in responses)]):
-        aggregate = shown.get(pair)
-        if aggregate is None:
-            lines.append(f"{pair}  (used to calculate other pairs)")
-        elif aggregate.price:
-            count = len(aggregate.sources)
-            lines.append(
-                f"{pair}  {_shorten(aggregate.price)}  from {count} source{'s' * (count > 1)}"
-            )
-            if pair in bands:
-                low, high, confidence = bands[pair]
-                share = confidence / aggregate.price
-                lines[-1] += f"  band {_shorten(low)} to {_shorten(high)}, confidence {share:.2%}"
-        elif any(one.pair == pair for one in responses):
-            lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
-        else:  # a derived pair has no rows that explain it
-            lines.append(f"{pair}  NO PRICE: {aggregate.reason}: {aggregate.detail}")
-        rows = [_make_row(one, now_ms) for one in responses if one.pair == pair]
-        lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
-        lines.append("")
-    return lines[:-1]
-
-
-def _format_comparison(one: Comparison) -> str:
-    verdict = f"FAILED: {one.problem}"
-    if not one.problem:
-        verdict = f"{one.compared - len(one.far)} sources agree"
-        verdict += f"; do not add {', '.join(one.far)}, whose price differs" if one.far else ""
-    return f"cross-check {one.pair}: {verdict}"
-
-
-def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
-    # Flag with text instead of colour, which pipes drop and some users cannot distinguish.
-    mark = "DEVIATES" if abs(response.deviation_bp or 0) > MAX_DEVIATION_BP else ""
-    problem = f"{response.reason}: {response.detail}" if response.reason else ""
-    return (
-        response.source,
-        response.market,
-        _shorten(response.price) if response.price else "-",
-        "-" if response.deviation_bp is None else f"{response.deviation_bp / 10_000:+.2%}",
-        "-" if response.time_ms is None else f"{max(0, now_ms - response.time_ms) / 1000:.0f} s",
-        f"{response.latency_ms} ms" if response.price else "-",
-        f"{mark} {problem}".strip(),
-    )
-
-
-def _shorten(price: int) -> str:
-    """Format a price with at most 10 significant digits."""
-    return f"{_DIGITS.create_decimal(format_price(price)).normalize():f}"
-
-
-def _align(rows: Sequence[Sequence[str]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    columns = list(zip(widths, _IS_NUMBER, strict=True))
-    return [
-        "  ".join(
-            cell.rjust(width) if is_number else cell.ljust(width)
-            for cell, (width, is_number) in zip(row, columns, strict=True)
-        ).rstrip()
-        for row in rows
-    ]
 
 
 def _read_network(path: object, *, is_needed: bool) -> NetworkFile | None:

@@ -1,0 +1,119 @@
+"""The output of `gossip-price sources`, as tables or as JSON."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from decimal import Context
+from typing import Any, Final, NamedTuple
+
+from gossip_price.adapters.sources import SourceAnswer
+from gossip_price.adapters.sources.cross_check import Comparison
+from gossip_price.markets.price_policy import MAX_DEVIATION_BP
+from gossip_price.proofs.proof import format_price
+from gossip_price.proofs.types import SourcePrice
+
+_DIGITS: Final = Context(prec=10)
+_HEADINGS: Final = ("source", "market", "price", "deviation", "age", "latency", "")
+#: Whether each column is numeric, and therefore right-aligned.
+_IS_NUMBER: Final = (False, False, True, True, True, True, False)
+
+
+class BandUnits(NamedTuple):
+    """A band in units of 10^-18."""
+
+    low: int
+    high: int
+    confidence: int
+
+
+def format_json(
+    described: Mapping[str, Any],
+    bands: Mapping[str, BandUnits],
+    warnings: Sequence[str],
+    comparisons: Sequence[Comparison] | None,
+) -> str:
+    """Return the responses in the API's format, with the command's own findings."""
+    output = dict(described)
+    if bands:
+        output["bands"] = {
+            pair: {name: format_price(units) for name, units in band._asdict().items()}
+            for pair, band in bands.items()
+        }
+    output["warnings"] = warnings
+    if comparisons is not None:
+        output["crossCheck"] = [one._asdict() for one in comparisons]
+    return json.dumps(output)
+
+
+def format_tables(
+    prices: Sequence[SourcePrice],
+    bands: Mapping[str, BandUnits],
+    responses: Sequence[SourceAnswer],
+    now_ms: int,
+) -> list[str]:
+    """Return the output lines: for each pair, its price, its band and a table of sources."""
+    lines = []
+    shown = {one.pair: one for one in prices}
+    for pair in dict.fromkeys([*shown, *(one.pair for one in responses)]):
+        aggregate = shown.get(pair)
+        if aggregate is None:
+            lines.append(f"{pair}  (used to calculate other pairs)")
+        elif aggregate.price:
+            count = len(aggregate.sources)
+            lines.append(
+                f"{pair}  {_shorten(aggregate.price)}  from {count} source{'s' * (count > 1)}"
+            )
+            if pair in bands:
+                low, high, confidence = bands[pair]
+                share = confidence / aggregate.price
+                lines[-1] += f"  band {_shorten(low)} to {_shorten(high)}, confidence {share:.2%}"
+        elif any(one.pair == pair for one in responses):
+            lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
+        else:  # a derived pair has no rows that explain it
+            lines.append(f"{pair}  NO PRICE: {aggregate.reason}: {aggregate.detail}")
+        rows = [_make_row(one, now_ms) for one in responses if one.pair == pair]
+        lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
+        lines.append("")
+    return lines[:-1]
+
+
+def format_comparison(one: Comparison) -> str:
+    """Return the line with a pair's result of the cross-check."""
+    verdict = f"FAILED: {one.problem}"
+    if not one.problem:
+        verdict = f"{one.compared - len(one.far)} sources agree"
+        verdict += f"; do not add {', '.join(one.far)}, whose price differs" if one.far else ""
+    return f"cross-check {one.pair}: {verdict}"
+
+
+def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
+    # Flag with text instead of colour, which pipes drop and some users cannot distinguish.
+    mark = "DEVIATES" if abs(response.deviation_bp or 0) > MAX_DEVIATION_BP else ""
+    problem = f"{response.reason}: {response.detail}" if response.reason else ""
+    return (
+        response.source,
+        response.market,
+        _shorten(response.price) if response.price else "-",
+        "-" if response.deviation_bp is None else f"{response.deviation_bp / 10_000:+.2%}",
+        "-" if response.time_ms is None else f"{max(0, now_ms - response.time_ms) / 1000:.0f} s",
+        f"{response.latency_ms} ms" if response.price else "-",
+        f"{mark} {problem}".strip(),
+    )
+
+
+def _shorten(price: int) -> str:
+    """Format a price with at most 10 significant digits."""
+    return f"{_DIGITS.create_decimal(format_price(price)).normalize():f}"
+
+
+def _align(rows: Sequence[Sequence[str]]) -> list[str]:
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    columns = list(zip(widths, _IS_NUMBER, strict=True))
+    return [
+        "  ".join(
+            cell.rjust(width) if is_number else cell.ljust(width)
+            for cell, (width, is_number) in zip(row, columns, strict=True)
+        ).rstrip()
+        for row in rows
+    ]

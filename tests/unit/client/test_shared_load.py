@@ -183,6 +183,16 @@ def test_busy_program_gets_a_late_price_when_it_arrives(start, way):
     assert {pair for pairs in list_requested(node) for pair in pairs} == {PAIRS[0]}
 
 
+def test_result_is_shared_for_at_most_a_second(start, way, advance):
+    node, client = start(way[0], sign(way[0], 9))
+    assert call(client, PAIRS[0]) == way[0].round(9)
+    advance(client, 0.9)
+    node.prices = [one for one in sign(way[0], 10) if one["pair"] != PAIRS[1]]
+    assert set(call_in_turn(client, PAIRS[1:2] * 3)) == {"unavailable"}  # this reaches the limit
+    advance(client, 0.11)
+    assert call(client, PAIRS[0]) == way[0].round(10)
+
+
 def test_shared_results_are_checked_at_each_call(start, way, enter_round):
     _, client = start(way[0], sign(way[0], 9), max_age=INTERVAL + 600)
     assert set(call_in_turn(client, PAIRS[:1] * 10)) == {way[0].round(9)}

@@ -74,7 +74,12 @@ class Parser(argparse.ArgumentParser):
         return parsed, unknown
 
     def error(self, message: str) -> NoReturn:
-        """Exit with a usage error, hiding the URLs among the arguments: they often contain keys."""
+        """Exit with a usage error, hiding the URLs among the arguments: they often contain keys.
+
+        If the command is missing, the whole help replaces the usage, because it lists the commands.
+        """
+        if self._subparsers is not None and not self._arguments:
+            self.exit(2, f"{self.format_help()}\n{self.prog}: error: {message}\n")
         found = (_URL.search(word) for word in self._arguments)
         for url in sorted(filter(None, found), key=lambda one: -len(one[0])):
             for form in (url[0], repr(url[0])[1:-1]):

@@ -43,6 +43,21 @@ def test_unknown_option_shows_the_subcommands_usage(
     assert output.endswith(f"gossip-price {command}: error: unrecognized arguments: --bogus\n")
 
 
+@pytest.mark.parametrize(
+    ("words", "listed"),
+    [([], list(COMMANDS)), (["network"], ["new", "next", "show"]), (["keys"], ["new", "encrypt"])],
+)
+def test_missing_command_lists_the_commands_and_remains_a_usage_error(
+    words: list[str], listed: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    with pytest.raises(SystemExit) as ended:
+        run(words)
+    output, errors = capsys.readouterr()
+    assert (ended.value.code, output) == (2, "")
+    assert all(f"\n    {name}" in errors for name in listed)
+    assert "error: the following arguments are required" in errors.splitlines()[-1]
+
+
 #: Runs a package's command, and sends SIGTERM when it begins to import a module.
 TERMINATED = """
 import os, runpy, signal, sys

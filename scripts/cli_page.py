@@ -32,6 +32,30 @@ These rules apply to all commands:
   contains the URL.
 - To reach the node at `--url` from a [company network](../networking.md#company-networks), set
   `GP_NODE_PROXY` to your proxy, and `SSL_CERT_FILE` to the certificate of a private CA.
+
+## Closed terminals and pipes
+
+SIGHUP, which a closing terminal sends, stops a command as SIGTERM does, with exit code 129 in place
+of 143. To keep a command running, start it with `nohup`:
+
+```sh
+nohup gossip-price up --feed simulated >up.log 2>&1 &
+```
+
+A command can also lose its output without a signal, as after `disown` or in a pipe to `head`:
+
+| Command | Closed terminal or pipe | Full disk |
+|---|---|---|
+| `up`, `node`, `push`, `feed`, the operator | Shuts down | Drops log lines, and warns once |
+| `verify`, `simulate` | Stops immediately | Fails |
+| Others | Stops at its next write to standard output | Fails |
+
+The first group then exits with 0, or with 129 if it was still starting. The others exit with 129
+after a closed terminal and with 141 after a closed pipe.
+
+A failing log collector does not stop `node`, `push`, `feed` or the operator: they keep running if
+they write to a socket, such as the systemd journal, or to a named pipe. As a container's main
+process, they ignore both a closed pipe and SIGHUP.
 """
 #: Parts of help texts that the introduction or the command's description already states.
 _STATED: Final = (

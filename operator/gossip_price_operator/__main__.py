@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-import os
-import signal
 import sys
+
+from gossip_price.system.output import STDERR, run_program, treat_as_log
 
 
 def main() -> int:
-    """Run until SIGTERM or SIGINT; return the exit code."""
-    # PID 1 in a container has no default signal actions, so it would ignore an unhandled SIGTERM.
-    signal.signal(signal.SIGTERM, lambda *_: os._exit(128 + signal.SIGTERM))
-    # The import takes seconds, so the signal handler is installed first.
+    """Run until SIGTERM, SIGINT or a hangup; return the exit code."""
+    return run_program("gossip-price-operator", _run, STDERR)
+
+
+def _run() -> int:
+    treat_as_log()
+    # The import takes seconds, so the signal handlers are installed first.
     try:
         from gossip_price_operator.process import app  # noqa: PLC0415  # see above
     except ModuleNotFoundError as error:

@@ -22,6 +22,7 @@ from gossip_price.localnet.variables import PROXIES, REMEDIES
 from gossip_price.spec.parse import make_resource
 from support.localnet.live_network import find_free_ports, make_environment
 from support.localnet.process_state import is_gone
+from support.localnet.sighup import NOHUP, WITH_SIGHUP
 
 pytestmark = pytest.mark.slow
 
@@ -32,16 +33,20 @@ DEADLINE_S = 40.0
 class Up:
     """A running `up --log-format json` and the events that it has logged."""
 
-    def __init__(self, data: Path, port: int, *options: str, **environment: str) -> None:
+    def __init__(
+        self, data: Path, port: int, *options: str, nohup: bool = False, **environment: str
+    ) -> None:
         self.data = data
         self.events: list[dict[str, Any]] = []
         self.process = subprocess.Popen(
             [
+                *(NOHUP if nohup else WITH_SIGHUP),
                 *(sys.executable, TESTS / "support/localnet/stub_network.py"),
                 *("--data", data, "--port", str(port), "--feed", "simulated"),
                 *("--log-format", "json", *options),
             ],
             env=make_environment() | environment,
+            stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             # Unbuffered, because select cannot see data that a buffer has already read.
@@ -92,8 +97,8 @@ def port() -> int:
 def start(tmp_path: Path, port: int) -> Iterator[Callable[..., Up]]:
     started: list[Up] = []
 
-    def start(*options: str, **environment: str) -> Up:
-        started.append(Up(tmp_path / "data", port, *options, **environment))
+    def start(*options: str, **settings: Any) -> Up:
+        started.append(Up(tmp_path / "data", port, *options, **settings))
         return started[-1]
 
     yield start
@@ -199,6 +204,46 @@ def test_first_interrupt_is_acknowledged_and_second_kills_all_processes(
     wait_until(lambda: is_gone(pids["node-2"]))
     up.process.send_signal(signal.SIGINT)
     assert up.wait()[0] == 130
+    assert all(map(is_gone, pids.values()))
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_hangups_neither_force_nor_disturb_the_shutdown(
+    start: Callable[..., Up], is_interrupted: bool
+) -> None:
+    """Ctrl-C on `up | tee` also closes the pipe, and a closing terminal sends SIGHUP twice."""
+    up = start()
+    up.wait_for("stub", count=6)
+    pids = up.find_pids()
+    os.kill(pids["node-1"], signal.SIGSTOP)  # prolongs the shutdown
+    if is_interrupted:
+        up.process.send_signal(signal.SIGINT)
+        up.wait_for("stopping")
+    assert up.process.stdout is not None
+    up.process.stdout.close()
+    wait_until(lambda: is_gone(pids["node-2"]))
+    up.process.send_signal(signal.SIGHUP)
+    with contextlib.suppress(ProcessLookupError):  # its grace period has ended
+        os.kill(pids["node-1"], signal.SIGCONT)
+    assert up.wait() == (0, "")
+    assert all(map(is_gone, pids.values()))
+
+
+def test_nohup_protects_every_process_from_the_start(start: Callable[..., Up]) -> None:
+    """initdb installs its own handler for SIGHUP."""
+    up = start(nohup=True)
+    wait_until((up.data / "postgres").exists)
+
+    def hang_up_until_started() -> bool:
+        os.killpg(up.process.pid, signal.SIGHUP)
+        return bool(select.select([up.process.stdout], [], [], 0)[0])
+
+    wait_until(hang_up_until_started)
+    up.wait_for("stub", count=6)
+    pids = up.find_pids()
+    assert not any(map(is_gone, pids.values()))
+    up.process.terminate()
+    assert up.wait() == (0, "")
     assert all(map(is_gone, pids.values()))
 
 

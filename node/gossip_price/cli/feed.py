@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import signal
 import sys
 import time
 
@@ -17,6 +16,8 @@ from gossip_price.localnet.feed import (
     parse_currencies,
     parse_start,
 )
+from gossip_price.system.loop_signals import catch_signals
+from gossip_price.system.output import treat_as_log
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -57,10 +58,11 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Serve prices until SIGTERM or Ctrl-C, then return exit code 0.
+    """Serve prices until SIGTERM, Ctrl-C or a hangup, then return exit code 0.
 
     Returns 1 if the server cannot listen on the address and 2 for an invalid option.
     """
+    treat_as_log()
     try:
         starts = dict(DEFAULT_STARTS)
         starts.update(parse_start(text.upper()) for text in options.start)
@@ -76,10 +78,7 @@ def run(options: argparse.Namespace) -> int:
 
 
 async def _serve(address: str, walk: Walk) -> int:
-    stop = asyncio.Event()
-    loop = asyncio.get_running_loop()
-    for signum in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(signum, stop.set)
+    stop = catch_signals()
     # The first rates take 20 times as long as later ones, which would exceed a short round.
     walk.compute_rates("USD", int(time.time()))
     server = make_feed_server(address, walk)

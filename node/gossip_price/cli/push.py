@@ -38,6 +38,7 @@ from gossip_price.pusher.poll import IDLE_S, Pusher
 from gossip_price.pusher.server import serve_status
 from gossip_price.pusher.shutdown import stopping_on_signal
 from gossip_price.system.log_format import configure_logs
+from gossip_price.system.output import treat_as_log
 
 log = logging.getLogger(__name__)
 
@@ -135,6 +136,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Submit updates until SIGTERM or Ctrl-C, or perform a dry run. Return the exit code."""
+    if not options.dry_run:
+        treat_as_log()
     configure_logs(options.log_format, "info", sys.stdout)
     nodes = options.nodes or [DEFAULT_URL]
     with ExitStack() as stack:

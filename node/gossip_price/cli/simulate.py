@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import gc
 import os
+import signal
 import sys
 import time
 from collections import Counter
@@ -16,6 +17,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 from multiprocessing import get_context
+from multiprocessing.pool import Pool
 from typing import Final
 
 from rich.console import Console
@@ -23,6 +25,7 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, T
 from rich.table import Table
 
 from gossip_price.cli.parsers import parse_duration_option
+from gossip_price.cli.workers import exit_with_parent, exiting_cleanly, shielding_new_workers
 from gossip_price.localnet.modes import add_mode
 from gossip_price.simulator.faults import KINDS
 from gossip_price.simulator.mutants import MUTANTS, catch
@@ -32,6 +35,7 @@ from gossip_price.simulator.scheme import CHEAP, REAL, Scheme
 from gossip_price.simulator.shrinking import shrink
 from gossip_price.simulator.timeline import Timeline, render_plan, render_violation
 from gossip_price.spec.deprecations import MODE_WARNING
+from gossip_price.system.output import needing_reader
 
 EXIT_OK: Final = 0
 EXIT_FAILED: Final = 1
@@ -176,7 +180,7 @@ def _run_one(console: Console, options: argparse.Namespace, fixed: Options) -> i
     began, began_cpu = time.monotonic(), time.process_time()
     timeline = Timeline()
     watchers = (timeline,) if trace else ()
-    with _reduced_gc():
+    with exiting_cleanly(), needing_reader(), _reduced_gc():
         outcome = run_plan(plan, scheme=scheme, watchers=watchers, hashed=scheme is REAL)
         seconds, cpu_seconds = time.monotonic() - began, time.process_time() - began_cpu
     console.print(render_plan(plan), highlight=False, markup=False)
@@ -234,7 +238,7 @@ def _run_many(console: Console, options: argparse.Namespace, fixed: Options) -> 
     rounds = required = split = events = 0
     simulated_ms = 0
     began = time.monotonic()
-    with _make_progress(console) as progress:
+    with exiting_cleanly(), needing_reader(), _make_progress(console) as progress:
         task = progress.add_task("seeds", total=len(seeds), failed=0)
         for outcome in _run_seeds(seeds, fixed, options.jobs):
             checkers = tuple(sorted({violation.checker for violation in outcome.violations}))
@@ -287,8 +291,19 @@ def _run_seeds(seeds: range, fixed: Options, jobs: int) -> Iterator[Outcome]:
     if jobs <= 1:
         yield from map(_run_planned, plans)
         return
-    with get_context("spawn").Pool(jobs) as pool:
+    with _start_pool(jobs) as pool:
         yield from pool.imap_unordered(_run_planned, plans, chunksize=4)
+
+
+def _start_pool(jobs: int) -> Pool:
+    with shielding_new_workers():
+        return get_context("spawn").Pool(jobs, _prepare_worker)
+
+
+def _prepare_worker() -> None:
+    # An idle worker holds a lock of the pool, which could never close if SIGTERM left it held.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    exit_with_parent()
 
 
 def _run_planned(plan: Plan) -> Outcome:
@@ -313,7 +328,7 @@ def _reduced_gc() -> Iterator[None]:
 def _run_mutants(console: Console, jobs: int) -> int:
     table = Table("mutant", "expected checker", "seeds", "detected by")
     missed = 0
-    with get_context("spawn").Pool(jobs) as pool:
+    with exiting_cleanly(), needing_reader(), _start_pool(jobs) as pool:
         found = pool.imap(_catch, range(len(MUTANTS)))
         for mutant, (seeds_tried, caught_by) in zip(MUTANTS, found, strict=True):
             missed += not caught_by

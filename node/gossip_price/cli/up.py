@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-import signal
 import sys
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -22,10 +21,11 @@ from gossip_price.localnet.overrides import (
 )
 from gossip_price.parsing.database_url import DatabaseUrl
 from gossip_price.parsing.problems import ProblemsError
+from gossip_price.system.loop_signals import add_stop_handlers
+from gossip_price.system.output import treat_as_log
 
 EXIT_CONFIGURATION: Final = 2
 EXIT_INTERRUPTED: Final = 130
-_STOP_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -84,8 +84,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> int:
     """Run the network and return the exit code.
 
-    Returns 0 after Ctrl-C, SIGTERM, SIGHUP or the --for duration, 1 for a runtime failure such as a
-    port in use, 2 for invalid options or configuration, and 130 after a second stop signal.
+    Returns 0 after Ctrl-C, SIGTERM, a hangup or the --for duration, 1 for a runtime failure such as
+    a port in use, 2 for invalid options or configuration, and 130 after a second stop signal.
     """
     try:
         launch_options = make_launch_options(options)
@@ -114,30 +114,34 @@ def make_launch_options(options: argparse.Namespace) -> LaunchOptions:
 async def run_until_stopped(launch_options: LaunchOptions, command: Sequence[str] = COMMAND) -> int:
     """Run the network until it stops or a signal arrives, and return the exit code.
 
-    The first SIGINT, SIGTERM or SIGHUP starts a graceful shutdown, and a second one kills all
-    processes. `command` is the program that runs the feed and the nodes. Raises LaunchError.
+    The first SIGINT or SIGTERM starts a graceful shutdown, and a second one kills all processes. A
+    hangup also starts the shutdown, but does not count as a signal, because Ctrl-C causes one when
+    it ends the reader of a pipe. `command` is the program that runs the feed and the nodes. Raises
+    LaunchError.
     """
     launch = Launch(launch_options, command)
     work = asyncio.create_task(launch.run(), name="up")
     signal_count = 0
 
     def stop() -> None:
+        # Cancelling the task during its cleanup would skip a step of the shutdown.
+        if not (work.cancelling() or launch.is_stopping):
+            launch.announce_stop()
+            work.cancel()
+
+    def stop_or_kill() -> None:
         nonlocal signal_count
         signal_count += 1
         if signal_count == 1:
-            launch.announce_stop()
-            work.cancel()
+            stop()
         else:
             launch.kill()
 
-    loop = asyncio.get_running_loop()
-    for number in _STOP_SIGNALS:
-        loop.add_signal_handler(number, stop)
-    try:
-        await work
-    except asyncio.CancelledError:
-        if not signal_count:
-            raise
+    add_stop_handlers(on_signal=stop_or_kill, on_hangup=stop)
+    treat_as_log(is_service=False)
+    await asyncio.wait([work])
+    if not work.cancelled():
+        work.result()
     return EXIT_INTERRUPTED if signal_count > 1 else 0
 
 

@@ -16,6 +16,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, NoReturn, TypeVar
 
+from gossip_price.system import hangup
+
 JOBS_MAX: Final = 256
 #: The first batches run in this process, because they take about as long as starting a worker.
 INLINE_BATCHES: Final = 8
@@ -119,7 +121,9 @@ def map_in_order(
     workers = jobs - 1
     try:
         # A forked worker would inherit the database connection and the locks of other threads.
-        pool = ProcessPoolExecutor(workers, multiprocessing.get_context("spawn"), _exit_with_parent)
+        context = multiprocessing.get_context("spawn")
+        with shielding_new_workers():  # this starts the process that tracks the semaphores
+            pool = ProcessPoolExecutor(workers, context, exit_with_parent)
     except (OSError, NotImplementedError):  # no semaphores, as in a container without /dev/shm
         yield function(first)
         yield from map(function, batches)
@@ -160,12 +164,19 @@ def _run(function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
 
 
 def _submit(pool: ProcessPoolExecutor, function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
-    # A new worker inherits this mask, so Ctrl-C reaches only the parent, which stops the workers.
-    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:
-        return pool.submit(function, batch)
+        with shielding_new_workers():
+            return pool.submit(function, batch)
     except OSError as error:
         raise WorkerError(f"cannot start a worker process: {error}; lower --jobs") from error
+
+
+@contextmanager
+def shielding_new_workers() -> Iterator[None]:
+    """Keep Ctrl-C and SIGHUP from the processes that the block starts. Their parent stops them."""
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGHUP})
+    try:
+        yield
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
@@ -181,7 +192,7 @@ def _get_result(future: Future[_Out], threads: set[threading.Thread]) -> _Out:
     return future.result()
 
 
-def _exit_with_parent() -> None:
+def exit_with_parent() -> None:
     """End this worker when its parent is killed."""
 
     def watch() -> None:
@@ -194,18 +205,16 @@ def _exit_with_parent() -> None:
 
 @contextmanager
 def exiting_cleanly() -> Iterator[None]:
-    """Raise SystemExit on SIGTERM and SIGHUP, so that workers and temporary files are removed."""
+    """Raise SystemExit on SIGTERM or a hangup, so that workers and temporary files are removed."""
 
-    def leave(number: int, _: object) -> NoReturn:
-        raise SystemExit(128 + number)
+    def leave(*_: object) -> NoReturn:
+        raise SystemExit(hangup.get_exit_code())
 
-    previous = {}
-    if threading.current_thread() is threading.main_thread():
-        for number in (signal.SIGTERM, signal.SIGHUP):
-            if signal.getsignal(number) != signal.SIG_IGN:  # as set by nohup
-                previous[number] = signal.signal(number, leave)
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    previous = signal.signal(signal.SIGTERM, leave)
     try:
         yield
     finally:
-        for number, handler in previous.items():
-            signal.signal(number, handler)
+        signal.signal(signal.SIGTERM, previous)

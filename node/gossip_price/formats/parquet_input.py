@@ -42,7 +42,7 @@ _Row = dict[str, Any]
 def read_parquet(file: BinaryIO) -> Generator[tuple[str, _Row]]:
     """Yield each row's location and known columns, as text. Raises ExportError and OSError.
 
-    Closing the generator stops the child. Start it before any thread, because it forks.
+    Closing the generator stops the child. It forks, so start it before any thread that takes locks.
     """
     if find_spec("pyarrow") is None:
         raise ModuleNotFoundError("No module named 'pyarrow'", name="pyarrow")

@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import contextlib
-import os
-import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from pathlib import Path
+from collections.abc import Iterable, Mapping, Sequence
 
 from rich.console import Console
 
@@ -23,11 +20,10 @@ from gossip_price.localnet.supervisor import ChildEvent, Exited, Line, Restarted
 
 
 class Display:
-    """The output of one run of `up`. `on_closed` is called if the reader of stdout closes it."""
+    """The output of one run of `up`."""
 
-    def __init__(self, *, json: bool, on_closed: Callable[[], None]) -> None:
+    def __init__(self, *, json: bool) -> None:
         self._json = json
-        self._on_output_closed = on_closed
         self._directory: DataDirectory | None = None
         self._labels: dict[str, str] = {}
         self._log = self._make_log((), self._labels)
@@ -55,33 +51,30 @@ class Display:
 
     def log_event(self, event: str, text: str) -> None:
         """Log a message from `up` itself."""
-        with self._handling_closed_output():
-            self._log.log_event(event, text)
+        self._log.log_event(event, text)
 
     def warn(self, event: str, text: str) -> None:
         """Log a warning from `up` itself."""
-        with self._handling_closed_output():
-            self._log.log_event(
-                event, f"warning: {text}", style="bold yellow", level="warning", detail=text
-            )
+        self._log.log_event(
+            event, f"warning: {text}", style="bold yellow", level="warning", detail=text
+        )
 
     def handle_event(self, event: ChildEvent) -> None:
         """Log a child process's output line, exit or restart."""
         label = self._labels.get(event.name, event.name)
-        with self._handling_closed_output():
-            match event:
-                case Line(name, text):
-                    if "epoch_entered" in text:
-                        self._refresh_labels()
-                    self._log.read(name, text)
-                case Exited(name, how, pause_s):
-                    text = f"{label} exited ({how}), restarting in {pause_s:.1f} s"
-                    self._log.log_event(
-                        "child_died", text, style="bold red", child=name, how=how, pause_s=pause_s
-                    )
-                case Restarted(name, pid):
-                    text = f"{label} restarted (process {pid})"
-                    self._log.log_event("child_restarted", text, style="green", child=name, pid=pid)
+        match event:
+            case Line(name, text):
+                if "epoch_entered" in text:
+                    self._refresh_labels()
+                self._log.read(name, text)
+            case Exited(name, how, pause_s):
+                text = f"{label} exited ({how}), restarting in {pause_s:.1f} s"
+                self._log.log_event(
+                    "child_died", text, style="bold red", child=name, how=how, pause_s=pause_s
+                )
+            case Restarted(name, pid):
+                text = f"{label} restarted (process {pid})"
+                self._log.log_event("child_restarted", text, style="green", child=name, pid=pid)
 
     def _refresh_labels(self) -> None:
         """Reload the network file and update the labels to the newest epoch's member numbers."""
@@ -98,18 +91,3 @@ class Display:
             return JsonLog(lambda text: print(text, end="", flush=True), time.time)
         members = {node.member.address: node.name for node in nodes}
         return LiveLog(Console(highlight=False), members, labels, time.time, source_warnings=warned)
-
-    @contextlib.contextmanager
-    def _handling_closed_output(self) -> Iterator[None]:
-        """Stop the network if a write inside the block finds that stdout is closed."""
-        try:
-            yield
-        except (BrokenPipeError, SystemExit):  # rich raises SystemExit on a broken pipe
-            _silence_stdout()
-            self._on_output_closed()
-
-
-def _silence_stdout() -> None:
-    """Redirect stdout to the null device so that later writes do not fail."""
-    with contextlib.suppress(OSError, ValueError), Path(os.devnull).open("w") as devnull:
-        os.dup2(devnull.fileno(), sys.stdout.fileno())

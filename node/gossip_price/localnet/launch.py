@@ -113,21 +113,24 @@ class Launch:
         self._command = tuple(command)
         self._environment = processes.clean_environment(os.environ)
         self._rng = random.Random()  # noqa: S311  # only chooses ports
-        self._display = Display(json=options.json, on_closed=self._on_output_closed)
+        self._display = Display(json=options.json)
         self._feed_url: asyncio.Future[str] = asyncio.Future()
         self._supervisor = Supervisor(self._handle_event)
         self._postgres: EmbeddedPostgres | None = None
-        self._work: asyncio.Task[Any] | None = None
+        #: Whether `run` has begun to stop what it started.
+        self.is_stopping = False
 
     async def run(self) -> None:
         """Run the network until its duration elapses or the task is cancelled.
 
         All child processes are stopped before this returns. Raises LaunchError.
         """
-        self._work = asyncio.current_task()
         try:
             async with contextlib.AsyncExitStack() as stack:
-                await self._run(stack)
+                try:
+                    await self._run(stack)
+                finally:
+                    self.is_stopping = True
         except (DataDirectoryError, EmbeddedPostgresError, NoLivePricesError) as error:
             raise LaunchError(str(error)) from error
         except SettingsError as error:
@@ -355,10 +358,6 @@ class Launch:
                     self._feed_url.set_result(text.strip())
             case _:
                 self._display.handle_event(event)
-
-    def _on_output_closed(self) -> None:
-        if self._work is not None:
-            self._work.cancel()
 
 
 async def _has_older_rows(database: str) -> bool:

@@ -1,9 +1,10 @@
 """An embedded PostgreSQL server for `up` and the tests, reachable only by Unix socket.
 
 It uses the host's PostgreSQL 14 or later, and a database directory always keeps the major version
-that created it. The server runs in its own session so that Ctrl-C does not reach it and its owner
-can stop it last. A file lock limits the directory to one owner at a time. If an owner dies and
-leaves its server running, the next `start` stops that server first.
+that created it. The server and its tools run in their own sessions, so that Ctrl-C and SIGHUP do
+not reach them (initdb would stop even under nohup) and the owner can stop the server last. A file
+lock limits the directory to one owner at a time. If an owner dies and leaves its server running,
+the next `start` stops that server first.
 """
 
 from __future__ import annotations
@@ -186,6 +187,7 @@ class EmbeddedPostgres:
                 env=_clean_environment(),
                 timeout=60,
                 check=False,
+                start_new_session=True,
             )
         if done.returncode != 0:
             raise EmbeddedPostgresError(
@@ -276,6 +278,7 @@ class EmbeddedPostgres:
             env=_clean_environment(),
             timeout=60,
             check=False,
+            start_new_session=True,
         )
         if done.returncode != 0:
             raise EmbeddedPostgresError(f"cannot create the database: {done.stderr.strip()}")

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import signal
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
@@ -36,6 +35,7 @@ from gossip_price.runtime.health import BootstrapHealth
 from gossip_price.runtime.own_problems import find_file_problems
 from gossip_price.runtime.restart_check import RestartCheck, check_bootstrap
 from gossip_price.runtime.site import NodeContext, make_bootstrap_routes
+from gossip_price.system.loop_signals import catch_signals
 from gossip_price.telemetry.metrics import (
     TransportCollector,
     make_registry,
@@ -51,7 +51,7 @@ CLOSE_TIMEOUT_S: Final = 1.8
 
 
 async def run_bootstrap(settings: Settings, manifest: ManifestWatch | None = None) -> None:
-    """Run a bootstrap node until SIGTERM or SIGINT. It only helps peers discover each other.
+    """Run a bootstrap node until a stop signal. It only helps peers discover each other.
 
     Raises SettingsError, DocumentError, KeyFileError or OSError if it cannot start. If a component
     fails later, its exception propagates.
@@ -185,15 +185,6 @@ def log_listening(
     """Log the process's role and its libp2p and HTTP addresses."""
     about = {"role": role, "addresses": transport.get_addresses(), "http": http.address}
     log.info("listening", extra=about | fields)
-
-
-def catch_signals() -> asyncio.Event:
-    """Install SIGTERM and SIGINT handlers, and return the event that they set."""
-    stop = asyncio.Event()
-    loop = asyncio.get_running_loop()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, stop.set)
-    return stop
 
 
 async def wait_for_shutdown(stop: asyncio.Event, *parts: Awaitable[object]) -> None:

@@ -46,7 +46,6 @@ from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 from gossip_price.ports import JournalError, Observer, RemoteSigner, StoreUnavailableError
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.app import (
-    catch_signals,
     close_all,
     configure_transport,
     load_transport,
@@ -72,6 +71,7 @@ from gossip_price.runtime.signing_key import open_signing_key
 from gossip_price.runtime.site import NodeContext, read_wall_ms
 from gossip_price.runtime.source_switch import SourceSwitch
 from gossip_price.spec.sizing import compute_journal_limit
+from gossip_price.system.loop_signals import catch_signals
 from gossip_price.telemetry.diagnostic_log import DiagnosticLogger
 from gossip_price.telemetry.metrics import (
     BacklogCollector,
@@ -101,7 +101,7 @@ SOURCE_CHECK_TIMEOUT_S: Final = 5
 
 
 async def run_member(settings: Settings, manifest: ManifestWatch | None = None) -> None:
-    """Run a member or listener node until SIGTERM or SIGINT.
+    """Run a member or listener node until SIGTERM, SIGINT or a hangup.
 
     The node is a member in each epoch whose roster lists its keys, and a listener otherwise. Raises
     SettingsError, DocumentError, KeyFileError, SignerError, JournalError or OSError if it cannot

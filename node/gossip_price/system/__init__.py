@@ -1,1 +1,1 @@
-"""Access to users' files, certificate authorities, installed extras and logs."""
+"""Access to users' files, certificate authorities, installed extras, logs, output and signals."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import signal
 import sys
 import threading
 from collections.abc import Callable
@@ -16,6 +15,7 @@ from typing import Final
 import aiohttp
 from aiohttp import web
 
+from gossip_price.system.loop_signals import catch_signals
 from gossip_price_operator.cluster.health import HealthReader
 from gossip_price_operator.cluster.kube import Kube, NoClusterError
 from gossip_price_operator.process.handlers import start_watches
@@ -41,7 +41,7 @@ SHUTDOWN_TIMEOUT_S: Final = 10.0
 
 
 def main() -> int:
-    """Run until SIGTERM or SIGINT; return the exit code."""
+    """Run until SIGTERM, SIGINT or a hangup; return the exit code."""
     try:
         settings = load_settings(os.environ)
     except SettingsError as error:
@@ -63,10 +63,9 @@ def main() -> int:
 
 
 async def run(settings: Settings) -> None:
-    """Run the operator until SIGTERM or SIGINT, and propagate any component's failure."""
-    stop, loop = asyncio.Event(), asyncio.get_running_loop()
-    for number in (signal.SIGTERM, signal.SIGINT):
-        loop.add_signal_handler(number, stop.set)
+    """Run the operator until SIGTERM, SIGINT or a hangup, and propagate any component's failure."""
+    stop = catch_signals()
+    loop = asyncio.get_running_loop()
     registry = make_registry()
     metrics = OperatorMetrics(registry)
     async with (

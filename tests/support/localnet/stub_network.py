@@ -34,10 +34,8 @@ def run_stub(role: str) -> int:
         signal.pause()
 
 
-def main() -> int:
-    """Run as a stub if the first argument is a role; otherwise run `up` with stubs."""
-    if sys.argv[1] in ("feed", "node"):
-        return run_stub(sys.argv[1])
+def run_up() -> int:
+    """Run `up` with stubs."""
     from gossip_price.cli import up  # noqa: PLC0415  # not needed by stubs
     from gossip_price.localnet import launch  # noqa: PLC0415  # not needed by stubs
 
@@ -49,6 +47,15 @@ def main() -> int:
     except launch.LaunchError as error:
         print(error, file=sys.stderr)
         return error.code
+
+
+def main() -> int:
+    """Run as a stub if the first argument is a role; otherwise run `up` with stubs."""
+    if sys.argv[1] in ("feed", "node"):
+        return run_stub(sys.argv[1])
+    from gossip_price.system.output import run_program  # noqa: PLC0415  # not needed by stubs
+
+    return run_program("gossip-price", run_up)
 
 
 if __name__ == "__main__":

@@ -281,7 +281,7 @@ def test_labels_follow_member_numbers_of_new_epoch(
     network = load_or_create(parse("--data", str(tmp_path), "--nodes", "5"))
     removed = network.nodes[1].member.address
     directory = DataDirectory.open(tmp_path)
-    display = Display(json=False, on_closed=pytest.fail)
+    display = Display(json=False)
     display.set_network(directory, network)
     display.handle_event(Exited("node-3", "exit code 1", 0.5))
     file = str(tmp_path / "network.json")

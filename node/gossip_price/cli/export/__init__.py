@@ -6,7 +6,6 @@ Every price is verified first, so a file holds only signed values.
 from __future__ import annotations
 
 import argparse
-import os
 import signal
 import sys
 from collections.abc import Callable, Iterable, Iterator
@@ -111,8 +110,6 @@ def run(options: argparse.Namespace) -> int:
     except FileExistsError:
         return _report(f"{target} exists; choose another name, or pass --force", FAILED)
     except BrokenPipeError:  # the reader has seen enough, as `head` does
-        with suppress(OSError):  # Python would report a failed flush at exit
-            os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 128 + signal.SIGPIPE
     except OSError as error:
         fix = "check the path, its permissions and the free space"

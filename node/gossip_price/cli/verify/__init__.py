@@ -28,6 +28,7 @@ from gossip_price.cli.verify.result import (
 )
 from gossip_price.cli.verify.trust import add_trust_options, read_trust
 from gossip_price.cli.workers import WorkerError, add_jobs_option, count_cpus, exiting_cleanly
+from gossip_price.system.output import needing_reader
 
 __all__ = ["PROVEN", "UNDECIDED", "UNPROVEN", "configure", "run"]
 
@@ -106,7 +107,7 @@ def run(options: argparse.Namespace) -> int:
     current = Current(options.max_age, bool(options.epochs)) if is_current else None
     check = Check(stop_early=not (options.all or options.json), quiet=options.json, current=current)
     try:
-        with exiting_cleanly():
+        with exiting_cleanly(), needing_reader():
             _check(options, check)
     except (UncheckableError, WorkerError) as error:
         problem = str(error)

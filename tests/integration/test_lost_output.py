@@ -38,6 +38,23 @@ from gossip_price.__main__ import main
 os.getpid = lambda: 1
 main()
 """
+#: Receives the signal in its argument, and then SIGHUP during the cleanup.
+STOPPED_TWICE = """
+import signal, sys
+from gossip_price.cli.workers import exiting_cleanly
+from gossip_price.system.output import run_program
+
+def command():
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    with exiting_cleanly():
+        try:
+            signal.raise_signal(signal.Signals[sys.argv[1]])
+        finally:
+            signal.raise_signal(signal.SIGHUP)
+            print("cleaned up", file=sys.stderr)
+
+run_program("test", command)
+"""
 Process = subprocess.Popen[str]
 Start = Callable[..., Process]
 
@@ -207,6 +224,13 @@ def test_verification_stops_when_its_reader_exits(start: Start) -> None:
     process = start(*COMMAND, "verify", "-", stdout=make_broken_pipe())
     process.wait(DEADLINE_S)  # its input is still open
     assert finish(process) == (141, "")
+
+
+@pytest.mark.parametrize("first", ["SIGINT", "SIGTERM", "SIGHUP"])
+def test_hangup_does_not_interrupt_a_cleanup(start: Start, first: str) -> None:
+    output = os.open(os.devnull, os.O_WRONLY)
+    _, errors = finish(start(sys.executable, "-c", STOPPED_TWICE, first, stdout=output))
+    assert errors.startswith("cleaned up")
 
 
 def test_sighup_removes_an_incomplete_backup(start: Start, tmp_path: Path) -> None:

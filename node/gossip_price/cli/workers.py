@@ -14,7 +14,7 @@ from concurrent.futures import Future, ProcessPoolExecutor, wait
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Final, NoReturn, TypeVar
+from typing import Final, TypeVar
 
 from gossip_price.system import hangup
 
@@ -150,7 +150,20 @@ def map_in_order(
             "a worker process ended unexpectedly, possibly for lack of memory; lower --jobs"
         ) from error
     finally:
+        _shut_down(pool)
+
+
+def _shut_down(pool: ProcessPoolExecutor) -> None:
+    try:
         pool.shutdown(cancel_futures=True)
+    except (KeyboardInterrupt, SystemExit):  # Python would wait for the workers forever at exit
+        _kill_workers()
+        raise
+
+
+def _kill_workers() -> None:
+    for worker in multiprocessing.active_children():
+        worker.kill()
 
 
 def _run(function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
@@ -186,8 +199,7 @@ def _get_result(future: Future[_Out], threads: set[threading.Thread]) -> _Out:
     while any(one.is_alive() for one in threads) and not future.done():
         wait([future], _THREAD_CHECK_S)
     if not future.done():
-        for worker in multiprocessing.active_children():
-            worker.kill()
+        _kill_workers()
         raise BrokenProcessPool
     return future.result()
 
@@ -205,16 +217,29 @@ def exit_with_parent() -> None:
 
 @contextmanager
 def exiting_cleanly() -> Iterator[None]:
-    """Raise SystemExit on SIGTERM or a hangup, so that workers and temporary files are removed."""
+    """Raise SystemExit on SIGTERM or a hangup, so that workers and temporary files are removed.
 
-    def leave(*_: object) -> NoReturn:
-        raise SystemExit(hangup.get_exit_code())
+    A hangup does not interrupt that cleanup, or the one after Ctrl-C, which causes a hangup when it
+    ends the reader of a pipe.
+    """
+    is_leaving = False
 
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    previous = signal.signal(signal.SIGTERM, leave)
+    def leave(number: int, _: object) -> None:
+        nonlocal is_leaving
+        was_leaving = is_leaving
+        is_leaving = True
+        if number == signal.SIGINT:
+            raise KeyboardInterrupt
+        if not (was_leaving and hangup.has_happened()):
+            raise SystemExit(hangup.get_exit_code())
+
+    previous = {}
+    if threading.current_thread() is threading.main_thread():
+        for number in (signal.SIGTERM, signal.SIGINT):
+            if signal.getsignal(number) != signal.SIG_IGN:  # as in a script's background job
+                previous[number] = signal.signal(number, leave)
     try:
         yield
     finally:
-        signal.signal(signal.SIGTERM, previous)
+        for number, handler in previous.items():
+            signal.signal(number, handler)

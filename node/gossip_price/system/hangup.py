@@ -13,7 +13,7 @@ import threading
 from collections.abc import Callable
 
 #: Acquired by the first hangup, and never released.
-_has_happened = threading.Lock()
+_first_hangup = threading.Lock()
 
 
 def _terminate() -> None:
@@ -33,7 +33,7 @@ def install_handlers() -> None:
 
 def hang_up() -> None:
     """Ask the program to stop, unless an earlier hangup has. Any thread may call this."""
-    if _has_happened.acquire(blocking=False):
+    if _first_hangup.acquire(blocking=False):
         _action()
 
 
@@ -43,6 +43,11 @@ def on_hangup(action: Callable[[], None]) -> None:
     _action = action
 
 
+def has_happened() -> bool:
+    """Return whether there has been a hangup."""
+    return _first_hangup.locked()
+
+
 def get_exit_code() -> int:
     """Return the exit code of a command that SIGTERM or a hangup has interrupted."""
-    return 128 + (signal.SIGHUP if _has_happened.locked() else signal.SIGTERM)
+    return 128 + (signal.SIGHUP if has_happened() else signal.SIGTERM)

@@ -3,7 +3,10 @@
 import itertools
 import multiprocessing
 import os
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import closing
+from multiprocessing.connection import wait
+from unittest.mock import Mock
 
 import pytest
 
@@ -74,3 +77,14 @@ def test_killed_worker_is_an_error():
     (set(multiprocessing.active_children()) - before).pop().kill()
     with pytest.raises(WorkerError, match="lower --jobs"):
         sum(results)
+
+
+def test_interrupted_shutdown_kills_the_workers(monkeypatch):
+    before = set(multiprocessing.active_children())
+    results = map_in_order(abs, itertools.count(), 2)
+    list(itertools.islice(results, INLINE_BATCHES + 1))
+    (worker,) = set(multiprocessing.active_children()) - before
+    monkeypatch.setattr(ProcessPoolExecutor, "shutdown", Mock(side_effect=SystemExit))
+    with pytest.raises(SystemExit):
+        results.close()
+    assert wait([worker.sentinel], 60)

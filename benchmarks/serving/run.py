@@ -1,6 +1,6 @@
 """Measure what it costs to serve prices to many consumers, and check it for regressions.
 
-    make bench-serving                                     every part, in about 8 minutes
+    make bench-serving                                     every part, in about 10 minutes
     make bench-serving ARGS='--part latest --part streams'
     make bench-serving ARGS='--scale 0.2'                  a quick and less precise run
 
@@ -23,6 +23,7 @@ sys.path[1:1] = [str(Path(__file__).parents[2] / name) for name in ("tests", "be
 
 import against_bare
 import against_release
+import calls
 import capacity
 from rig import INTERVAL_S, PORTS, Rig
 
@@ -33,6 +34,7 @@ _PARTS: Final = {
     "export": against_release.measure_export,
     "proofs": against_release.measure_proofs,
     "clients": against_release.measure_clients,
+    "calls": calls.measure_calls,
     "latest": against_bare.measure_latest,
     "streams": against_bare.measure_streams,
     "nginx": capacity.measure_nginx,

@@ -54,8 +54,8 @@ The first group then exits with 0, or with 129 if it was still starting. The oth
 after a closed terminal and with 141 after a closed pipe.
 
 A failing log collector does not stop `node`, `push`, `feed` or the operator: they keep running if
-they write to a socket, such as the systemd journal, or to a named pipe. As a container's main
-process, they ignore both a closed pipe and SIGHUP.
+they write to a socket, such as the systemd journal, or to a named pipe. Under `nohup` or as a
+container's main process, they ignore both SIGHUP and any closed output.
 """
 #: Parts of help texts that the introduction or the command's description already states.
 _STATED: Final = (

@@ -176,10 +176,10 @@ def test_sighup_stops_a_service_gracefully(start: Start) -> None:
     os.close(reader)
 
 
-@pytest.mark.parametrize("sink", ["journal", "named pipe", "full disk", "container"])
+@pytest.mark.parametrize("sink", ["journal", "named pipe", "full disk", "nohup", "container"])
 def test_service_outlives_its_log_collector(start: Start, tmp_path: Path, sink: str) -> None:
     command = COMMAND
-    prefix = NOHUP
+    prefix = WITH_SIGHUP
     if sink == "journal":
         ours, theirs = socket.socketpair()
         ours.close()
@@ -191,14 +191,17 @@ def test_service_outlives_its_log_collector(start: Start, tmp_path: Path, sink: 
         os.close(reader)
     elif sink == "full disk":
         writer = os.open("/dev/full", os.O_WRONLY)
+    elif sink == "nohup":
+        prefix = NOHUP
+        writer = make_broken_pipe()
     else:
         command = (sys.executable, "-c", AS_PID_1)
-        prefix = WITH_SIGHUP
         writer = make_broken_pipe()
     port = find_free_ports(1)
     process = start(*command, "feed", "--port", str(port), stdout=writer, prefix=prefix)
     assert "log lines are dropped" in read(process.stderr.fileno())
-    os.killpg(process.pid, signal.SIGHUP)
+    if sink in ("nohup", "container"):
+        os.killpg(process.pid, signal.SIGHUP)
     assert is_serving(port)
     assert is_serving(port)  # a stopping server could still answer the first request
     process.terminate()

@@ -27,8 +27,13 @@ def install_handlers() -> None:
     """Exit on SIGTERM until a command replaces that handler, and treat SIGHUP as a hangup."""
     # PID 1 in a container has no default signal actions, so it would ignore SIGTERM without this.
     signal.signal(signal.SIGTERM, lambda *_: os._exit(get_exit_code()))
-    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # as set by nohup
+    if not is_sighup_ignored():
         signal.signal(signal.SIGHUP, lambda *_: hang_up())
+
+
+def is_sighup_ignored() -> bool:
+    """Return whether the program must outlive its terminal, as under `nohup`."""
+    return signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
 
 
 def hang_up() -> None:

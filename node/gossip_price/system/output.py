@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, Final, Literal, TextIO
 from gossip_price.system import hangup
 
 if TYPE_CHECKING:
-    from _typeshed import ReadableBuffer
+    from typing_extensions import Buffer
 
 STDOUT: Final = 1
 STDERR: Final = 2
@@ -44,7 +44,7 @@ class _Stream(io.FileIO):
         #: Called with the error of each failed write.
         self.on_error: Callable[[OSError], None] = lambda _: None
 
-    def write(self, data: ReadableBuffer, /) -> int:
+    def write(self, data: Buffer, /) -> int:
         try:
             return super().write(data)
         except OSError as error:
@@ -105,7 +105,8 @@ class _Output:
         if is_service and os.getpid() == 1:
             # A container's main process has no terminal to lose, and its runtime reads the log.
             signal.signal(signal.SIGHUP, signal.SIG_IGN)
-        elif not is_service or self._is_device or _is_unnamed_pipe(self._status):
+        is_terminal_or_pipe = self._is_device or _is_unnamed_pipe(self._status)
+        if not is_service or (is_terminal_or_pipe and not hangup.is_sighup_ignored()):
             self.watch_reader()
 
     def watch_reader(self) -> None:
@@ -159,7 +160,8 @@ def treat_as_log(*, is_service: bool = True) -> None:
     """Drop output that cannot be written, and hang up when the terminal or pipe closes.
 
     A service does not depend on a log collector, so it keeps running if it writes to a socket (the
-    systemd journal) or a named pipe, or is a container's main process. Outside `run_program`, this
+    systemd journal) or a named pipe, or is a container's main process. It also keeps running under
+    `nohup`, which does not protect the `tee` in `nohup COMMAND | tee`. Outside `run_program`, this
     has no effect.
     """
     if _output is not None:

@@ -34,6 +34,8 @@ export class LatestPrices {
       if (reusable) return reusable;
       const poll = await this.#poller.getPoll(pair, isNew);
       const { prices, failures } = this.#recheck(await poll.getResults(pair));
+      const fromLaterPoll = this.#known.getReusable(pair);
+      if (fromLaterPoll) return fromLaterPoll;
       const [newest] = prices.sort(
         (one, other) => other.round - one.round || !one.band - !other.band,
       );

@@ -4,13 +4,17 @@ import { Client } from "gossip-price-verify/client";
 import { fileStorage } from "gossip-price-verify/file-storage";
 
 const realNow = Date.now;
-let client, stream;
+let client, stream, started;
 const commands = {
   open({ state, ...options }) {
     client = new Client({ ...options, storage: state && fileStorage(state) });
   },
   trustedEpoch: () => client.trustedEpoch,
   latest: (pair) => client.latest(pair),
+  startLatest(pair) {
+    started = client.latest(pair);
+  },
+  finishLatest: async () => (await started).round,
   async latestTogether(pairs) {
     const results = await Promise.allSettled(pairs.map((pair) => client.latest(pair)));
     return results.map((one) => one.value?.round ?? one.reason.reason);

@@ -41,6 +41,8 @@ class LatestPrices:
         while (price := self._known.get_reusable(pair)) is None:
             poll = await self._poller.get_poll(pair, is_new=is_new)
             prices, failures = self._recheck(await poll.get_results(pair))
+            if price := self._known.get_reusable(pair):  # a later poll was faster
+                return price
             if prices:
                 newest = max(prices.values(), key=lambda one: (one.round, one.band is not None))
                 self._known.remember(newest)

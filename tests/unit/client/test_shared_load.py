@@ -1,9 +1,12 @@
 """`latest` in a service that calls it for every request: reuse, its checks and request rates."""
 
 import asyncio
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import parse_qs, urlsplit
 
+import msgspec
 import pytest
 
 from gossip_price.client import ClientError
@@ -72,6 +75,14 @@ def call_together(client, pairs):
         return [one.reason if isinstance(one, ClientError) else one.round for one in results]
 
     return client._worker.run(run())
+
+
+def start_call(client, pair, pool):
+    """Start a call in the background, and return a function that waits for its round."""
+    if isinstance(client, JsClient):
+        client.call("startLatest", pair)
+        return lambda: client.call("finishLatest")
+    return pool.submit(call, client, pair).result
 
 
 def call_until_timer(client, pair, limit):
@@ -181,6 +192,30 @@ def test_busy_program_gets_a_late_price_when_it_arrives(start, way):
     while call(client, PAIRS[0]) != way[0].round(10):
         assert time.monotonic() < deadline
     assert {pair for pairs in list_requested(node) for pair in pairs} == {PAIRS[0]}
+
+
+def test_slow_poll_does_not_displace_a_newer_price(start, way, advance):
+    node, client = start(way[0], sign(way[0], 9))
+    arrived = threading.Event()
+    released = threading.Event()
+
+    def respond_late(handler):
+        body = msgspec.json.encode({"prices": node.prices[:1]})
+        arrived.set()
+        released.wait(30)
+        handler.send(200, body)
+
+    node.faults["latest"] = respond_late
+    with ThreadPoolExecutor() as pool:
+        finish = start_call(client, PAIRS[0], pool)
+        assert arrived.wait(30)
+        del node.faults["latest"]
+        node.prices = sign(way[0], 10)
+        advance(client, 0.3)
+        assert call(client, PAIRS[0]) == way[0].round(10)
+        released.set()
+        assert finish() == call(client, PAIRS[0]) == way[0].round(10)
+    assert node.requests["latest"] == 2
 
 
 def test_result_is_shared_for_at_most_a_second(start, way, advance):

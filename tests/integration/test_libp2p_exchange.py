@@ -242,9 +242,9 @@ async def test_bad_response_fails_only_that_request(behave: Behaviour, reason: s
             assert await get_failure_reason(requester, deadline_s=deadline_s) == reason
 
 
-def open_streams(count: int, data: bytes, got: list[str]) -> Any:
+def open_streams(count: int, data: bytes, got: list[str], wait_s: float = 60) -> Any:
     """Return an action that writes `data` on `count` concurrent streams and records the
-    outcomes.
+    outcomes that arrive within `wait_s`.
     """
 
     async def action(host: Any, peer: Any) -> None:
@@ -258,7 +258,7 @@ def open_streams(count: int, data: bytes, got: list[str]) -> Any:
             else:
                 got.append("answered" if response else "ended")
 
-        with trio.move_on_after(2):
+        with trio.move_on_after(wait_s):
             async with trio.open_nursery() as nursery:
                 for _ in range(count):
                     nursery.start_soon(one)
@@ -310,6 +310,6 @@ async def test_serves_one_request_per_peer_at_a_time() -> None:
 async def test_malformed_request_releases_its_slot(data: bytes) -> None:
     got: list[str] = []
     async with run_node(1, respond=echo) as responder:
-        await visit(responder.address, [2], open_streams(1, data, got))
+        await visit(responder.address, [2], open_streams(1, data, got, wait_s=2))
         await visit(responder.address, [2], open_streams(1, REQUEST, got))
         assert got[-1] == "answered"

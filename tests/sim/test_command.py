@@ -51,7 +51,7 @@ def test_failure_prints_the_flags_that_reproduce_it(
 class InThisProcess:
     """An in-process pool that pickles results as a real process pool would."""
 
-    def Pool(self, jobs: int) -> InThisProcess:  # noqa: N802  # multiprocessing's name
+    def Pool(self, *_: object) -> InThisProcess:  # noqa: N802  # multiprocessing's name
         return self
 
     def __enter__(self) -> InThisProcess:

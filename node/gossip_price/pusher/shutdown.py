@@ -19,8 +19,9 @@ def stopping_on_signal() -> Iterator[None]:
     """End the block on a signal, or the process with exit code 0 if that takes over DEADLINE_S.
 
     The signal raises KeyboardInterrupt, so that it also ends a request. That exception can arise
-    anywhere: a finalizer discards it, and a library may be left holding a lock that the cleanup
-    needs. The pusher stores no state, so it loses nothing by exiting without the cleanup.
+    anywhere: a finalizer discards it, or it leaves a lock held or a thread half started, so that
+    the cleanup hangs or fails. The pusher stores no state, so it loses nothing by exiting without
+    the cleanup.
     """
     receiver, sender = socket.socketpair()
     sender.setblocking(False)
@@ -40,6 +41,10 @@ def stopping_on_signal() -> Iterator[None]:
             for number in _SIGNALS:
                 signal.signal(number, _interrupt)
             yield
+    except Exception:
+        if signal.getsignal(signal.SIGTERM) is _ignore:  # the signal has arrived
+            os._exit(0)
+        raise
     finally:
         ended.set()
         signal.set_wakeup_fd(previous)
@@ -49,5 +54,9 @@ def stopping_on_signal() -> Iterator[None]:
 def _interrupt(*_: object) -> None:
     """Raise KeyboardInterrupt once. A second signal must not interrupt the cleanup."""
     for number in _SIGNALS:
-        signal.signal(number, lambda *_: None)
+        signal.signal(number, _ignore)
     raise KeyboardInterrupt
+
+
+def _ignore(*_: object) -> None:
+    """Do nothing. Unlike SIG_IGN, this also handles a signal that is already pending."""

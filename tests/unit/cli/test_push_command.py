@@ -186,6 +186,10 @@ def leave_lock_held(provider, _):
     lock.acquire()
     signal.raise_signal(signal.SIGTERM)
 
+def leave_thread_unstarted(provider, _):
+    provider.close = threading.Thread().join
+    signal.raise_signal(signal.SIGTERM)
+
 def discard_interrupt(*_):
     weakref.finalize(set(), signal.raise_signal, signal.SIGINT)
     time.sleep(600)
@@ -202,7 +206,9 @@ sys.exit("the pusher stopped without the deadline")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", ["leave_lock_held", "discard_interrupt", "miss_signal"])
+@pytest.mark.parametrize(
+    "fault", ["leave_lock_held", "leave_thread_unstarted", "discard_interrupt", "miss_signal"]
+)
 def test_signal_stops_the_pusher_wherever_it_arrives(tmp_path: Path, endpoint, fault) -> None:
     (tmp_path / "key").write_text("01" * 32)
     command = [sys.executable, "-c", STOPPED_BADLY, fault, "push", "--key", tmp_path / "key"]

@@ -78,7 +78,7 @@ export class Poller {
   /** Start a poll for the pair that has waited longest, as soon as the limit allows. */
   async #startPoll() {
     const [[first, isNew]] = this.#waiting;
-    // Each pair is new only once, and waiting would slow down a loop over many pairs.
+    // A pair is new at most once a minute, and waiting would slow a loop over many pairs.
     const isExempt = isNew && this.#isAtLimit();
     if (!isExempt) await this.#scope.sleep(this.#limit.spend());
     await yieldToEventLoop(); // calls that were made together join the poll

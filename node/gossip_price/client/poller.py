@@ -90,7 +90,7 @@ class Poller:
         """Start a poll for the pair that has waited longest, as soon as the limit allows."""
         first, is_new = next(iter(self._waiting.items()))
         if is_new:
-            # Each pair is new only once, and waiting would slow down a loop over many pairs.
+            # A pair is new at most once a minute, and waiting would slow a loop over many pairs.
             self._limit.take(1)
         else:
             await asyncio.sleep(self._limit.spend(1))

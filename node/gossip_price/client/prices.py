@@ -244,7 +244,7 @@ class PriceChecker:
 
     def _find_unknown(self, pairs: frozenset[str]) -> ClientError | None:
         live = self.list_live()
-        if unknown := ", ".join(sorted(pairs.difference(*(one.pairs for one in live)))[:10]):
+        if unknown := ", ".join(sorted(pairs.difference(*(one.pair_set for one in live)))[:10]):
             return ClientError("unknown_pair", f"the network has no pair {unknown}")
         unknown = ", ".join(sorted(pairs.difference(*(one.bands for one in live)))[:10])
         if unknown and self._require_band:

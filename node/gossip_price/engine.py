@@ -423,7 +423,8 @@ class Engine:
             self.offer(ev.AuditFailed(token, str(error), is_refusal=True))
 
     async def _fetch(self, effect: ev.Fetch) -> None:
-        deadline_s, last_s = effect.deadline_ms / 1000, effect.last_ms / 1000
+        deadline_s = effect.deadline_ms / 1000
+        last_s = effect.last_ms / 1000
         prices = await self._source.observe(
             effect.pairs, deadline_s, last_s, effect.max_deviation_bp
         )

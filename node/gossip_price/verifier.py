@@ -147,10 +147,13 @@ def _open_book(
 def _prove(given: GivenPrice | Format1Price, book: MixedEpochBook) -> ProvenPrice:
     band = None
     if isinstance(given, Format1Price):
-        pair, amount, round_ = given.report.pair, given.report.amount, given.report.round
+        pair = given.report.pair
+        amount = given.report.amount
+        round_ = given.report.round
         signers = verify_format1(given, book.find_format1(given.report.epoch, round_))
     else:
-        pair, round_ = given.price.pair, given.price.report.round
+        pair = given.price.pair
+        round_ = given.price.report.round
         amount = Decimal(format_price(given.price.price))
         document = book.find(given.price.report.epoch, round_)
         if document.network_id != given.network_id:

@@ -17,6 +17,7 @@ class SystemClock:
         separately, it would flip between two values, and each flip makes the state machine
         recompute all its deadlines.
         """
-        wall_ns, mono_ns = time.time_ns(), time.monotonic_ns()
+        wall_ns = time.time_ns()
+        mono_ns = time.monotonic_ns()
         mono_ms = mono_ns // 1_000_000
         return Now(mono_ms + (wall_ns - mono_ns) // 1_000_000, mono_ms)

@@ -132,7 +132,8 @@ def parse_retry_after_s(status: int, header: str) -> int:
     """Convert a Retry-After value (seconds or a date) to seconds from now, or 0 if invalid."""
     if status >= 500 and status != 503:
         return 0  # gateways such as Cloudflare add the header to their own transient errors
-    header, retry_after_s = header.strip(), 0.0
+    header = header.strip()
+    retry_after_s = 0.0
     if re.fullmatch(r"[0-9]+(\.[0-9]*)?", header):
         retry_after_s = float(header[:DIGITS_MAX])
     elif (until := read_date(header)) is not None:

@@ -106,7 +106,8 @@ class Transport(httpx.AsyncHTTPTransport):
 
     def __init__(self, *, proxy: httpx.Proxy | str | None, **options: Any) -> None:
         super().__init__(proxy=proxy, **options)
-        self.__has_proxy, self.__failed_tunnels = proxy is not None, 0
+        self.__has_proxy = proxy is not None
+        self.__failed_tunnels = 0
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         """Send a request, and return the response with its body unread."""

@@ -243,7 +243,9 @@ class NetworkWatch:
         if self._last_error:
             fields = {"path": str(self._path), "epoch": chain.newest.epoch}
             log.info("network_file_accepted", extra=fields)
-        self._network, self._chain, self._last_error = network, chain, ""
+        self._network = network
+        self._chain = chain
+        self._last_error = ""
 
     def _is_unchanged(self) -> bool:
         """Return whether the file's status shows that reading it again is unnecessary.
@@ -258,7 +260,8 @@ class NetworkWatch:
         status = (found.st_dev, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns)
         now_ms = self._clock.now().mono_ms
         if status != self._status:
-            self._status, self._seen_ms = status, now_ms
+            self._status = status
+            self._seen_ms = now_ms
         elif self._seen_ms + _TIMESTAMP_STEP_MS <= self._read_ms > now_ms - UNREAD_MS_MAX:
             return True
         self._read_ms = now_ms

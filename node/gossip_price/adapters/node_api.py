@@ -49,7 +49,8 @@ class NodeError(UnprovenError):
 
     def __init__(self, detail: str, status: int | None = None, retry_after_s: int = 0) -> None:
         super().__init__("unavailable", detail)
-        self.status, self.retry_after_s = status, retry_after_s
+        self.status = status
+        self.retry_after_s = retry_after_s
 
 
 class NodeTimeoutError(NodeError):
@@ -81,7 +82,10 @@ class NodeApi:
     ) -> None:
         parsed = parse_url(url)
         self.origin = show_url(str(parsed))
-        self._given, self._send, self._timeout_s, self._limit = url, send, timeout_s, limit
+        self._given = url
+        self._send = send
+        self._timeout_s = timeout_s
+        self._limit = limit
         self._url = parsed.copy_with(username="", password="", fragment=None)
         self._prefix = parsed.raw_path.decode().partition("?")[0].rstrip("/")
         self._headers = {**ACCEPT_ENCODING, "user-agent": USER_AGENT, **(headers or {})}
@@ -114,7 +118,8 @@ class NodeApi:
         query = {"pair": ",".join(pairs), "brief": "true"}
         headers = {"accept": "text/event-stream", "accept-encoding": "identity"}
         opening = self._open("prices/stream", query, headers)
-        parser, busy_until = EventParser(self._limit), 0.0
+        parser = EventParser(self._limit)
+        busy_until = 0.0
 
         async def charge(size: int) -> None:
             """Slow down a node that sends more than one second's allowance."""

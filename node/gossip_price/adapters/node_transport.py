@@ -18,7 +18,8 @@ from gossip_price.system.user_files import UserFileError, read_secret, require_r
 
 def read_node_proxy() -> str | None:
     """Return the proxy's URL, or None. Raises ValueError, which quotes neither variable."""
-    url, file = os.environ.get("GP_NODE_PROXY", ""), os.environ.get("GP_NODE_PROXY_FILE")
+    url = os.environ.get("GP_NODE_PROXY", "")
+    file = os.environ.get("GP_NODE_PROXY_FILE")
     if not url and not file:
         return None
     if url and file:
@@ -47,14 +48,16 @@ class NodeTransport(httpx.AsyncBaseTransport):
     """The connections to nodes. Raises ValueError as `read_node_proxy` does."""
 
     def __init__(self) -> None:
-        self._proxy, self._tls = read_node_proxy(), get_node_tls()
+        self._proxy = read_node_proxy()
+        self._tls = get_node_tls()
         self._direct = make_transport(None, self._tls)
         #: A pool for each node, because one node's failed tunnels close its whole pool.
         self._proxied: dict[str, Transport] = {}
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         """Send a request, through the proxy unless NO_PROXY lists the node."""
-        proxy, address = self._proxy, request.url.netloc.decode()
+        proxy = self._proxy
+        address = request.url.netloc.decode()
         if proxy is None or any(map(urllib.request.proxy_bypass, (address, request.url.host))):
             return await self._direct.handle_async_request(request)
         if address not in self._proxied:

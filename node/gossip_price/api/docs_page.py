@@ -71,7 +71,8 @@ def _make_response(content: bytes, media_type: str) -> Response:
 
 def make_page(openapi: Mapping[str, Any]) -> str:
     """Render an OpenAPI document as an HTML page."""
-    info, paths = openapi["info"], openapi["paths"]
+    info = openapi["info"]
+    paths = openapi["paths"]
     schemas = openapi["components"]["schemas"]
     title = f"{escape(info['title'])} API"
     return "\n".join(

@@ -93,7 +93,8 @@ def run(arguments: Sequence[str]) -> int:
     except ModuleNotFoundError as error:  # also raised by lazy imports inside a command
         from gossip_price.system.extras import report_missing  # noqa: PLC0415  # rarely needed
 
-        package, extras = (error.name or "").partition(".")[0], EXTRAS.get(chosen, ())
+        package = (error.name or "").partition(".")[0]
+        extras = EXTRAS.get(chosen, ())
         if package == "pyarrow":
             extras = ("parquet",)
         elif chosen == "export" and package in ("httpx", "rich"):

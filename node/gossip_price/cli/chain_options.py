@@ -176,7 +176,8 @@ def use_record(options: argparse.Namespace) -> Record:
             f"--record: the file is for {address} on chain {record.chain_id}; omit --contract and"
             " --chain-id, or name another file"
         )
-    options.contract, options.chain_id = address, record.chain_id
+    options.contract = address
+    options.chain_id = record.chain_id
     return record
 
 

@@ -155,7 +155,8 @@ async def _ask_nodes(urls: Sequence[str]) -> tuple[Epochs, set[PythFeed], _Files
                     continue
                 body, _ = await node.request("/hermes/v2/price_feeds", {})
                 for feed in msgspec.json.decode(body, type=list[_HermesFeed], strict=False):
-                    pair, decimals = feed.attributes.pair, feed.attributes.decimals
+                    pair = feed.attributes.pair
+                    decimals = feed.attributes.decimals
                     served.add(PythFeed(pair, read_hex(feed.id, 32), decimals))
             except (*NODE_ERRORS, msgspec.MsgspecError) as error:
                 raise OSError(f"--url {node.origin}: {node.describe(error)}") from None

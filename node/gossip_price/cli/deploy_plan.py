@@ -44,15 +44,18 @@ def make_plan(
             raise ValueError(f"--feed: {cause} {pair!r}; use one of {', '.join(pairs)}")
     existing = [(one.pair, one.decimals) for one in recorded]
     feeds = [feed for feed in dict.fromkeys(options.feed) if feed not in existing]
-    chosen, grid_s = _parse_pull_feeds(options.pull_feed, pairs, bands), options.grid
+    chosen = _parse_pull_feeds(options.pull_feed, pairs, bands)
+    grid_s = options.grid
     banded: list[str] = []
     warnings: list[str] = []
     if options.file is not None:
         spec = parse_network(read_resource(options.file)).spec
         warnings += (str(one.within(str(options.file))) for one in find_resource_warnings(spec))
-        listed, banded = list(pairs), list(bands)
+        listed = list(pairs)
+        banded = list(bands)
         if spec.document_ref is None:
-            listed, banded = list(spec.listed_pairs), list(spec.banded_pairs)
+            listed = list(spec.listed_pairs)
+            banded = list(spec.banded_pairs)
         if missing := (listed - pairs.keys()) | (banded - bands.keys()):
             raise ValueError(
                 f"-f: the network file lacks the pair or band {list_names(sorted(missing))}; apply"
@@ -80,7 +83,8 @@ def make_plan(
             if owners.get(id_, pair) != pair:
                 warnings.append(f"ID 0x{id_.hex()} moves from {pair} to {owners[id_]}")
                 kept.pop(pair, None)
-        chosen, grid_s = kept | chosen, grid_s or last.grid
+        chosen = kept | chosen
+        grid_s = grid_s or last.grid
     return Plan(feeds, _fill_listings(chosen, banded), grid_s or ahead[0].interval, warnings)
 
 

@@ -107,7 +107,8 @@ def _add_signing_key(
 def run(options: argparse.Namespace) -> int:
     """Run the subcommand, print the public entry of the keys, and return the exit code."""
     action = {"new": _make, "show": _find_address, "encrypt": _encrypt}[options.keys_command]
-    identity, entry = options.data / IDENTITY_KEY, {}
+    identity = options.data / IDENTITY_KEY
+    entry = {}
     try:
         if (address := action(options)) is not None:
             entry["address"] = format_address(address)
@@ -156,7 +157,8 @@ def _make(options: argparse.Namespace) -> bytes | None:
 
 
 def _encrypt(options: argparse.Namespace) -> bytes:
-    plain, encrypted = options.data / SIGNING_KEY, options.data / SIGNING_KEYSTORE
+    plain = options.data / SIGNING_KEY
+    encrypted = options.data / SIGNING_KEYSTORE
     secret = read_key(plain)
     write_key_text(encrypted, _make_keystore(secret, options.password_file))
     print(
@@ -177,7 +179,8 @@ def _make_keystore(secret: bytes, password_file: Path) -> str:
 def _find_address(options: argparse.Namespace) -> bytes | None:
     if options.identity_only:
         return None
-    plain, encrypted = options.data / SIGNING_KEY, options.data / SIGNING_KEYSTORE
+    plain = options.data / SIGNING_KEY
+    encrypted = options.data / SIGNING_KEYSTORE
     uri = options.signer
     if options.password_file is not None:
         uri = SignerUri("keystore", str(encrypted), {"password-file": str(options.password_file)})

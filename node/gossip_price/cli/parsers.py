@@ -93,7 +93,8 @@ class Parser(argparse.ArgumentParser):
         """
         # The aliases of one option are not ambiguous.
         matches = list({one[0]: one for one in super()._get_option_tuples(option_string)}.values())
-        names, given = [one[1] for one in matches], option_string.partition("=")[0]
+        names = [one[1] for one in matches]
+        given = option_string.partition("=")[0]
         if self.command == "network next" and "--pairs" in names:
             self.error(
                 f"{given}: no such option; use --add-pair to add a pair, or write --pairs in full"
@@ -126,7 +127,8 @@ def parse_time(text: str) -> float:
 
     A time of day is its latest occurrence. Raises ArgumentTypeError.
     """
-    now_s, plain = time.time(), re.sub(r"\s*UTC$", "Z", text.strip())
+    now_s = time.time()
+    plain = re.sub(r"\s*UTC$", "Z", text.strip())
     with suppress(ValueError):
         if re.fullmatch("[0-9]{10}([0-9]{3})?", plain):  # seconds or milliseconds
             return float(f"{plain[:10]}.{plain[10:]}")

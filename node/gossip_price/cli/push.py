@@ -181,7 +181,8 @@ def run(options: argparse.Namespace) -> int:
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
     """Raise ValueError if the options contradict each other."""
-    large_bp, fee_max = options.large_move, options.large_move_fee_max
+    large_bp = options.large_move
+    fee_max = options.large_move_fee_max
     price_options = {
         "--pairs": options.pairs,
         "--deviation": options.deviation != _DEVIATION_BP,
@@ -212,7 +213,8 @@ def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
 
 def _dry_run(pusher: Pusher) -> int:
     planned = pusher.plan()
-    problems, warnings = pusher.status.problems, pusher.status.warnings
+    problems = pusher.status.problems
+    warnings = pusher.status.warnings
     for call, cost in planned:
         print(f"would send {call.why}\n  {call.gas:,} gas, at most {cost / ETHER:.6f} ether")
     if not planned and not problems:

@@ -176,13 +176,17 @@ def _render_options(options: argparse.Namespace, seed: int) -> str:
 
 
 def _run_one(console: Console, options: argparse.Namespace, fixed: Options) -> int:
-    plan, scheme, trace = make_plan(options.seed, fixed), _get_scheme(options), options.trace
-    began, began_cpu = time.monotonic(), time.process_time()
+    plan = make_plan(options.seed, fixed)
+    scheme = _get_scheme(options)
+    trace = options.trace
+    began = time.monotonic()
+    began_cpu = time.process_time()
     timeline = Timeline()
     watchers = (timeline,) if trace else ()
     with exiting_cleanly(), needing_reader(), _reduced_gc():
         outcome = run_plan(plan, scheme=scheme, watchers=watchers, hashed=scheme is REAL)
-        seconds, cpu_seconds = time.monotonic() - began, time.process_time() - began_cpu
+        seconds = time.monotonic() - began
+        cpu_seconds = time.process_time() - began_cpu
     console.print(render_plan(plan), highlight=False, markup=False)
     if scheme is CHEAP:
         console.print("fake signatures (--cheap): this run measures speed and does not show safety")

@@ -87,7 +87,8 @@ def make_batches(
             total += weigh(item)
             if total >= weight:
                 yield batch
-                batch, total = [], 0
+                batch = []
+                total = 0
     except Exception:
         yield batch
         raise
@@ -109,7 +110,8 @@ def map_in_order(
     `is_light` tells from a result that its batch was too little work to be worth copying to a
     worker. Such batches do not count towards `INLINE_BATCHES`.
     """
-    batches, count = iter(batches), 0
+    batches = iter(batches)
+    count = 0
     for first in batches:
         if jobs > 1 and count >= INLINE_BATCHES:
             break

@@ -140,7 +140,8 @@ class _Worker:
     def run(self, call: Coroutine[Any, Any, _T]) -> _T:
         with self._lock:
             if self._loop is None and not self._is_stopped:
-                self._loop, self._pid = asyncio.new_event_loop(), os.getpid()
+                self._loop = asyncio.new_event_loop()
+                self._pid = os.getpid()
                 self._thread.start()
             if self._loop is None or self._is_stopped:
                 call.close()

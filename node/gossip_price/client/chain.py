@@ -110,7 +110,9 @@ class TrustedChain:
             return
         self._pinned = len(saved) - 1
         if self.documents[: len(saved)] != list(saved):
-            self.documents, self._book, self._fork = list(saved), None, None
+            self.documents = list(saved)
+            self._book = None
+            self._fork = None
         elif self._fork is not None and self._fork[0] < self._pinned:
             self._fork = None
 

@@ -144,7 +144,8 @@ class EpochTracker:
         """Remove and merge the finished requests. Return whether any was usable."""
         answered = []
         for task in [one for one in requests if one.done()]:
-            node, response = requests.pop(task), task.result()
+            node = requests.pop(task)
+            response = task.result()
             answered.append(node)
             if isinstance(response, NodeError):
                 self._failures[node] = response

@@ -43,7 +43,8 @@ class HostManifest:
     """
 
     def __init__(self, path: Path, environ: Mapping[str, str]) -> None:
-        self._path, self._environ = path, environ
+        self._path = path
+        self._environ = environ
         self._credentials = environ.get("CREDENTIALS_DIRECTORY")
         is_copy = self._credentials and path.is_relative_to(self._credentials)
         #: Whether reading the path again shows the user's edits.
@@ -72,7 +73,8 @@ class HostManifest:
 
     def find_source_files(self, given: Mapping[str, Any]) -> dict[str, str]:
         """Return the variables of the proxy and CA files that exist here and are not `given`."""
-        files, overridden = self._make_file_variables(), _list_set(given)
+        files = self._make_file_variables()
+        overridden = _list_set(given)
         return {n: at for n, at in files.items() if n not in overridden and os.access(at, os.F_OK)}
 
     def load_settings(self, given: Mapping[str, Any]) -> Settings:
@@ -148,7 +150,8 @@ class HostManifest:
         return variables | make_variables(spec, STORAGE) | self._make_file_variables()
 
     def _make_file_variables(self) -> dict[str, str]:
-        price, variables = self.spec.price, {}
+        price = self.spec.price
+        variables = {}
         if price.proxy is not None and (secret := price.proxy.secret) is not None:
             variables["GP_SOURCE_PROXY_FILE"] = self._locate(f"{secret.name}/{secret.key}")
         if price.ca is not None:
@@ -185,7 +188,8 @@ class HostManifest:
             yield "spec.price.maxRolloutChange"
 
     def _compare(self, chain: EpochChain, now_s: int) -> Iterator[str]:
-        spec, newest = self.spec, chain.newest
+        spec = self.spec
+        newest = chain.newest
         if unlisted := describe_unlisted(spec, chain.list_ahead(now_s)):
             yield unlisted if self.is_live else f"{unlisted} and restart the node"
         for path, text in compare_fields(spec, newest):

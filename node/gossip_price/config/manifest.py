@@ -86,7 +86,8 @@ def print_warnings(
 
 def compare_fields(wanted: NetworkSpec, existing: Document) -> Iterator[tuple[str, str]]:
     """Yield the path and a description of each field that differs."""
-    count, consensus = wanted.nodes.count, wanted.consensus
+    count = wanted.nodes.count
+    consensus = wanted.consensus
     for path, name, requested, actual in (
         ("spec.nodes.count", "nodes", count, len(existing.members)),
         (

@@ -758,7 +758,8 @@ def check_against(settings: Settings, chain: EpochChain, now_s: int) -> None:
         f"as defined by epoch {document.epoch} of the network file; correct or unset the variable"
     )
     problems = []
-    minimum, interval = settings.minimum_signer_count, settings.fetch_price_interval_s
+    minimum = settings.minimum_signer_count
+    interval = settings.fetch_price_interval_s
     if minimum not in (None, document.minimum_signers):
         allowed = f"{document.minimum_signers}, {where}"
         problems.append(Problem("GP_MINIMUMSIGNERCOUNT", str(minimum), allowed))

@@ -93,7 +93,8 @@ class Claims:
         return Adoption(chain.newest, stances, elsewhere, self._judge(stances, active, chain))
 
     def _compare(self, heartbeat: Heartbeat, chain: EpochChain) -> Stance:
-        theirs, carried = chain.find(heartbeat.epoch), dict(decode_handovers(heartbeat.handovers))
+        theirs = chain.find(heartbeat.epoch)
+        carried = dict(decode_handovers(heartbeat.handovers))
         # An epoch's hash covers its predecessors, so earlier handovers add nothing.
         links = [one for one in chain.documents[:-1] if theirs is None or one.epoch >= theirs.epoch]
         if any(

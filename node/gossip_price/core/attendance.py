@@ -40,7 +40,10 @@ class Attendance:
     def enter(self, entered: Entered, mono_ms: int) -> frozenset[bytes]:
         """Return the addresses of the members that are absent in a round that was just entered."""
         if entered.is_rewind:
-            self._reference, self._proven_ms, self._attended, self._connected = 0, {}, {}, {}
+            self._reference = 0
+            self._proven_ms = {}
+            self._attended = {}
+            self._connected = {}
         for start, proven_ms in tuple(self._proven_ms.items()):
             if mono_ms - proven_ms >= ABSENCE_MS:
                 self._reference = max(self._reference, start)

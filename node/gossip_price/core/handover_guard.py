@@ -36,7 +36,8 @@ class HandoverGuard:
 
     def use_database(self, forced: bytes | None) -> None:
         """Start guarding all handovers but the one from the epoch with the hash `forced`."""
-        self._has_database, self._forced = True, forced
+        self._has_database = True
+        self._forced = forced
         self.remember()
 
     def remember(self) -> None:
@@ -46,7 +47,8 @@ class HandoverGuard:
 
     def connect(self, chain: EpochChain, mono_ms: int) -> None:
         """Read from a new connection, which may lead to a restored database."""
-        self._is_connected, self._checked = True, b""
+        self._is_connected = True
+        self._checked = b""
         self.read(chain, mono_ms)
 
     def disconnect(self) -> None:

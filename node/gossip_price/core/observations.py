@@ -88,7 +88,8 @@ def compute_prices(document: Document, observations: Iterable[Observation]) -> P
     seen = [unpack_prices(one.prices) for one in observations]
     if len(seen) < document.minimum_signers:
         return (0,) * len(document.pairs)
-    minimum_signers, max_deviation = document.minimum_signers, document.max_deviation
+    minimum_signers = document.minimum_signers
+    max_deviation = document.max_deviation
     by_pair: Iterable[Sequence[int]] = zip(*seen, strict=True)
     if not all(map(all, seen)):
         by_pair = (one if all(one) else list(filter(None, one)) for one in by_pair)

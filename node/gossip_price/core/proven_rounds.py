@@ -40,7 +40,8 @@ class ProvenRounds:
 
     def add_stored(self, read: ev.DigestsRead | ev.RowsRead) -> None:
         """Add the rounds that an audit's read proves. Known ones are not verified again."""
-        chain, protocols = self._clock.chain, self._clock.protocols
+        chain = self._clock.chain
+        protocols = self._clock.protocols
         for digest in read.digests if isinstance(read, ev.DigestsRead) else ():
             if digest.round not in self and is_proven_digest(digest, chain, protocols):
                 self.add(digest.round)

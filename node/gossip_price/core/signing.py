@@ -80,7 +80,8 @@ class Signing:
 
         `is_current` decides whether a vote or an observation can still count in its round.
         """
-        dropped, receipts = [], 0
+        dropped = []
+        receipts = 0
         self.deadline_ms = None
         for request in sorted(self._waiting.values(), key=_order):
             sign = request.sign

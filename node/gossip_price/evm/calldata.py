@@ -42,7 +42,8 @@ def prepare_update(
     document: Document, round_: int, signatures: Signatures
 ) -> Callable[[Iterable[Price | StoredRow]], bytes]:
     """Return `encode_update` for the prices of one report, whose shared parts are encoded once."""
-    terms, signed = encode_terms(document), _encode_signed(document, signatures)
+    terms = encode_terms(document)
+    signed = _encode_signed(document, signatures)
 
     def encode(prices: Iterable[Price | StoredRow]) -> bytes:
         return _UPDATE + join(terms, round_, _list(map(_encode_price, prices)), signed)

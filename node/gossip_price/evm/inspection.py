@@ -62,7 +62,8 @@ def trace_epochs(rpc: Rpc, network: Deployed, trusted: Sequence[Document]) -> Do
             " file is out of date"
         )
     trusted = trusted[arguments.index(network.constructor_arguments) :]
-    newest, terms = read_view(rpc, network.address, "newest()"), list(map(hash_terms, trusted))
+    newest = read_view(rpc, network.address, "newest()")
+    terms = list(map(hash_terms, trusted))
     if newest not in terms:
         raise MismatchError(
             f"{network.address}: it follows an epoch that is not trusted; either other keys"

@@ -33,7 +33,8 @@ class BoundedProvider:
 
     def __init__(self, url: str) -> None:
         parse_url(url)
-        self.url, self._ids = url, itertools.count()
+        self.url = url
+        self._ids = itertools.count()
         try:
             self._tls = make_standard_tls(os.environ.get("REQUESTS_CA_BUNDLE"))
             self._client = _make_client(self._tls)

@@ -88,15 +88,18 @@ def describe_creation(
     try:
         if name == "PriceFeed":
             network, pair, found.decimals = decode(("address", "bytes32", "uint8"), arguments)
-            found.network, found.pair = normalize_address(network), _read_pair(pair)
+            found.network = normalize_address(network)
+            found.pair = _read_pair(pair)
         elif name == "PullFeed":
             types = "address", "bytes32", "uint64", f"{FEED_TYPE}[]"
             network, network_id, found.grid, feeds = decode(types, arguments)
-            found.network, found.network_id = normalize_address(network), _format_hex(network_id)
+            found.network = normalize_address(network)
+            found.network_id = _format_hex(network_id)
             found.feeds = tuple(_read_listing(*feed) for feed in feeds)
         else:
             network_id, (epoch, *_) = decode(("bytes32", EPOCH_TYPE), arguments)
-            found.network_id, found.first_epoch = _format_hex(network_id), _format_hex(epoch)
+            found.network_id = _format_hex(network_id)
+            found.first_epoch = _format_hex(epoch)
     except (DecodingError, OverflowError):
         raise ValueError("its constructor arguments are malformed") from None
     return found

@@ -38,7 +38,8 @@ class TransactionSigner:
     """A wallet's key behind a blocking interface. Only `open` accepts a remote signer."""
 
     def __init__(self, key: bytes | CheckedSigner, loop: _LoopThread | None = None) -> None:
-        self._key, self._loop = key, loop
+        self._key = key
+        self._loop = loop
         self.address = get_key_address(key)
 
     @classmethod
@@ -56,7 +57,8 @@ class TransactionSigner:
 
         A remote signer is retried a few times. Raises SignerError.
         """
-        chain_id, nonce = transaction.chain_id, transaction.nonce
+        chain_id = transaction.chain_id
+        nonce = transaction.nonce
         call = [offer.fee, transaction.gas, transaction.to, 0, transaction.data]
         if offer.tip is None:
             parity, r, s = self._sign_message(rlp.encode([nonce, *call, chain_id, 0, 0]))
@@ -87,7 +89,8 @@ class _LoopThread:
     """An event loop in its own thread, so that a signal interrupts only the waiting caller."""
 
     def __init__(self) -> None:
-        self._loop, self._stop = asyncio.new_event_loop(), asyncio.Event()
+        self._loop = asyncio.new_event_loop()
+        self._stop = asyncio.Event()
         self._thread = threading.Thread(target=self._serve, name="signer", daemon=True)
         self._thread.start()
 

@@ -104,5 +104,6 @@ def list_state_calls(
 
 def _unpack(word: int) -> Answer:
     """Unpack the storage word that contracts/Answer.sol defines."""
-    round_, updated_at = word >> 160 & _TIME_MASK, word >> 112 & _TIME_MASK
+    round_ = word >> 160 & _TIME_MASK
+    updated_at = word >> 112 & _TIME_MASK
     return Answer(word & (2**96 - 1), round_, word >> 208, updated_at and round_ - updated_at)

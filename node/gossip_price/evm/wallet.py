@@ -210,7 +210,8 @@ class Wallet:
 
     def rebroadcast(self) -> None:
         """Broadcast the pending transaction again, unless that was done recently."""
-        sent, now = self.sent, self._mono_s()
+        sent = self.sent
+        now = self._mono_s()
         if sent is not None and sent.used_at is None and now >= sent.rebroadcast_at:
             sent.rebroadcast_at = now + min(max(now - sent.sent_at, _REBROADCAST_S), STUCK_S)
             try:
@@ -234,7 +235,8 @@ class Wallet:
             sent.used_at = None
             return None
         if sent.used_at is None:
-            sent.used_at, sent.send_error = self._mono_s(), ""
+            sent.used_at = self._mono_s()
+            sent.send_error = ""
         for hash_, fee in reversed(sent.versions.items()):
             try:
                 receipt = self._rpc.read_receipt(hash_)
@@ -243,7 +245,9 @@ class Wallet:
                     raise
                 continue  # geth reports an error while it indexes transactions
             if receipt is not None:
-                self.sent, self._mined_block, self._next_nonce = None, receipt.block, sent.nonce + 1
+                self.sent = None
+                self._mined_block = receipt.block
+                self._next_nonce = sent.nonce + 1
                 price = fee if receipt.price is None else receipt.price
                 cost = receipt.gas * price + receipt.l1_fee
                 return MinedTransaction(
@@ -266,7 +270,8 @@ class Wallet:
     @property
     def is_stuck(self) -> bool:
         """Whether a transaction may be replaced, because of its age or of a rising base fee."""
-        sent, now = self.sent, self._mono_s()
+        sent = self.sent
+        now = self._mono_s()
         return bool(sent and sent.used_at is None and now - sent.sent_at >= sent.patience_s)
 
     def _is_overtaken(self, offer: Offer | None, head: Head) -> bool:

@@ -82,7 +82,8 @@ class CsvTable:
 
     def __iter__(self) -> Iterator[tuple[str, list[str], int, object]]:
         """Yield each row's location, cells, number of characters and `REPORT_COLUMNS`."""
-        lines, header = self._lines, self._header
+        lines = self._lines
+        header = self._header
         share = itemgetter(*[at for name, at in self.places.items() if name in REPORT_COLUMNS])
         line = lines.count + 1
         try:

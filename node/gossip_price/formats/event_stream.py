@@ -24,7 +24,9 @@ class EventParser:
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
-        self._line, self._name, self._data = bytearray(), b"", bytearray()
+        self._line = bytearray()
+        self._name = b""
+        self._data = bytearray()
 
     def feed(self, chunk: bytes) -> Iterator[Event | None]:
         """Yield for each line the event that it ends, or None. Raises EventTooLargeError.
@@ -42,7 +44,8 @@ class EventParser:
     def _read_line(self, line: bytes) -> Event | None:
         if not line:
             event = Event(self._name, bytes(self._data))
-            self._name, self._data = b"", bytearray()
+            self._name = b""
+            self._data = bytearray()
             return event
         field, _, value = line.partition(b":")
         if field == b"event":

@@ -101,7 +101,8 @@ def _group(findings: Iterable[_Finding]) -> list[str]:
 
 def _explain_round(view: Evidence) -> str:
     """Return the first rule of the round that was not met."""
-    needed, prices = view.needed, [parse_price(one.price) for one in view.observations if one.price]
+    needed = view.needed
+    prices = [parse_price(one.price) for one in view.observations if one.price]
     if _is_proven(view) and not any(one.used for one in view.observations):
         return "the signed report lacks this pair"
     if len(view.observations) < needed:

@@ -106,9 +106,11 @@ def make_report_cells(
     prices: Iterable[tuple[bytes, str, int, str]],
 ) -> list[Cells]:
     """Return `make_cells` for prices of one report, each given as id, pair, amount and proof."""
-    round_, epoch = report.round, "0x" + report.epoch.hex()
+    round_ = report.round
+    epoch = "0x" + report.epoch.hex()
     root = "0x" + report.prices.hex() if isinstance(report, Report) else None
-    time, signers = _format_time(round_), _format_signatures(tuple(signatures))
+    time = _format_time(round_)
+    signers = _format_signatures(tuple(signatures))
     return [
         (
             time, pair, (text := format_price(amount)), round_, "0x" + id_.hex(), f"{pair} {text}",
@@ -206,7 +208,8 @@ def read_row(row: Mapping[str, Any]) -> GivenRow:
         except ValueError as error:
             raise PriceFormatError(f"{name}: {error}") from error
 
-    id_, epoch = read("id", _read_hash), read("epoch", _read_hash)
+    id_ = read("id", _read_hash)
+    epoch = read("epoch", _read_hash)
     round_ = read("round", _read_round)
     signatures = read("signatures", lambda value: _read_signatures(_require_text(value)))
     pair, amount = read("signed", _read_signed)
@@ -231,7 +234,8 @@ def check_shown(row: GivenRow) -> None:
     Raises UnprovenError, or UndecidedError if a tool may have lost digits or the time zone.
     """
     pair, amount = get_value(row.price)
-    round_, exact = row.price.report.round, format_price(amount)
+    round_ = row.price.report.round
+    exact = format_price(amount)
     shown = {"time": round_, "pair": pair, "price": exact} | row.shown
     if str(shown["pair"]).strip() != pair:
         raise UnprovenError(

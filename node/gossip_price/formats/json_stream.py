@@ -24,10 +24,13 @@ class JsonStreamError(ValueError):
 
 def read_values(chunks: Iterator[str]) -> Iterator[tuple[int, Any]]:
     """Yield each top-level value with the line on which it starts. Raises JsonStreamError."""
-    text, start, line = "", 0, 1
+    text = ""
+    start = 0
+    line = 1
     while True:
         if separators := _SEPARATORS.match(text, start):
-            line, start = line + separators[0].count("\n"), separators.end()
+            line = line + separators[0].count("\n")
+            start = separators.end()
         try:
             value, end = DECODER.raw_decode(text, start)
         except json.JSONDecodeError as error:
@@ -39,18 +42,21 @@ def read_values(chunks: Iterator[str]) -> Iterator[tuple[int, Any]]:
             if len(longer) == len(rest):
                 lines_before = line - 1 - text.count("\n", 0, start)
                 raise JsonStreamError(describe_json_error(error, lines_before)) from None
-            text, start = longer, 0
+            text = longer
+            start = 0
         except (ValueError, ArithmeticError) as error:
             raise JsonStreamError(f"line {line}: {describe_json_error(error)}") from None
         else:
             yield line, value
-            line, start = line + text.count("\n", start, end), end
+            line = line + text.count("\n", start, end)
+            start = end
 
 
 def _extend(text: str, chunks: Iterator[str]) -> str:
     """Append input to an incomplete value. Doubling keeps repeated decoding linear overall."""
     wanted = min(2 * len(text), STREAMED_MAX) if len(text) <= STREAMED_MAX else JSON_BYTES_MAX
-    parts, size = [text], len(text)
+    parts = [text]
+    size = len(text)
     for chunk in chunks:
         parts.append(chunk)
         size += len(chunk)

@@ -124,7 +124,8 @@ def _decode(file: BinaryIO) -> Iterator[_Row]:
     parquet = pq.ParquetFile(file, buffer_size=1 << 20, pre_buffer=False)
     header = parquet.schema_arrow.names
     written = {name: header[place] for name, place in find_columns(tuple(header)).items()}
-    stated, expanded = parquet.metadata.num_rows * _ROW_BYTES_MIN, 0
+    stated = parquet.metadata.num_rows * _ROW_BYTES_MIN
+    expanded = 0
     for batch in parquet.iter_batches(_BATCH_ROWS, columns=[*written.values()], use_threads=False):
         columns = [_to_text(name, batch.column(one)) for name, one in written.items()]
         expanded += max(sum(column.nbytes for column in columns), len(batch) * _ROW_BYTES_MIN)

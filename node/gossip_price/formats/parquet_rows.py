@@ -26,7 +26,9 @@ _TYPES: Final = {
 def write_parquet(file: BinaryIO, columns: Sequence[str], rows: Iterable[Cells]) -> None:
     """Write `rows` with a timestamp type for `time` and a decimal type for `price`."""
     schema = pa.schema([(name, _TYPES.get(name, pa.string())) for name in columns])
-    rows, group, size = iter(rows), [], 0
+    rows = iter(rows)
+    group = []
+    size = 0
     # A page can end only after a write batch, and a reader holds whole pages in memory.
     with pq.ParquetWriter(file, schema, compression="zstd", write_batch_size=64) as writer:
         while batch := list(islice(rows, BATCH_ROWS)):
@@ -40,6 +42,7 @@ def write_parquet(file: BinaryIO, columns: Sequence[str], rows: Iterable[Cells])
             size += group[-1].nbytes
             if size >= GROUP_BYTES:
                 writer.write_table(pa.Table.from_batches(group))
-                group, size = [], 0
+                group = []
+                size = 0
         if group:
             writer.write_table(pa.Table.from_batches(group))

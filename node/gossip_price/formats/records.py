@@ -95,7 +95,8 @@ def _open_parquet(name: str, stack: ExitStack) -> BinaryIO | None:
 
 def read_text_records(chunks: Iterator[str]) -> Iterator[Record]:
     """Return the records of JSON or CSV text. Raises PriceFormatError."""
-    start, is_json = "", False
+    start = ""
+    is_json = False
     for chunk in chunks:
         start += chunk
         is_json = start.lstrip().startswith(("{", "["))
@@ -149,19 +150,23 @@ def _to_key(value: Any) -> object:
 def _group(entries: Iterable[_Entry]) -> Iterator[list[_Entry]]:
     """Group the consecutive rows of each report. An error follows the entries before it."""
     group: list[_Entry] = []
-    key, total = None, 0
+    key = None
+    total = 0
     try:
         for entry in entries:
             _, _, size, shared = entry
             is_alone = shared is None or size > CELL_CHARS_MAX
             if group and (is_alone or shared != key):
                 yield group
-                group, total = [], 0
+                group = []
+                total = 0
             group.append(entry)
-            key, total = shared, total + size
+            key = shared
+            total = total + size
             if is_alone or len(group) >= RECORD_ROWS_MAX or total >= RECORD_CHARS_MAX:
                 yield group
-                group, total = [], 0
+                group = []
+                total = 0
     except Exception:
         if group:
             yield group

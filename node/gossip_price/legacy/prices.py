@@ -69,7 +69,8 @@ def decode_report(encoded: bytes, pair: str) -> Format1Report:
 
 def verify_format1(price: Format1Price, document: Format1Document) -> tuple[bytes, ...]:
     """Verify a price against its epoch and return the sorted signers. Raises UnprovenError."""
-    report, successor = price.report, document.successor
+    report = price.report
+    successor = document.successor
     _check_report(report, document)
     _check_repeated(price, document)
     # The successor has the same members and the same EIP-712 domain.

@@ -25,7 +25,10 @@ REPEAT_S: Final = 60.0
 #: The `node` field of events that `up` itself logs.
 SELF: Final = "up"
 
-_WARN, _BAD, _GOOD, _DIM = "yellow", "bold red", "green", "dim"
+_WARN = "yellow"
+_BAD = "bold red"
+_GOOD = "green"
+_DIM = "dim"
 #: The events that mark a report's progress.
 _STEPS: Final = frozenset({"proven", "settled", "stored"})
 #: Events that are suppressed because the banner already gives the same information.
@@ -167,7 +170,8 @@ class LiveLog:
         self, event: str, report: _Report, name: str, fields: Mapping[str, Any]
     ) -> tuple[str, str] | None:
         """Return the text and style for a report's progress event, or None to suppress it."""
-        count, needed = _get_integer(fields, "count"), _get_integer(fields, "needed")
+        count = _get_integer(fields, "count")
+        needed = _get_integer(fields, "needed")
         report.count = max(report.count, count)
         # A restarted node logs `settled` for reports restored from its journal; skip those.
         is_old = event == "settled" and not _get_integer(fields, "proven_ms")
@@ -228,7 +232,8 @@ class LiveLog:
             pair = clean(str(fields.get("names"))) if count <= 8 else f"{count} more pairs"
         # A node's summary of repeated log lines has no `pair` field.
         if pair and self._is_new("unpriced", pair, reason):
-            verb, cause = "have" if count > 1 else "has", _REASON_TEXTS.get(reason, reason)
+            verb = "have" if count > 1 else "has"
+            cause = _REASON_TEXTS.get(reason, reason)
             self._print(Text(f"{pair} {verb} no price: {cause}", style=_WARN))
 
     def _print_disagreement(self, fields: Mapping[str, Any]) -> None:

@@ -161,7 +161,8 @@ class Launch:
         network, wanted = self._load_or_create_network(directory)
         layout = self._choose_layout(len(network.nodes))
         pairs = network.file.epochs[-1].listed_pairs
-        existing, bounds = read_kind(directory.path), directory.read_bounds()
+        existing = read_kind(directory.path)
+        bounds = directory.read_bounds()
         if bounds is None:
             bounds = find_price_bounds(network.file)
         database = self._options.database or await self._start_postgres(directory, stack)

@@ -146,7 +146,8 @@ class EmbeddedPostgres:
 
     def stop(self) -> None:
         """Stop the server, wait for it to exit and release the lock. Safe to call repeatedly."""
-        process, self._process = self._process, None
+        process = self._process
+        self._process = None
         if process is not None:
             for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGKILL):
                 if process.poll() is not None:

@@ -94,7 +94,8 @@ async def _check_database(url: str, epochs: _Epochs) -> set[bool]:
         if "proof" not in {row[0] for row in await connection.fetch(_COLUMNS, "prices")}:
             return found
         edges = [edge for one in epochs.values() for band in one.bands.values() for edge in band]
-        after, scope = -1, (list(epochs), edges)
+        after = -1
+        scope = (list(epochs), edges)
         while all(found) and (rows := await connection.fetch(_NEXT_ROUNDS, after, *scope)):
             found.add(
                 all(

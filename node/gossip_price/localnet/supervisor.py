@@ -286,7 +286,8 @@ class _Process(asyncio.SubprocessProtocol):
         self._closed.set()
 
     def _flush(self) -> None:
-        rest, self._rest = self._rest, b""
+        rest = self._rest
+        self._rest = b""
         if rest:
             self._on_line(rest.decode(errors="replace"))
 

@@ -48,7 +48,8 @@ def resolve_derived(derived: Derived, sources: Iterable[Source]) -> Derived:
             elif following == quote and quote in two_meanings:
                 is_forward = True
             oriented.append(f"{currency}-{following}" if is_forward else f"{following}-{currency}")
-            currency, is_base = following, not is_forward
+            currency = following
+            is_base = not is_forward
         if quote in two_meanings and is_base:
             raise ValueError(
                 f"{pair}: {quote} would denote a token in {oriented[-1]} but is a currency here;"

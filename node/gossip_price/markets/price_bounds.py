@@ -128,7 +128,8 @@ def find_bounds_problems(
     """Yield an error for each limit that the sources can never meet, or that has no effect."""
     known = [source.name for source in sources]
     for pair, limits in bounds.items():
-        own, needed = limits.sources or (), limits.min_sources or min_sources
+        own = limits.sources or ()
+        needed = limits.min_sources or min_sources
         if pair in derived and (names := list_quote_limits(limits._replace(band_floor=None))):
             yield (
                 f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"

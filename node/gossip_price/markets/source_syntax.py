@@ -88,7 +88,9 @@ def find_url_problems(url: str, scheme: str = "http") -> list[str]:
         ]
     try:
         parts = urlsplit(url)
-        host, userinfo, _port = parts.hostname, parts.username or parts.password, parts.port
+        host = parts.hostname
+        userinfo = parts.username or parts.password
+        _port = parts.port
     except ValueError:
         # The library's message quotes part of the URL, which may be a password.
         return [*problems, f"{form}, with a valid port number if any"]

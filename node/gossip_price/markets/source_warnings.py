@@ -111,7 +111,8 @@ def _list_likely_sources(
 
 
 def _find_pair_fault(pair: str, sources: Sequence[Source], needed: int) -> str | None:
-    count, majority = len(sources), len(sources) // 2 + 1
+    count = len(sources)
+    majority = len(sources) // 2 + 1
     if len(_list_origins(pair, sources)) == 1:
         return None  # any further sources are spare endpoints for one contract
     if count == 2:

@@ -349,7 +349,8 @@ class Source:
 
     def is_ambiguous(self, pairs: Sequence[str]) -> bool:
         """Return whether the source would return the same price for different `pairs`."""
-        quotes, pairs = dict(self.quotes), [pair for pair in pairs if pair not in self.unassigned]
+        quotes = dict(self.quotes)
+        pairs = [pair for pair in pairs if pair not in self.unassigned]
         bases = {pair.partition("-")[0] for pair in pairs}
         priced = {pair.partition("-")[2] for pair in pairs}
         theirs = {quotes.get(quote, quote) for quote in priced}

@@ -36,7 +36,8 @@ def may_affect(disagreement: Disagreement, pairs: Collection[str]) -> bool:
 
 def format_disagreement(disagreement: Disagreement) -> str:
     """Describe the pair with the widest spread in one line, and count the other pairs."""
-    widest, others = disagreement.pairs[0], disagreement.count - 1
+    widest = disagreement.pairs[0]
+    others = disagreement.count - 1
     more = f" and {others} more {'pair' if others == 1 else 'pairs'}" if others else ""
     return (
         f"members disagree on {widest.pair}{more} in round {disagreement.round}:"

@@ -132,7 +132,8 @@ def normalize_peer_id(text: str) -> str:
 
 def _decode_peer_id(text: str) -> bytes:
     """Return the multihash in a peer ID's text. Raises ValueError."""
-    base, digits = text[:1], text[1:]
+    base = text[:1]
+    digits = text[1:]
     if base == "1":
         return bytes(base58.b58decode(text))
     if base == "b":

@@ -303,7 +303,8 @@ def make_status_decoder(
 
     def derive(hint: Any, path: str, *, is_element: bool = False) -> Any:
         unmatched.discard(path)
-        origin, arguments = get_origin(hint), get_args(hint)
+        origin = get_origin(hint)
+        arguments = get_args(hint)
         if origin in (Union, UnionType):
             (inner,) = set(arguments) - {NoneType}
             return derive(inner, path) | None

@@ -140,7 +140,8 @@ def set_options(url: str, options: Mapping[str, str]) -> str:
 
 def _read_hosts(hosts: str, ports: str) -> tuple[tuple[str, int], ...]:
     """Pair each host with its port. `ports` (one in total or one per host) takes precedence."""
-    names, given = hosts.split(","), ports.split(",")
+    names = hosts.split(",")
+    given = ports.split(",")
     if len(given) not in (1, len(names)):
         raise DatabaseUrlError(
             f"the database URL has {len(given)} ports for {len(names)} hosts; specify one port for"

@@ -106,7 +106,8 @@ def check_limits(text: str) -> None:
     deepest = [0]
     for event in yaml.parse(text, _LOADER):
         if isinstance(event, yaml.ScalarEvent):
-            values, characters = values + 1, characters + len(event.value)
+            values = values + 1
+            characters = characters + len(event.value)
             anchors[event.anchor] = (1, len(event.value), 0)
             if (event.tag or not event.style) and event.value.count(":") > COLONS_MAX:
                 raise _exceed(f"{COLONS_MAX:,} colons in an unquoted value", event)
@@ -116,7 +117,8 @@ def check_limits(text: str) -> None:
             anchors[event.anchor] = None
             values += 1
         elif isinstance(event, yaml.CollectionEndEvent):
-            (anchor, values_then, characters_then), level = starts.pop(), deepest.pop()
+            anchor, values_then, characters_then = starts.pop()
+            level = deepest.pop()
             levels = level - len(starts)
             anchors[anchor] = (values - values_then, characters - characters_then, levels)
             deepest[-1] = max(deepest[-1], level)
@@ -127,7 +129,8 @@ def check_limits(text: str) -> None:
                     " quotes",
                     _locate(event),
                 )
-            values, characters = values + size[0], characters + size[1]
+            values = values + size[0]
+            characters = characters + size[1]
             deepest[-1] = max(deepest[-1], len(starts) + size[2])
         if values > VALUES_MAX:
             raise _exceed(f"{VALUES_MAX:,} keys and values", event)

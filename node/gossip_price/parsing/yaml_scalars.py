@@ -36,7 +36,8 @@ _LONG_HEX: Final = re.compile(r"0x[0-9a-fA-F]{17,}")
 
 def correct_type(node: ScalarNode, path: tuple[str, ...]) -> None:
     """Give a scalar its intended type where PyYAML's choice would lose or change the value."""
-    kind, text = node.tag.removeprefix(_TAG), node.value
+    kind = node.tag.removeprefix(_TAG)
+    text = node.value
     is_number = kind in ("int", "float")
     if (
         kind in ("timestamp", "value")
@@ -45,22 +46,27 @@ def correct_type(node: ScalarNode, path: tuple[str, ...]) -> None:
     ):
         node.tag = _TAG + "str"
     elif path[-1] in _FILE_MODES and not node.style and re.fullmatch(r"0o[0-7]{1,4}", text):
-        node.tag, node.value = _TAG + "int", str(int(text, 8))
+        node.tag = _TAG + "int"
+        node.value = str(int(text, 8))
 
 
 def find_ambiguity(node: ScalarNode, path: tuple[str, ...]) -> str | None:
     """Return how the scalar at `path` can be misread and what to write instead; else None."""
-    kind, text = node.tag.removeprefix(_TAG), node.value
+    kind = node.tag.removeprefix(_TAG)
+    text = node.value
     if kind in ("int", "float") and ":" in text:
-        reading, fix = "a base-60 number", f"write a duration with units ({_add_units(text)})"
+        reading = "a base-60 number"
+        fix = f"write a duration with units ({_add_units(text)})"
     elif kind == "int" and _LEADING_ZERO.fullmatch(text) and path[-1] not in _FILE_MODES:
         octal, decimal = (int(text.replace("_", ""), base) for base in (8, 10))
         if octal == decimal:
             return None
-        reading, fix = f"octal, which is {octal}", f"write {decimal} or {octal}"
+        reading = f"octal, which is {octal}"
+        fix = f"write {decimal} or {octal}"
     elif kind == "bool" and text.lower() not in ("true", "false") and not _takes_boolean(path):
         meaning = "true" if text.lower() in ("yes", "on") else "false"
-        reading, fix = f"the boolean {meaning}", f"write {meaning} if you mean that"
+        reading = f"the boolean {meaning}"
+        fix = f"write {meaning} if you mean that"
     else:
         return None
     if _SECRET_PATH.search(".".join(path)):

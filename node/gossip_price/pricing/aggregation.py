@@ -90,7 +90,8 @@ def aggregate(
     """Return the median of the live quotes, or a failure if there are fewer than `min_sources`."""
     live = {name: one for name, one in results.items() if isinstance(one, Quote)}
     if thin := find_thin(live, bounds):
-        live, results = _omit(live, thin), {**results, **thin}
+        live = _omit(live, thin)
+        results = {**results, **thin}
     if is_rate and not bounds.outlier_limit and (apart := _find_rates_apart(live)):
         spread_bp = _measure_spread_bp(sorted(one.price for one in live.values()))
         return _explain(pair, (), min_sources, {**results, **apart}, spread_bp)
@@ -101,7 +102,8 @@ def aggregate(
     if not live:
         return _explain(pair, live, min_sources, results)
     prices = sorted([one.price for one in live.values()])
-    median, spread_bp = compute_median(prices), _measure_spread_bp(prices)
+    median = compute_median(prices)
+    spread_bp = _measure_spread_bp(prices)
     near = live
     if outliers := _find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP):
         near = _omit(live, outliers)
@@ -144,7 +146,8 @@ def derive(
     """
     prices: dict[str, Decimal] = {}
     for part, _ in factors:
-        price, seen = parts[part].price, parts[part].seen
+        price = parts[part].price
+        seen = parts[part].seen
         if price is None:
             return _fail(pair, seen.reason, f"component {part} has no price: {seen.detail}", {})
         prices[part] = price

@@ -49,7 +49,8 @@ def observe_edges(prices: Combination, max_deviation_bp: int) -> dict[str, Sourc
     degraded_bp = max(BAND_FLOOR_BP, min(max_deviation_bp // 2, DEGRADED_FLOOR_MAX_BP))
     edges = {}
     for pair, names in plan.bands.items():
-        seen, units = prices.aggregated[pair].seen, (0, 0)
+        seen = prices.aggregated[pair].seen
+        units = (0, 0)
         if seen.price:
             low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in ranges[pair][:2])
             default_bp = degraded_bp if ranges[pair].is_degraded else BAND_FLOOR_BP
@@ -68,9 +69,11 @@ def _find_ranges(
     prices: Combination, pairs: Iterable[str], rates: Mapping[str, _Range], *, is_rate: bool
 ) -> dict[str, _Range]:
     """Return the ranges of the requested `pairs` with a price, and of those derived from them."""
-    outcomes, ranges = prices.rates if is_rate else prices.aggregated, {}
+    outcomes = prices.rates if is_rate else prices.aggregated
+    ranges = {}
     for pair in pairs:
-        outcome, bounds = outcomes[pair], prices.bounds.get(pair, UNBOUNDED)
+        outcome = outcomes[pair]
+        bounds = prices.bounds.get(pair, UNBOUNDED)
         if outcome.price is None:
             continue
         quotes = []
@@ -106,7 +109,8 @@ def _find_quartiles(price: Decimal, quotes: list[tuple[Quote, _Range]]) -> tuple
     values = [(value, rate) for quote, rate in quotes for value in _list_values(quote)]
     lows = sorted(_rescale(value, rate.low, rate.price) for value, rate in values)
     highs = sorted(_rescale(value, rate.high, rate.price) for value, rate in values)
-    dropped, rates = len(values) // 4, {rate for _, rate in quotes}
+    dropped = len(values) // 4
+    rates = {rate for _, rate in quotes}
     return (
         min(lows[dropped], max(_rescale(price, rate.low, rate.price) for rate in rates)),
         max(highs[-1 - dropped], min(_rescale(price, rate.high, rate.price) for rate in rates)),

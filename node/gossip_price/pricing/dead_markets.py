@@ -46,7 +46,8 @@ def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> Qu
     bid, ask = quote.book
     if not bid:
         raise SourceError("illiquid", "the order book has an empty side", quote=quote)
-    middle, limit_bp = (ask + bid) / 2, bounds.max_spread or SPREAD_MAX_BP
+    middle = (ask + bid) / 2
+    limit_bp = bounds.max_spread or SPREAD_MAX_BP
     excess = ask - bid - middle * limit_bp / 10_000
     if excess <= 0 or excess <= _find_tick(bid, ask):
         return quote
@@ -100,7 +101,8 @@ class Freshness:
         self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
         self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
         #: When each pair's ticker changed, and each table, under the first pair of its request.
-        self._tickers, self._table_prices = _LastChanges(shows_trading), _LastChanges[int](ne)
+        self._tickers = _LastChanges(shows_trading)
+        self._table_prices = _LastChanges[int](ne)
         self._is_dated_by_book = source.is_dated_by_book
         self._books: dict[str, _Book] = {}
         self._started_ms = 0
@@ -112,7 +114,8 @@ class Freshness:
 
     def start_query(self, mono_ms: int) -> None:
         """Forget the books from before an outage, because a change from them may be as old."""
-        oldest_ms, self._started_ms = self._started_ms - self.max_age_ms, mono_ms
+        oldest_ms = self._started_ms - self.max_age_ms
+        self._started_ms = mono_ms
         self._books = {pair: one for pair, one in self._books.items() if one.seen_ms >= oldest_ms}
 
     def date(self, pair: str, quote: Quote, cached_ms: int, now: Now) -> Quote:

@@ -72,7 +72,8 @@ def _add_step(steps: dict[str, Step], outcome: Combination, pair: str, rate_sour
     found = outcome.get_rates(rate_sources).get(pair) if rate_sources else outcome.find(pair)
     if found is None:
         return key
-    seen, sources = found.seen, tuple(found.results)
+    seen = found.seen
+    sources = tuple(found.results)
     step = steps[key] = Step(
         pair, found.price, seen.reason, seen.detail, sources, seen.sources, {}, {}, {}, []
     )

@@ -163,7 +163,8 @@ class EpochBook:
             if after is not None and not is_link(document, after):
                 return
             self._trusted[epoch] = document
-            after, epoch = document, _get_previous(document)
+            after = document
+            epoch = _get_previous(document)
 
     def _follow_handovers(self) -> None:
         """Approve every quorum-signed branch, and trust the part that precedes any conflict.

@@ -82,7 +82,8 @@ class PriceTree:
 
         Raises KeyError if the tree does not have the leaf.
         """
-        nodes, proof = self._nodes, []
+        nodes = self._nodes
+        proof = []
         ascending = range(len(nodes) - 1, len(self.leaves) - 2, -1)
         place = ascending[bisect_right(ascending, leaf, key=nodes.__getitem__) - 1]
         if nodes[place] != leaf:
@@ -128,7 +129,8 @@ class PackedTree(NamedTuple):
 
     def make_proof(self, leaf: bytes) -> tuple[bytes, ...]:
         """Return the same as `PriceTree.make_proof`. Raises ValueError for an unknown leaf."""
-        place, proof = self.nodes.rindex(leaf) // 32, []
+        place = self.nodes.rindex(leaf) // 32
+        proof = []
         while place:
             sibling = place + 1 if place % 2 else place - 1
             proof.append(self.nodes[32 * sibling : 32 * sibling + 32])

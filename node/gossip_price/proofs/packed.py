@@ -100,7 +100,8 @@ def unpack_report(packed: PackedReport, document: Document) -> ProvenRecord:
     """
     prices = _read_prices(packed, document)
     signatures = _read_signatures(packed, document)
-    report, raw = packed.report, pack_prices(prices)
+    report = packed.report
+    raw = pack_prices(prices)
     report_id = report.compute_id(document.separator)
     # All prices are in the tree, so a proof that leads to the signed root proves each of them.
     pair, price = next(one for one in zip(document.pairs, prices, strict=True) if one[1])

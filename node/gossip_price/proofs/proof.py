@@ -254,7 +254,8 @@ def make_rows(
     Each row can be verified on its own. `writer` is the address of the writing member. If `pair` is
     given, only that pair's row is built.
     """
-    signed, addresses = record.signed, document.addresses
+    signed = record.signed
+    addresses = document.addresses
     report = signed.report
     tree = make_price_tree(document.pairs, signed.prices)
     ranks = rank_members(document, report.round)
@@ -274,7 +275,8 @@ def make_rows(
         proofs = [tree.make_proof(leaf) for leaf in leaves]
     seen = []
     for one in sorted(signed.observations, key=lambda one: one.member):
-        address, observed = addresses[one.member], unpack_prices(one.prices)
+        address = addresses[one.member]
+        observed = unpack_prices(one.prices)
         seen.append([(address, observed[place]) for place in places])
     by_row = zip(*seen, strict=True) if seen else [None] * len(places)
     return tuple(

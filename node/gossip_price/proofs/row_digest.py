@@ -25,8 +25,10 @@ def compute_rows_digest(report_id: bytes, pairs: tuple[str, ...], prices: bytes)
     A line is `id pair price [1:n]{proof}`, where n is the number of hashes in the proof. An empty
     proof has no bounds.
     """
-    tree, values = make_price_tree(pairs, prices), unpack_prices(prices)
-    names, priced = compress(pairs, values), filter(None, values)
+    tree = make_price_tree(pairs, prices)
+    values = unpack_prices(prices)
+    names = compress(pairs, values)
+    priced = filter(None, values)
     rows = zip(tree.leaves, names, priced, tree.format_proofs(), strict=True)
     hashes = [
         sha256(

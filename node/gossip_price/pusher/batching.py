@@ -65,16 +65,21 @@ class Batcher:
     def __init__(
         self, rpc: Rpc, sender: str, contract: str, attempts: Attempts, mono_s: Callable[[], float]
     ) -> None:
-        self._rpc, self._sender, self._contract = rpc, sender, contract
-        self._attempts, self._mono_s = attempts, mono_s
-        self._size_max, self._shrunk_until = 0, float("-inf")
+        self._rpc = rpc
+        self._sender = sender
+        self._contract = contract
+        self._attempts = attempts
+        self._mono_s = mono_s
+        self._size_max = 0
+        self._shrunk_until = float("-inf")
         self._gas_factor = 1
         #: Whether new blocks carry old timestamps. Otherwise an old latest block means idleness.
         self.is_clock_behind = False
 
     def shrink(self, size: int) -> None:
         """Limit batches to half of `size` pairs for a while."""
-        self._size_max, self._shrunk_until = max(1, size // 2), self._mono_s() + _SHRINK_S
+        self._size_max = max(1, size // 2)
+        self._shrunk_until = self._mono_s() + _SHRINK_S
 
     def raise_gas(self) -> bool:
         """Double all gas limits, because estimates proved too low. Return False at the maximum."""
@@ -108,7 +113,9 @@ class Batcher:
         """
         # A transaction that needs most of a block waits long for one.
         batch_max = min(head.gas_limit // 2, _BATCH_GAS_MAX, gas_paid)
-        waiting, size, failures = list(updates), len(updates), 0
+        waiting = list(updates)
+        size = len(updates)
+        failures = 0
         while waiting and failures < _FAILURES_MAX:
             batch = self._take(waiting, size)
             steps = {update.price.pair: make_step(update) for update in batch}
@@ -153,9 +160,11 @@ class Batcher:
     def _refuse(self, steps: Mapping[str, Step], error: RpcError, status: Status) -> None:
         if error.cause in TRANSIENT:
             raise error
-        reason, fix = "refused", "check the contract and the RPC endpoint"
+        reason = "refused"
+        fix = "check the contract and the RPC endpoint"
         if error.cause is Cause.INSUFFICIENT_FUNDS:
-            reason, fix = "insufficient_funds", f"fund wallet {self._sender}"
+            reason = "insufficient_funds"
+            fix = f"fund wallet {self._sender}"
         elif error.contract_error == "NotYet":
             fix = "the chain's clock is over an hour behind, or the RPC endpoint is still syncing"
         elif error.contract_error == "NothingNewer":

@@ -17,7 +17,8 @@ class ContractReader:
     """The contract at `address`. `version` is None until it has been read."""
 
     def __init__(self, rpc: Rpc, address: str) -> None:
-        self._rpc, self.address = rpc, address
+        self._rpc = rpc
+        self.address = address
         self.version: int | None = None
 
     def read(self, terms: Sequence[bytes], pairs: Sequence[str], block: Block) -> ContractState:

@@ -121,9 +121,12 @@ def explain_due(
 
 def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list[Update]:
     """Return the due updates, oldest on-chain price first, and add any problems to `status`."""
-    lineage, state, now_s = situation.lineage, situation.state, situation.now_s
+    lineage = situation.lineage
+    state = situation.state
+    now_s = situation.now_s
     _check_epochs(lineage, now_s, status)
-    wanted, ends = situation.wanted, dict(lineage.list_ends())
+    wanted = situation.wanted
+    ends = dict(lineage.list_ends())
     if policy.handovers_only or ends[wanted.documents[0]] <= now_s:
         return []
     _check_prices(situation, wanted.documents[0], status)
@@ -151,7 +154,8 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
 
 def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
     """Return whether a large move is signed by an active epoch that the contract does not know."""
-    lineage, wanted = situation.lineage, situation.wanted
+    lineage = situation.lineage
+    wanted = situation.wanted
     active = wanted.documents[0]
     return active.epoch > lineage.documents[lineage.position].epoch and any(
         policy.is_large(situation.state.answers[pair], price.price)
@@ -178,7 +182,8 @@ def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:
 
 def _check_prices(situation: Situation, active: Document, status: Status) -> None:
     """Report the pairs of the active epoch that have no usable price."""
-    state, wall_s = situation.state, situation.wall_s
+    state = situation.state
+    wall_s = situation.wall_s
     known = set(active.listed_pairs)
     if unknown := [pair for pair in situation.pairs if pair not in known]:
         edges = [pair for pair in unknown if pair in active.pair_set]
@@ -198,9 +203,12 @@ def _check_prices(situation: Situation, active: Document, status: Status) -> Non
         return
     age_max = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
     start = active.start if situation.version > 1 else 0
-    missing, future, ages = [], [], {}
+    missing = []
+    future = []
+    ages = {}
     for pair in (pair for pair in situation.wanted.pairs if pair in known):
-        price, old = situation.prices.get((active.hash, pair)), state.answers[pair]
+        price = situation.prices.get((active.hash, pair))
+        old = state.answers[pair]
         if price is not None:
             if wall_s - price.report.round > age_max:
                 ages[pair] = int(wall_s - price.report.round)

@@ -34,7 +34,9 @@ class PushLoop:
         redact: Callable[[str], str],
         mono_s: Callable[[], float] = time.monotonic,
     ) -> None:
-        self.pusher, self._redact, self._mono_s = pusher, redact, mono_s
+        self.pusher = pusher
+        self._redact = redact
+        self._mono_s = mono_s
         self._every_s = max(every_s, _FIRST_DELAY_S)
         self._wakes: SimpleQueue[None] = SimpleQueue()
         self._polling_since: float | None = None
@@ -62,7 +64,8 @@ class PushLoop:
 
     def choose_delay(self) -> tuple[float, bool]:
         """Return the seconds until the next poll, and whether news may shorten them."""
-        error, sent = self.pusher.rpc_error, self.pusher.wallet.sent
+        error = self.pusher.rpc_error
+        sent = self.pusher.wallet.sent
         if error is not None:
             self._backoff_s = min(max(2 * self._backoff_s, 5 * _FIRST_DELAY_S), _BACKOFF_MAX_S)
             return max(self._backoff_s, min(error.retry_after_s, _RETRY_AFTER_MAX_S)), False

@@ -82,8 +82,11 @@ class PushMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current values."""
-        pusher, status = self._loop.pusher, self._loop.status
-        answers, balance, now_s = pusher.on_chain, pusher.balance, pusher.wall_s()
+        pusher = self._loop.pusher
+        status = self._loop.status
+        answers = pusher.on_chain
+        balance = pusher.balance
+        now_s = pusher.wall_s()
         ages: dict[tuple[str, ...], float] = {
             (pair,): max(now_s - answer.round, pusher.estimate_block_s() - answer.updated_at)
             for pair, answer in answers.items()

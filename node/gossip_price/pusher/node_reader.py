@@ -55,12 +55,14 @@ class NodeReader:
         mono_s: Callable[[], float],
     ) -> None:
         self.nodes = [NodeSource(url, client, mono_s) for url in dict.fromkeys(urls)]
-        self._client, self._now_s = client, now_s
+        self._client = client
+        self._now_s = now_s
         self._loop = asyncio.new_event_loop()
         self._thread: threading.Thread | None = None
         self._wake: Callable[[], None] = lambda: None
         self._wanted = Wanted()
-        self._wanted_changed, self._closing = asyncio.Event(), asyncio.Event()
+        self._wanted_changed = asyncio.Event()
+        self._closing = asyncio.Event()
         #: Replaced on change, so other threads need no lock.
         self._prices: Mapping[tuple[bytes, str], Price] = {}
 
@@ -118,7 +120,8 @@ class NodeReader:
     def _accept(self, node: NodeSource, raws: Sequence[msgspec.Raw]) -> None:
         """Verify and keep the prices that are newer than the known ones."""
         documents = {f"0x{one.hash.hex()}": one for one in self._wanted.documents}
-        pairs, round_max = set(self._wanted.pairs), self._now_s() + AHEAD_MAX_S
+        pairs = set(self._wanted.pairs)
+        round_max = self._now_s() + AHEAD_MAX_S
         newer: dict[tuple[bytes, str], Price] = {}
         unproven = ""
         for raw in raws:
@@ -190,7 +193,8 @@ class NodeReader:
 
     async def _stream(self, node: NodeSource, nudge: asyncio.Event) -> None:
         """Stream the first pairs. A new round of those announces a new round of all others."""
-        pairs, delay_s = self._wanted.pairs, 1
+        pairs = self._wanted.pairs
+        delay_s = 1
         while pairs:
             # Polling covers for a failed stream, and reports what is wrong with the node.
             with suppress(*NODE_ERRORS):

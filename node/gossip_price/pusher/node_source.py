@@ -47,7 +47,8 @@ class NodeSource:
 
     def __init__(self, url: str, client: httpx.AsyncClient, mono_s: Callable[[], float]) -> None:
         self._api = NodeApi(url, partial(client.send, stream=True), _TIMEOUT_S, _BYTES_MAX)
-        self.name, self._mono_s = self._api.origin, mono_s
+        self.name = self._api.origin
+        self._mono_s = mono_s
         self.epochs: NodeEpochs | None = None
         #: Whether the node says that it lacks its oldest epochs.
         self.is_partial = False
@@ -69,7 +70,8 @@ class NodeSource:
         try:
             body = await self._get("epochs", {})
             if body != self._epochs_body or self.epochs is None:
-                self.epochs, self._epochs_body = NodeEpochs(read_epochs(body)), body
+                self.epochs = NodeEpochs(read_epochs(body))
+                self._epochs_body = body
                 self.is_partial = _is_partial(body)
             self.epochs_error = ""
         except NODE_ERRORS as error:

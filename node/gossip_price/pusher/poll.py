@@ -96,11 +96,17 @@ class Pusher:
         wall_s: Callable[[], float] = time.time,
     ) -> None:
         address = normalize_address(contract)
-        self._rpc, self.wallet, self._policy = Rpc(chain), wallet, policy
-        self.pairs, self._mono_s, self.wall_s = tuple(dict.fromkeys(pairs)), mono_s, wall_s
+        self._rpc = Rpc(chain)
+        self.wallet = wallet
+        self._policy = policy
+        self.pairs = tuple(dict.fromkeys(pairs))
+        self._mono_s = mono_s
+        self.wall_s = wall_s
         self.contract = ContractReader(self._rpc, address)
         self.reader = NodeReader(nodes, client or make_client(), self._now_s, mono_s)
-        self._tracker, self._attempts, self._log = LineageTracker(), Attempts(), StatusLog()
+        self._tracker = LineageTracker()
+        self._attempts = Attempts()
+        self._log = StatusLog()
         self._batcher = Batcher(self._rpc, wallet.address, address, self._attempts, mono_s)
         self.sender = Sender(
             self._rpc,
@@ -180,7 +186,9 @@ class Pusher:
     @contextmanager
     def _reporting(self) -> Iterator[Status]:
         """Collect one poll's findings, including the failure that ends it."""
-        status, self.rpc_error, self._has_large_move = Status(), None, False
+        status = Status()
+        self.rpc_error = None
+        self._has_large_move = False
         try:
             yield status
         except RpcError as error:
@@ -263,7 +271,9 @@ class Pusher:
 
     def _check_idle(self, status: Status) -> bool:
         """Return whether a recent state shows that nothing is due, and if so, fill in `status`."""
-        head, state, now_s = self._head, self._idle_state, self._now_s()
+        head = self._head
+        state = self._idle_state
+        now_s = self._now_s()
         # A stuck transaction that nothing depends on may never be mined.
         is_pending = self.wallet.sent is not None and not self.wallet.is_stuck
         if head is None or state is None or is_pending or self._mono_s() - self._head_at >= IDLE_S:
@@ -277,17 +287,20 @@ class Pusher:
         found = Status()
         if find_due(self._make_situation(lineage, state, now_s), self._policy, found):
             return False
-        status.problems, status.warnings = found.problems, found.warnings
+        status.problems = found.problems
+        status.warnings = found.warnings
         self._check_readiness(head, status)
         return True
 
     def _select(self, lineage: Lineage, now_s: float) -> bool:
         """Choose the epochs and pairs to read, and return whether they have changed."""
-        before, self._wanted = self._wanted, select_wanted(lineage, self.pairs, self._policy, now_s)
+        before = self._wanted
+        self._wanted = select_wanted(lineage, self.pairs, self._policy, now_s)
         return self._removed.learn(lineage, self._wanted.documents[0]) or self._wanted != before
 
     def _make_situation(self, lineage: Lineage, state: ContractState, now_s: float) -> Situation:
-        version, prices = self.contract.version or 1, self.reader.prices
+        version = self.contract.version or 1
+        prices = self.reader.prices
         excused = self._removed.retired.union(self._removed.find_frozen(state.answers))
         pairs = [pair for pair in self.pairs if pair not in excused]
         clocks = now_s, self.wall_s(), self.estimate_block_s()
@@ -311,7 +324,9 @@ class Pusher:
             self._batcher.is_clock_behind = lag_s > AHEAD_OF_BLOCK_S / 2
         if head != before:
             self._block_offset_s = head.time - self._mono_s()
-        self._head, self._head_at, self._behind_since = head, now, None
+        self._head = head
+        self._head_at = now
+        self._behind_since = None
         return head
 
     def _read_state(self, block: Block) -> ContractState:

@@ -34,7 +34,8 @@ class RemovedPairs:
             if document.epoch <= active.epoch and document.epoch not in self._epochs:
                 self._epochs.add(document.epoch)
                 self._known.update(document.listed_pairs)
-        before, self._active = self.names, active
+        before = self.names
+        self._active = active
         self.names = tuple(sorted(self._known - active.pair_set - self.retired))
         return self.names != before
 

@@ -40,11 +40,17 @@ class Sender:
         batcher: Batcher,
         mono_s: Callable[[], float],
     ) -> None:
-        self._rpc, self._wallet, self._contract = rpc, wallet, contract
-        self._attempts, self._batcher, self._mono_s = attempts, batcher, mono_s
+        self._rpc = rpc
+        self._wallet = wallet
+        self._contract = contract
+        self._attempts = attempts
+        self._batcher = batcher
+        self._mono_s = mono_s
         self._calls: dict[bytes, PlannedCall] = {}
         self._waiting_since: float | None = None
-        self._rejection, self._pause_s, self._paused_until = ("", ""), 0, float("-inf")
+        self._rejection = ("", "")
+        self._pause_s = 0
+        self._paused_until = float("-inf")
         self._is_limit_raised = False
         #: Gas used by the last successful transaction.
         self.gas = UPDATE_GAS
@@ -60,7 +66,8 @@ class Sender:
 
     def collect(self, head: Head) -> None:
         """Record the pending transaction's outcome if it was mined by `head`. Raises RpcError."""
-        sent, now = self._wallet.sent, self._mono_s()
+        sent = self._wallet.sent
+        now = self._mono_s()
         if sent is None:
             return
         try:
@@ -76,7 +83,8 @@ class Sender:
             return
         if mined is None:
             return
-        call, self._waiting_since = self._calls[mined.hash], None
+        call = self._calls[mined.hash]
+        self._waiting_since = None
         self._end_pause()
         self.outcomes["succeeded" if mined.succeeded else "reverted"] += 1
         self.spent += mined.cost
@@ -106,7 +114,8 @@ class Sender:
         After a reorganisation the nonce or the receipt is gone too. Otherwise the state is stale,
         and repeating the call would revert. Raises RpcError.
         """
-        now, hidden = self._mono_s(), {}
+        now = self._mono_s()
+        hidden = {}
         for subject, delivery in self._attempts.deliveries.items():
             if ranks.get(subject, delivery.step.new) >= delivery.step.new:
                 delivery.doubted_since = None
@@ -263,7 +272,8 @@ class Sender:
 
     def _pause(self, reason: str, detail: str, status: Status, least_s: int = _PAUSE_S[0]) -> None:
         self._pause_s = min(max(2 * self._pause_s, least_s), _PAUSE_S[1])
-        self._rejection, self._paused_until = (reason, detail), self._mono_s() + self._pause_s
+        self._rejection = (reason, detail)
+        self._paused_until = self._mono_s() + self._pause_s
         self._report_rejection(status)
 
     def _end_pause(self) -> None:

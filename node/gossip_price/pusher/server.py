@@ -22,7 +22,8 @@ def describe_status(loop: PushLoop) -> dict[str, Any]:
     def describe(findings: Mapping[str, str]) -> list[dict[str, str]]:
         return [{"reason": reason, "detail": detail} for reason, detail in findings.items()]
 
-    status, pusher = loop.status, loop.pusher
+    status = loop.status
+    pusher = loop.pusher
     return {
         "wallet": pusher.wallet.address,
         "chainId": pusher.wallet.seen_chain_id,

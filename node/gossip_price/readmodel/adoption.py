@@ -27,7 +27,8 @@ _PHRASES: Final = {
 
 def describe_adoption(adoption: Adoption, active: Document, now_s: int) -> StatusNetworkFile:
     """Return the state of the network file. Members have their numbers in the `active` epoch."""
-    newest, stored = adoption.newest, adoption.stored
+    newest = adoption.newest
+    stored = adoption.stored
     problem = None
     if stored is not None:
         head = _OUTDATED if stored.epoch > newest.epoch else f"{_SPLIT}, and {_OUTDATED}"
@@ -52,8 +53,10 @@ def describe_adoption(adoption: Adoption, active: Document, now_s: int) -> Statu
 
 
 def _summarise(adoption: Adoption, active: Document, now_s: int) -> str | None:
-    newest, stances = adoption.newest, set(adoption.stances.values())
-    is_pending, parts = newest.epoch > active.epoch, []
+    newest = adoption.newest
+    stances = set(adoption.stances.values())
+    is_pending = newest.epoch > active.epoch
+    parts = []
     if is_pending or stances & {Stance.MISSING, Stance.DIFFERENT}:
         groups = [
             f"{phrase} {_name(members).partition(' ')[2]}"

@@ -30,7 +30,8 @@ class Agreement:
         if diagnostic.kind is DiagnosticKind.PROVEN:
             now_ms = self._wall_ms()
             if diagnostic.round == self._find_round(now_ms)[0] != self._proven_round:
-                self._proven_round, self._proven_ms = diagnostic.round, now_ms
+                self._proven_round = diagnostic.round
+                self._proven_ms = now_ms
 
     def is_agreeing(self) -> bool:
         """Return whether the current round is waiting for its quorum."""

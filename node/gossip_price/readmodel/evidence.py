@@ -74,7 +74,8 @@ def describe_round(
         start = document.pairs.index(name) * PRICE_BYTES
         return int.from_bytes(packed[start : start + PRICE_BYTES])
 
-    price, edges = pick(entry.prices), document.bands.get(pair, ())
+    price = pick(entry.prices)
+    edges = document.bands.get(pair, ())
     band = [price, *(pick(entry.prices, edge) for edge in edges)]
     unproven = "lost" if entry.lost else "open"
     evidence = Evidence(

@@ -88,7 +88,8 @@ class NetworkFacts:
 
 def describe_network(facts: NetworkFacts) -> dict[str, Any]:
     """Return the `/api/v1/network` response as JSON-compatible values."""
-    document, presences = facts.document, facts.presences
+    document = facts.document
+    presences = facts.presences
     obstacles = find_obstacles(presences, document)
     online = [one for one in presences if is_present(one)]
     able = {one.member for one in online} - obstacles.keys()

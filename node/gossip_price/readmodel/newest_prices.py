@@ -66,7 +66,8 @@ class NewestPrices(Generic[T]):
             return
         is_tie = known is not None and origin.round == known.round
         if not is_tie or (self._prefers_higher and price > self._prices[pair]):
-            self._prices[pair], self._origins[pair] = price, origin
+            self._prices[pair] = price
+            self._origins[pair] = origin
             self._round = max(origin.round, self._round or 0)
 
     def _follow_clock(self) -> int:

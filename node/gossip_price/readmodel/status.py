@@ -166,13 +166,15 @@ class StatusBoard:
 
     def replay(self, report: SettledReport) -> None:
         """Update the latest prices from a report in the journal."""
-        record, document = report.record, report.document
+        record = report.record
+        document = report.document
         time = (record.last_signed_ms // 1000 or report.round) + document.settle
         settled = _Settled(report.round, record.id, len(record.signed.signatures), time)
         self._prices.add_report(document.pairs, report.prices, settled)
 
     def _describe_prices(self, pairs: Iterable[str]) -> list[StatusPrice]:
-        before, self._described = self._described, {}
+        before = self._described
+        self._described = {}
         for pair in pairs:
             if (found := self._prices.get(pair)) is None:
                 continue

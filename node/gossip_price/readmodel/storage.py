@@ -45,5 +45,6 @@ class StorageStatus(Struct):
         """Clear what was read from the database, and keep this process's counters."""
         self.database_bytes = self.stale_periods = None
         self.compaction_lag_s = self.retention_lag_s = None
-        self.table_bytes, self.blocked = {}, ""
+        self.table_bytes = {}
+        self.blocked = ""
         self.unpackable_prices = self.retention_held_s = 0

@@ -94,7 +94,8 @@ class Writer:
 
     def add(self, name: str, produce: Callable[[Write], object]) -> Checksum:
         """Add the file that `produce` writes, and return its checksum."""
-        info, digest = zipfile.ZipInfo(name, time.gmtime()[:6]), hashlib.sha256()
+        info = zipfile.ZipInfo(name, time.gmtime()[:6])
+        digest = hashlib.sha256()
         info.external_attr = 0o600 << 16
         with self._archive.open(info, "w", force_zip64=True) as file:
 
@@ -117,7 +118,8 @@ class Writer:
             raise RecoveryError(f"{OBJECTS} {error}") from None
         self.add(OBJECTS, lambda write: write(text.encode()))
         created = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        program, files = f"gossip-price {__version__}", dict(self._files)
+        program = f"gossip-price {__version__}"
+        files = dict(self._files)
         manifest = Manifest(_FORMAT, VERSION, created, program, files, cluster, store_id)
         self.add(MANIFEST, lambda write: write(msgspec.json.format(msgspec.json.encode(manifest))))
 
@@ -131,7 +133,8 @@ def write_archive(file: BinaryIO) -> Iterator[Writer]:
 
 def compute_checksum(chunks: Iterator[bytes]) -> Checksum:
     """Return the checksum of a stream."""
-    size, digest = 0, hashlib.sha256()
+    size = 0
+    digest = hashlib.sha256()
     for chunk in chunks:
         size += len(chunk)
         digest.update(chunk)

@@ -93,6 +93,7 @@ def _list_members(network: Object, objects: Mapping[str, Object]) -> list[Member
         entry = entries.get(number, {})
         name = entry.get("secretName") or names.node(network["metadata"]["name"], number)
         secret = objects.get(f"{SECRET}/{name}", {})
-        address, peer_id = read_address(secret, entry.get("address")), read_peer_id(secret)
+        address = read_address(secret, entry.get("address"))
+        peer_id = read_peer_id(secret)
         members.append(Member(address, peer_id) if address and peer_id else None)
     return members

@@ -264,7 +264,8 @@ class Contents:
 
 def inherit_metadata(stored: Object, network: Object) -> Object:
     """Return an object with the network's `inheritedMetadata`, which a policy may require."""
-    metadata, inherited = stored["metadata"], network["spec"].get("inheritedMetadata") or {}
+    metadata = stored["metadata"]
+    inherited = network["spec"].get("inheritedMetadata") or {}
     merged = {part: tags | (metadata.get(part) or {}) for part, tags in inherited.items()}
     return {**stored, "metadata": metadata | merged}
 

@@ -36,7 +36,8 @@ class Prerequisites:
 
     def list_obstacles(self) -> list[str]:
         """Return the reasons why no PriceNetwork can be created in the namespace."""
-        obstacles, namespace = [], self.kubectl.namespace
+        obstacles = []
+        namespace = self.kubectl.namespace
         try:
             self.kubectl.find(NETWORKS)
         except KubectlError as error:
@@ -67,7 +68,8 @@ class Prerequisites:
             finding = f"neither the backup nor the namespace has {one.key} ({one.path})"
             fix = f"create it in namespace {self.kubectl.namespace}"
             if one.kind.endswith("Class"):
-                finding, fix = f"the cluster lacks {one.key} ({one.path})", _CLASS_FIX
+                finding = f"the cluster lacks {one.key} ({one.path})"
+                fix = _CLASS_FIX
             elif one.kind == CLUSTER:
                 fix = "restore it with CloudNativePG"
             if one.is_optional:

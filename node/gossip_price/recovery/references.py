@@ -52,7 +52,8 @@ class Reference(NamedTuple):
 
 def list_references(network: Mapping[str, Any]) -> list[Reference]:
     """Return the generated key Secrets and the spec's Secrets and ConfigMaps, for a backup."""
-    name, spec = network["metadata"]["name"], network["spec"]
+    name = network["metadata"]["name"]
+    spec = network["spec"]
     given = {entry.get("node") for entry in (spec.get("keys") or {}).get("existing") or ()}
     replicas = (spec.get("bootstrap") or {}).get("replicas", BootstrapPart().replicas)
     return [

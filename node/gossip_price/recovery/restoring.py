@@ -127,7 +127,8 @@ class Restore:
     def _check(self, saved: Contents, wanted: Contents, *, allow_missing: bool) -> Object | None:
         """Refuse a target that is unsafe or incomplete. Returns its PriceNetwork, if it has one."""
         prerequisites = Prerequisites(self.kubectl, self.say)
-        network, problems = None, prerequisites.list_obstacles()
+        network = None
+        problems = prerequisites.list_obstacles()
         if not problems:
             check_not_running(self.kubectl, saved, is_confirmed=self.is_original_stopped)
             find_problem = partial(find_leftover, self.kubectl, self.name)

@@ -41,7 +41,8 @@ class Backup:
 
     def write(self, file: BinaryIO) -> Contents:
         """Write the archive and return its objects. Raises RecoveryError and OSError."""
-        contents, store_id = self._read_objects(), None
+        contents = self._read_objects()
+        store_id = None
         with write_archive(file) as archive:
             if not is_managed(contents.network) and self.scheduled is None:
                 self.say(describe_unmanaged(contents))

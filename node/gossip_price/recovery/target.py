@@ -37,7 +37,8 @@ def check_not_running(kubectl: Kubectl, contents: Contents, *, is_confirmed: boo
 
     A user who cannot search the cluster must have confirmed that the original has stopped.
     """
-    network_id, target = contents.read_file().epochs[0].network_id, kubectl.namespace
+    network_id = contents.read_file().epochs[0].network_id
+    target = kubectl.namespace
     origin = kubectl.within(contents.origin or target)
     try:
         networks = kubectl.find(NETWORKS, "--all-namespaces")

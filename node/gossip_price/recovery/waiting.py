@@ -68,7 +68,8 @@ def explain_pods(kubectl: Kubectl, prefix: str, selector: str) -> str:
     Some causes appear only in events: an unmountable volume, a missing pull Secret, and a pod or
     volume that cannot be created for an object whose name starts with `prefix`.
     """
-    pods, events = [], []
+    pods = []
+    events = []
     with suppress(KubectlError):  # the timeout matters more than a failure to explain it
         pods = kubectl.find("pods", selector)
         events = kubectl.find("events", "--field-selector=type=Warning")
@@ -79,7 +80,8 @@ def explain_pods(kubectl: Kubectl, prefix: str, selector: str) -> str:
         and (problem := find_pod_problem(pod))
     }
     for event in sorted(events, key=lambda one: one.get("lastTimestamp") or ""):
-        about, reason = event["involvedObject"], event.get("reason", "")
+        about = event["involvedObject"]
+        reason = event.get("reason", "")
         if about.get("uid") in causes or (
             reason in _NOT_CREATED and about["name"].startswith(prefix)
         ):

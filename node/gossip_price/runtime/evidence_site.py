@@ -17,7 +17,8 @@ class EvidenceSite:
     def __init__(
         self, recorder: EvidenceRecorder, get_outcomes: Callable[[], Sequence[Combination]]
     ) -> None:
-        self.recorder, self.watch = recorder, SourceWatch()
+        self.recorder = recorder
+        self.watch = SourceWatch()
         self._get_outcomes = get_outcomes
         self._fetched: tuple[Fetch, Sequence[Combination]] | None = None
         self._proven: Diagnostic | None = None

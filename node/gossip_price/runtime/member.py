@@ -171,7 +171,8 @@ async def _run(  # noqa: PLR0915  # the one place that wires a node's components
         admit_message=lambda author, data: _admit(engine, author, data),
         learned=_make_peer_saver(journal),
     )
-    registry, live = make_registry(), chain.list_live(now.wall_ms // 1000)
+    registry = make_registry()
+    live = chain.list_live(now.wall_ms // 1000)
     metrics = NodeMetrics(registry, live, me=signer.address, is_simulated=is_simulated)
     notes = DiagnosticLogger(
         signer.address,

@@ -70,7 +70,8 @@ class NodeSite:
         pyth_grid_s: int | None = None,
         evidence: EvidenceSite | None = None,
     ) -> None:
-        get_chain, find_settled = context.get_chain, machine.find_settled
+        get_chain = context.get_chain
+        find_settled = machine.find_settled
         self._events = EventRing(read_wall_ms())
         self._history = PostgresHistory(database_url)
         recent = RecentPrices(

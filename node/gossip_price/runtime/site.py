@@ -104,7 +104,8 @@ def gather(
     disagreement: Disagreement | None = None,
 ) -> NetworkFacts:
     """Collect this node's current view of the network. `machine` is None on a bootstrap node."""
-    now, address = _CLOCK.now(), context.me.address
+    now = _CLOCK.now()
+    address = context.me.address
     presences = () if machine is None else machine.describe_presence(now)
     return NetworkFacts(
         now=now,

@@ -144,7 +144,8 @@ class ByzantineMember:
 
     def _react(self, id_: bytes, document: Document) -> None:
         """Schedule this member's reactions to a new proposal."""
-        rng, signed = self._rng, self._reports[id_]
+        rng = self._rng
+        signed = self._reports[id_]
         if "vote_for_all" in self._behaviours:
             self._later(rng.below(2_000), lambda: self._vote(document, signed.report))
         if "resign" in self._behaviours:
@@ -170,7 +171,8 @@ class ByzantineMember:
         return max((d for d in mine if d.start <= unix_s), key=lambda d: d.start, default=None)
 
     def _tick(self) -> None:
-        world, rng = self._world, self._rng
+        world = self._world
+        rng = self._rng
         if world.true_ms >= self._end_ms:
             return
         unix_s = world.true_ms // 1000
@@ -190,7 +192,8 @@ class ByzantineMember:
 
     def _schedule_round(self, document: Document, round_: int) -> None:
         """Schedule this member's observation for a round and, possibly, its proposal."""
-        rng, start_ms = self._rng, round_ * 1000
+        rng = self._rng
+        start_ms = round_ * 1000
         slot = order_leaders(document, round_).index(self._me)
         slot_ms = compute_slot_ms(document, round_, slot)
         # The first leader waits until the other members' observations have arrived.
@@ -278,8 +281,10 @@ class ByzantineMember:
         proposals = self._list_proposals(document, round_)
         if not proposals:
             return
-        valid, own = proposals[0], self._make_observation(document, round_)
-        prices, own_prices = unpack_prices(valid.prices), unpack_prices(own.prices)
+        valid = proposals[0]
+        own = self._make_observation(document, round_)
+        prices = unpack_prices(valid.prices)
+        own_prices = unpack_prices(own.prices)
         all_members = range(len(document.members))
         invalid: list[tuple[tuple[int, ...], tuple[Observation, ...]]] = [
             (tuple(price + 1 for price in prices), valid.observations),
@@ -395,7 +400,8 @@ class ByzantineMember:
         """
         if "overstate" not in self._behaviours:
             return b""
-        rng, all_members = self._rng, (1 << len(document.members)) - 1
+        rng = self._rng
+        all_members = (1 << len(document.members)) - 1
         known = list(self._reports)[-rng.between(1, _OVERSTATED_MAX) :]
         invented = OPEN_IDS_MAX - len(known) if rng.chance(50) else rng.below(_INVENTED_MAX + 1)
         named = dict.fromkeys(known, all_members)
@@ -425,7 +431,8 @@ class ByzantineMember:
 
     def _impersonate(self, document: Document, signed: SignedReport) -> None:
         """Send a message whose signature or author does not match the member that it names."""
-        vote, rng = self._forger.vote(document, signed.report), self._rng
+        vote = self._forger.vote(document, signed.report)
+        rng = self._rng
         other = rng.below(len(document.members))
         stolen = replace(vote.signature, signature=signed.signatures[0].signature)
         observation = self._make_observation(document, signed.report.round)
@@ -439,7 +446,8 @@ class ByzantineMember:
 
     def _forge(self, document: Document, signed: SignedReport) -> None:
         """Send an invalid proposal or observation that no honest member could have produced."""
-        report, rng = signed.report, self._rng
+        report = signed.report
+        rng = self._rng
         forged = rng.pick(
             (
                 replace(report, epoch=bytes(31) + b"1"),

@@ -64,7 +64,8 @@ class FakeDays:
 
     def _respond(self, peer: str, token: int, data: bytes) -> None:
         del peer
-        request, rng = decode_sync_request(data), self._rng
+        request = decode_sync_request(data)
+        rng = self._rng
         if isinstance(request, ReportsRequest):
             given = [self._forged[id_] for id_ in request.ids if id_ in self._forged]
             response = encode_reports(given if rng.chance(500) else ())

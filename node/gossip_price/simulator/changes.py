@@ -118,7 +118,8 @@ class Announcer(Watcher):
             self._world.schedule(self._rng.below(20_000), self._announce)
 
     def _announce(self) -> None:
-        world, newest = self._world, self.chain.newest
+        world = self._world
+        newest = self.chain.newest
         if world.true_ms >= self._until_ms:
             return
         lead_s = self._rng.pick((2, 10, 30))
@@ -133,7 +134,8 @@ class Announcer(Watcher):
             self._wanted.pop(0)
 
     def _enact(self, document: Document) -> None:
-        world, before = self._world, self.chain.newest
+        world = self._world
+        before = self.chain.newest
         self.chain = EpochChain((*self.chain.documents, document))
         moment = Moment(world.true_ms, world.true_ms, 0)
         for watcher in world.watchers:
@@ -163,7 +165,8 @@ class Announcer(Watcher):
         return _NEVER
 
     def _deliver(self, index: int, delay_ms: int, document: Document) -> None:
-        world, chain = self._world, self.chain
+        world = self._world
+        chain = self.chain
         arrives_ms = self._until_ms if delay_ms == _NEVER else world.true_ms + delay_ms
         if arrives_ms > document.start * 1000 - 1_000:
             # The node loses the rounds it began under the old epoch and the round in which the file

@@ -43,5 +43,6 @@ class SimulatedClock:
     def reset(self, true_ms: int, *, mono_ms: int, error_ms: int, drift_ppm: int) -> None:
         """Reset both clocks, as a reboot or a time synchronization would."""
         self.error_ms = error_ms
-        self._since_ms, self._mono_ms = true_ms, mono_ms
+        self._since_ms = true_ms
+        self._mono_ms = mono_ms
         self._drift_ppm = drift_ppm

@@ -29,7 +29,8 @@ class WatchedJournal:
 
     def write(self, records: Sequence[ev.Record]) -> None:
         """Notify watchers of the votes and proven reports, then write the records."""
-        moment, node = self._node.moment, self._node.index
+        moment = self._node.moment
+        node = self._node.index
         for record in records:
             if isinstance(record, ev.VoteRecord):
                 for watcher in self._watchers:

@@ -186,7 +186,8 @@ def _kill(world: World, fault: Fault) -> None:
     node = world.nodes[fault.node]
     if not node.alive:
         return
-    boundary, count = BOUNDARIES[fault.value % len(BOUNDARIES)], fault.value // len(BOUNDARIES)
+    boundary = BOUNDARIES[fault.value % len(BOUNDARIES)]
+    count = fault.value // len(BOUNDARIES)
     match boundary:
         case "immediately":
             world.kill(fault.node)

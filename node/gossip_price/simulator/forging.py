@@ -38,7 +38,8 @@ class Forger:
 
     def observe(self, document: Document, round_: int, prices: Sequence[int]) -> Observation:
         """Return a signed observation of these prices."""
-        member, packed = document.index_by_address[self.address], pack_prices(prices)
+        member = document.index_by_address[self.address]
+        packed = pack_prices(prices)
         observation = Observation(document.hash, round_, member, packed, UNSIGNED)
         signature = self.sign(observation.compute_digest(document.separator))
         return msgspec.structs.replace(observation, signature=signature)

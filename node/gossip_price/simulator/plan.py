@@ -241,18 +241,34 @@ def _make_scripted_plan(seed: int, kind: str, options: Options) -> Plan:
         return _make_outage_plan(seed, options)
     if kind == "expire":
         # The nodes store two rounds, and return 5 s before the first one is 7 days old.
-        interval, rounds = 120, JOURNAL_AGE_S // 120
+        interval = 120
+        rounds = JOURNAL_AGE_S // 120
         start_s, end_s = 230, JOURNAL_AGE_S - 5
     elif kind == "rewind":
-        interval, rounds, start_s, end_s = 15, 24, 0, 305
+        interval = 15
+        rounds = 24
+        start_s = 0
+        end_s = 305
     elif kind == "relive":
-        interval, rounds, start_s, end_s = 15, 48, 0, 660
+        interval = 15
+        rounds = 48
+        start_s = 0
+        end_s = 660
     elif kind == "amnesia":
-        interval, rounds, start_s, end_s = 15, 20, 0, 230
+        interval = 15
+        rounds = 20
+        start_s = 0
+        end_s = 230
     elif kind == "crawl":
-        interval, rounds, start_s, end_s = 15, 24, 0, 270
+        interval = 15
+        rounds = 24
+        start_s = 0
+        end_s = 270
     else:
-        interval, rounds, start_s, end_s = 15, 6, 0, 90
+        interval = 15
+        rounds = 6
+        start_s = 0
+        end_s = 90
     calm = Options(options.members or 4, interval, rounds, faults=(), pairs=options.pairs or 1)
     fault = Fault(kind, START_MS + start_s * 1000, START_MS + end_s * 1000)
     return make_plan(seed, calm)._replace(faults=(fault,))
@@ -261,7 +277,8 @@ def _make_scripted_plan(seed: int, kind: str, options: Options) -> Plan:
 def _make_outage_plan(seed: int, options: Options) -> Plan:
     """Return a scenario in which all members' sources are down at the start of every round."""
     rng = Rng(seed, "outage")
-    members, interval = options.members or rng.pick((4, 5, 7)), options.interval or 60
+    members = options.members or rng.pick((4, 5, 7))
+    interval = options.interval or 60
     # Selecting any fault gives the clocks their errors.
     skewed = Options(members, interval, options.rounds, ("sources",), byzantine=False)
     plan = make_plan(seed, skewed._replace(pairs=options.pairs))
@@ -338,7 +355,8 @@ def _draw_fault(kind: str, plan: Plan, honest: list[int], rng: Rng) -> Fault:
     if kind == "backlog":
         start_ms, end_ms = START_MS + rng.below(length_ms // 4), plan.faults_end_ms
     node = rng.pick(honest)
-    value, where = 0, -1
+    value = 0
+    where = -1
     group: tuple[int, ...] = ()
     if kind in _VALUES:
         value = _VALUES[kind](rng)

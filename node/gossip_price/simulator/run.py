@@ -158,7 +158,8 @@ class _Run:
         self._fill(chain)
 
     def _fill(self, chain: EpochChain) -> None:
-        plan, world = self._plan, self._world
+        plan = self._plan
+        world = self._world
         rng = Rng(plan.seed, "machines")
         for index, secret in enumerate(self._secrets):
             error_ms, drift_ppm = plan.clocks[index]
@@ -211,7 +212,8 @@ class _Run:
         )
 
     def _simulate(self) -> None:
-        plan, world = self._plan, self._world
+        plan = self._plan
+        world = self._world
         next_ms = plan.begin_ms
         while next_ms < plan.faults_end_ms:
             next_ms = min(next_ms + _INSPECT_MS, plan.faults_end_ms)
@@ -235,7 +237,8 @@ class _Run:
 
     def _consume(self) -> None:
         """Pass an offline verifier's decisions about the run's epochs to their checker."""
-        world, checker = self._world, self._get(RevocationChecker)
+        world = self._world
+        checker = self._get(RevocationChecker)
         moment = Moment(world.true_ms, world.true_ms, 0)
         documents = self._announcer.chain.documents
         for decision in list_decisions(documents, self._secrets, self._sign):
@@ -268,7 +271,8 @@ def make_members(plan: Plan) -> tuple[tuple[bytes, ...], tuple[Member, ...]]:
 
 def make_first(plan: Plan, members: Sequence[Member]) -> Document:
     """Return the first epoch, with the first `plan.members` nodes as its roster."""
-    faulty, pairs = compute_faulty_default(plan.members), make_pairs(plan.pairs)
+    faulty = compute_faulty_default(plan.members)
+    pairs = make_pairs(plan.pairs)
     return Document(
         protocol=PROTOCOL_VERSION,
         network_id="0x" + crypto.keccak256(b"simulated network").hex(),

@@ -39,7 +39,8 @@ def scan_in_pages(world: World) -> None:
 
 def crawl(world: World) -> None:
     """End an outage with a slow database, so that the backlog and the scans take minutes."""
-    server, usual_ms = world.server, world.server.write_ms
+    server = world.server
+    usual_ms = world.server.write_ms
 
     def recover() -> None:
         server.write_ms = usual_ms

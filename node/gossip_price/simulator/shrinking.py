@@ -23,7 +23,8 @@ def shrink(plan: Plan, checker: str, run: Run) -> Plan:
     """
     tries = 0
     while True:
-        before, position = plan, 0
+        before = plan
+        position = 0
         while position < len(steps := list_smaller(plan)):
             if tries == _TRIES_MAX:
                 return plan

@@ -154,10 +154,8 @@ class World:
         journal_created_ms: int, secret: bytes,
     ) -> Node:  # fmt: skip
         """Create a node. `place` is its (index, peer ID)."""
-        journal, signer = (
-            self.make_journal(journal_created_ms),
-            SimulatedSigner(secret, self.scheme),
-        )
+        journal = self.make_journal(journal_created_ms)
+        signer = SimulatedSigner(secret, self.scheme)
         return Node(*place, chain=chain, clock=clock, journal=journal, signer=signer)
 
     def make_journal(self, journal_created_ms: int) -> SimulatedJournal:
@@ -235,7 +233,8 @@ class World:
     def cont(self, index: int) -> None:
         """Resume a suspended process (SIGCONT) and deliver its queued events."""
         node = self.nodes[index]
-        waiting, node.stopped = node.stopped or [], None
+        waiting = node.stopped or []
+        node.stopped = None
         for start in range(0, len(waiting), self._batch_size):
             if node.alive:
                 self.take(node, waiting[start : start + self._batch_size])
@@ -246,7 +245,9 @@ class World:
         """Pass each running honest node's state machine and journal to the watchers."""
         for node in self.nodes:
             if node.alive and node.index not in self.gossip_handlers:
-                machine, moment, now = node.stepper.machine, self.get_moment(node), self.now(node)
+                machine = node.stepper.machine
+                moment = self.get_moment(node)
+                now = self.now(node)
                 adoption = machine.describe_adoption(machine.describe_presence(now), now)
                 lacking_from = machine.find_catching_up_from(now)
                 for watcher in self.watchers:
@@ -352,7 +353,8 @@ class World:
 
     def take(self, node: Node, events: Sequence[ev.Event]) -> None:
         """Run one loop iteration of a node with these events and execute its effects."""
-        index, now = node.index, node.clock.read(self.true_ms)
+        index = node.index
+        now = node.clock.read(self.true_ms)
         moment = node.moment = Moment(self.true_ms, now.wall_ms, now.mono_ms)
         for hook in self._iteration_hooks:
             hook(moment, index)
@@ -536,7 +538,8 @@ class World:
         if node.incarnation != incarnation:
             return
         elapsed_ms = self.true_ms - began_ms
-        deadline_ms, last_ms = effect.deadline_ms - elapsed_ms, effect.last_ms - elapsed_ms
+        deadline_ms = effect.deadline_ms - elapsed_ms
+        last_ms = effect.last_ms - elapsed_ms
         quotes = self.market.observe(node.index, effect.pairs, self.true_ms, deadline_ms, last_ms)
         delay_ms = quotes.delay_ms
         if node.index in self.market.failing:

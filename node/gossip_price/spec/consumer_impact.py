@@ -39,7 +39,8 @@ def describe_impact(before: Document, pairs: Collection[str], interval_s: int) -
     That epoch is not a `Document`, because the operator warns before it knows the members.
     """
     bands = find_bands(pairs).keys()
-    warnings, notes = [], []
+    warnings = []
+    notes = []
     if removed := format_pairs(sorted({*before.listed_pairs} - {*pairs})):
         warnings.append(
             f"removing {removed}: a removed pair's PriceFeed contract keeps returning its last"

@@ -18,7 +18,8 @@ def find_deprecations(spec: NetworkSpec) -> list[Problem]:
 
 
 def _find(spec: NetworkSpec) -> Iterator[tuple[str, str]]:
-    consensus, count = spec.consensus, spec.nodes.count
+    consensus = spec.consensus
+    count = spec.nodes.count
     if consensus.mode is not None:
         yield "spec.consensus.mode", MODE_WARNING
     threshold = consensus.compute_threshold(count)

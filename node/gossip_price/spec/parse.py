@@ -110,7 +110,8 @@ def describe_unlisted(spec: NetworkSpec, epochs: Iterable[Document]) -> str | No
 
 def review_sources(spec: NetworkSpec) -> SourceWarnings:
     """Return the warnings about a valid spec's sources, without asking which pairs they list."""
-    price, bounds = spec.price, spec.price_bounds
+    price = spec.price
+    bounds = spec.price_bounds
     return find_source_warnings(
         spec.pairs if spec.names_pairs else (),
         assign_pairs(price.sources, bounds),
@@ -126,7 +127,8 @@ def make_source_problems(messages: Iterable[str]) -> list[Problem]:
 
 
 def _check_bounds(spec: NetworkSpec) -> list[Problem]:
-    bounds, price = spec.price_bounds, spec.price
+    bounds = spec.price_bounds
+    price = spec.price
     if len(bounds) > BOUNDED_PAIRS_MAX or len(format_bounds(bounds)) > BOUNDS_BYTES_MAX:
         allowed = f"limits on at most {BOUNDED_PAIRS_MAX} pairs, in {BOUNDS_BYTES_MAX // 1024} KiB"
         return [Problem("spec.pairs", f"{len(bounds)} pairs with bounds", allowed)]
@@ -136,7 +138,8 @@ def _check_bounds(spec: NetworkSpec) -> list[Problem]:
 
 def check_bands(spec: NetworkSpec) -> list[Problem]:
     """Return the errors in the names of bands, and of edges used as pairs."""
-    banded, derived = dict.fromkeys(spec.banded_pairs), spec.price.derived
+    banded = dict.fromkeys(spec.banded_pairs)
+    derived = spec.price.derived
     found = {
         "spec.pairs": find_band_problems(spec.listed_pairs, banded, "set band: true in a manifest"),
         "spec.price.derived": find_named_edges(chain(derived, *derived.values()), banded),
@@ -342,7 +345,8 @@ def make_document(
     """
     roster = sorted(members, key=lambda member: parse_address(member.address))
     faulty = compute_faulty_default(len(roster))
-    interval, consensus = spec.price.interval, spec.consensus
+    interval = spec.price.interval
+    consensus = spec.consensus
     return Document(
         protocol=compute_protocol(spec.pairs),
         network_id="0x" + network_id.hex(),

@@ -31,7 +31,8 @@ def find_volume_warnings(spec: NetworkSpec, shape: Shape) -> list[str]:
     warnings = []
     if (managed := spec.postgres.managed) is not None:
         size = managed.storage.size
-        volume, wal = parse_quantity(size), read_wal_bytes(managed.parameters)
+        volume = parse_quantity(size)
+        wal = read_wal_bytes(managed.parameters)
         days = find_days_until_full(shape, spec.history, volume, WARNING_DAYS, wal)
         if days is not None:
             warnings.append(

@@ -70,7 +70,8 @@ def _find_source(installed: metadata.Distribution, suffix: str) -> list[str] | N
     """Return installer arguments for the original source; None if it is gone or may be secret."""
     record = json.loads(installed.read_text("direct_url.json") or "")
     url = urlsplit(record["url"])
-    path, subdirectory = Path(unquote(url.path)), record.get("subdirectory", "")
+    path = Path(unquote(url.path))
+    subdirectory = record.get("subdirectory", "")
     is_local = url.scheme == "file"
     if url.query or url.netloc.rpartition("@")[0] not in ("", "git"):
         return None

@@ -187,7 +187,8 @@ class DiagnosticLogger:
                 self._pairs[key].add(diagnostic.pair)
                 self._omitted.setdefault(key, set()).add(diagnostic.pair)
             return None
-        self._rate_limits[key], self._pairs[key] = (now_s, 0), {diagnostic.pair}
+        self._rate_limits[key] = (now_s, 0)
+        self._pairs[key] = {diagnostic.pair}
         return {"repeated": suppressed} if suppressed else {}
 
 

@@ -112,7 +112,8 @@ class Writer:
     def fork(self) -> Writer:
         """Return a writer that shares this one's time budget but collects its own `waits`."""
         other = copy(self)
-        other.waits, other.recheck_s = [], None
+        other.waits = []
+        other.recheck_s = None
         return other
 
     def protect(self, key: Key, claim: str) -> None:
@@ -131,7 +132,8 @@ class Writer:
 
     async def apply(self, rendered: Manifest) -> bool:
         """Apply an object if it differs, and return whether it is up to date. Raises KubeError."""
-        key, digest = get_key(rendered), compute_hash(rendered)
+        key = get_key(rendered)
+        digest = compute_hash(rendered)
         live = self._gathered.get(*key)
         if not must_apply(rendered, digest, live, self._memory.shapes.get(key)):
             self._may_apply(key, digest)
@@ -200,7 +202,8 @@ class Writer:
 
     async def patch_metadata(self, live: Manifest, changes: Manifest, why: str) -> None:
         """Set labels and annotations, and remove those that are None whoever owns them."""
-        key, body = get_key(live), {"metadata": {**changes, "uid": live["metadata"]["uid"]}}
+        key = get_key(live)
+        body = {"metadata": {**changes, "uid": live["metadata"]["uid"]}}
         patch = partial(self._kube.patch, key[0], self._gathered.namespace, key[1], body)
         if (patched := await self._try(key, body, patch)) is not None:
             self._log("updated", key, why)
@@ -208,7 +211,8 @@ class Writer:
 
     async def delete(self, live: Manifest, why: str) -> None:
         """Delete an object by UID. A pod must also be unchanged, as it may have become ready."""
-        key, metadata = get_key(live), live["metadata"]
+        key = get_key(live)
+        metadata = live["metadata"]
         if self._is_protected(key):
             return
         version = metadata["resourceVersion"] if key[0] == k.POD else None
@@ -272,7 +276,8 @@ class Writer:
 
     def _may_apply(self, key: Key, digest: str) -> bool:
         """Return whether conflict backoff allows an apply, and report a contested object."""
-        contests, now_s = self._memory.contests, _get_time()
+        contests = self._memory.contests
+        now_s = _get_time()
         known = contests.get(key)
         if known is None:
             return True

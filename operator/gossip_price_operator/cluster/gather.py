@@ -122,7 +122,8 @@ def find_owners_missing_pods(gathered: Gathered) -> list[str]:
     )
     short = []
     for live in (*gathered.find(k.STATEFUL_SET), *gathered.find(k.JOB)):
-        uid, status = live["metadata"]["uid"], live.get("status") or {}
+        uid = live["metadata"]["uid"]
+        status = live.get("status") or {}
         if get_kind(live) == k.JOB:
             is_short = not counts[uid] and not status.get("conditions")
         else:

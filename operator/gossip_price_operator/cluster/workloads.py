@@ -51,7 +51,9 @@ def read_workload(
 
     `refusal` says why its controller cannot create a pod.
     """
-    metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
+    metadata = live["metadata"]
+    spec = live["spec"]
+    status = live.get("status") or {}
     containers = spec["template"]["spec"]["containers"]
     newest_first = sorted(pods, key=_get_creation_time, reverse=True)
     placed = [pod["spec"]["nodeName"] for pod in newest_first if _is_placed(pod)]
@@ -102,7 +104,8 @@ def _is_machine_lost(pod: Manifest) -> bool:
     if status.get("reason") == "NodeLost":
         return True
     details = {item.get("type"): item for item in status.get("conditions") or ()}
-    ready, containers = details.get("Ready") or {}, details.get("ContainersReady") or {}
+    ready = details.get("Ready") or {}
+    containers = details.get("ContainersReady") or {}
     return (
         ready.get("status") == "False"
         and not ready.get("reason")
@@ -152,7 +155,8 @@ def find_pod_problem(pod: Manifest, since: str = "") -> str | None:
 
 
 def _find_container_problem(container: Mapping[str, Any], since: str) -> str | None:
-    state, last = container.get("state") or {}, container.get("lastState") or {}
+    state = container.get("state") or {}
+    last = container.get("lastState") or {}
     if container.get("ready"):
         return None
     waiting = state.get("waiting") or {}
@@ -221,7 +225,8 @@ def _has_crashed(container: Mapping[str, Any]) -> bool:
 
 
 def _format_reason(details: Mapping[str, Any]) -> str:
-    reason, message = details.get("reason", "Unknown"), str(details.get("message") or "")
+    reason = details.get("reason", "Unknown")
+    message = str(details.get("message") or "")
     # The scheduler's preemption details only repeat the cause.
     message = " ".join(message.partition(" preemption:")[0].split())
     return shorten(f"{reason}: {message}" if message else str(reason))

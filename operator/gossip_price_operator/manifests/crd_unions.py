@@ -72,7 +72,8 @@ def make_unique_rule(field: str) -> Schema:
 
     `x-kubernetes-list-type: set` would make server-side apply reject every mapping.
     """
-    entries, indexes = f"dyn(self).{field}", list(range(_COMPARED_MAX))
+    entries = f"dyn(self).{field}"
+    indexes = list(range(_COMPARED_MAX))
     return {
         # Unlike `==`, `in` has a bounded cost estimate for values of unknown size.
         "rule": f"!has({entries}) || {indexes}.all(i, i >= size({entries}) ||"

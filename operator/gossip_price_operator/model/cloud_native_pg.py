@@ -55,8 +55,10 @@ def get_app_secret(cluster: str) -> str:
 
 def read_cluster(live: Manifest) -> Cluster:
     """Summarise a Cluster, with CloudNativePG's defaults for the fields that it omits."""
-    metadata, spec = live["metadata"], live.get("spec") or {}
-    name, methods = metadata["name"], spec.get("bootstrap") or {}
+    metadata = live["metadata"]
+    spec = live.get("spec") or {}
+    name = metadata["name"]
+    methods = spec.get("bootstrap") or {}
     bootstrap = (
         methods.get("recovery") or methods.get("pg_basebackup") or methods.get("initdb") or {}
     )

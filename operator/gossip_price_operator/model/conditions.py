@@ -147,7 +147,8 @@ def join_node_problems(problems: Mapping[int, Problem], groups_max: int = 2) -> 
     for number, problem in sorted(problems.items()):
         by_text.setdefault(problem.text, []).append(number)
     groups = sorted(by_text.items(), key=lambda group: (-len(group[1]), group[1]))
-    parts, cause = [], Cause.NONE
+    parts = []
+    cause = Cause.NONE
     for text, numbers in groups[:groups_max]:
         parts.append(f"{format_nodes(numbers)}: {text}")
         cause |= problems[numbers[0]].cause

@@ -71,7 +71,8 @@ class _Rules:
         quotes = {}
         for name, (source, common) in self._sources.items():
             if pair not in self.derived and not source.find_exclusion(pair):
-                market, chain = source.find_market(pair).fill_element("{pair}"), source.chain
+                market = source.find_market(pair).fill_element("{pair}")
+                chain = source.chain
                 contract = chain and (chain.id, chain.max_block_age, chain.find_market(market))
                 quotes[name] = _Quote(common, market, contract, source.find_rate(pair))
         return quotes
@@ -139,7 +140,8 @@ def keep_rules(
     old, new = _parse(running), _parse(wanted)
     if old is None or new is None:
         return spec
-    inputs, price = old.list_inputs(removed, rates=False), spec.price
+    inputs = old.list_inputs(removed, rates=False)
+    price = spec.price
     own = inputs - new.list_inputs(staying)  # the others are needed with their new rules
     derived = {pair: parts for pair, parts in price.derived.items() if pair not in own}
     derived |= {pair: tuple(old.derived[pair]) for pair in sorted(own & old.derived.keys())}
@@ -149,7 +151,8 @@ def keep_rules(
         same = _list_same_sources(old, new, pair)
         if bounds := old.bounds.get(pair):
             if any(find_bounds_problems({pair: bounds}, price.sources, price.min_sources, derived)):
-                bounds, same = bounds.price_only, []
+                bounds = bounds.price_only
+                same = []
             entries.append(PairSpec.model_construct(name=pair, **bounds._asdict()))
         if pair in own and pair not in derived:
             for name in excluded.keys() - same:

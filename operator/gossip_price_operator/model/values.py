@@ -460,7 +460,8 @@ class Observed:
 
     def is_up(self, number: int) -> bool:
         """Return whether a node's Deployment is ready and its status, if available, agrees."""
-        workload, health = self.nodes.get(number), self.health.get(number)
+        workload = self.nodes.get(number)
+        health = self.health.get(number)
         return workload is not None and workload.is_ready and (health is None or health.ready)
 
     def find_late(self, epoch: int) -> list[int]:

@@ -158,7 +158,9 @@ def _plan_next(
     desired: Desired, observed: Observed, file: NetworkFile, trial: Trial, now: int
 ) -> Plan:
     newest = file.epochs[-1]
-    spec, identities, wanted = desired.spec, desired.inputs.nodes, _list_wanted_members(desired)
+    spec = desired.spec
+    identities = desired.inputs.nodes
+    wanted = _list_wanted_members(desired)
     waits: list[Wait] = []
     if held := _find_joining_wait(desired, observed, newest, wanted, trial):
         waits.append(held)
@@ -341,7 +343,8 @@ def _get_network_id(file: NetworkFile) -> bytes:
 
 def _take_supplied(desired: Desired, observed: Observed, now: int) -> Plan:
     """Plan to use the `documentRef` file, provided that it contains every existing epoch."""
-    supplied, file = desired.supplied, observed.file
+    supplied = desired.supplied
+    file = observed.file
     reference = desired.spec.document_ref
     name = "" if reference is None else f"ConfigMap {reference.name}, key {reference.key}"
     if supplied is None:
@@ -385,7 +388,8 @@ def _make_peers(
     desired: Desired, observed: Observed, file: NetworkFile, removed: Sequence[int]
 ) -> Peers:
     """Return the network file's peer lists, admitting nodes that are joining or leaving."""
-    spec, identities = desired.spec, desired.inputs.nodes
+    spec = desired.spec
+    identities = desired.inputs.nodes
     given = desired.supplied.peers if desired.supplied is not None else Peers()
     if desired.supplied is None and desired.inputs.has_supplied and observed.file is not None:
         given = observed.file.peers  # keep the supplied peers if documentRef was removed

@@ -51,7 +51,8 @@ def plan_rollout(
         return Plan(file, apply=(*missing, *steady), waits=(held,))
     if trial.wait is not None:
         # Unready nodes wait too. They may be merely starting, and would come back without prices.
-        down, recheck_s = [], None if trial.wait.is_stalled else RECHECK_S
+        down = []
+        recheck_s = None if trial.wait.is_stalled else RECHECK_S
         update = Plan(file, waits=(trial.wait,), recheck_s=recheck_s)
     else:
         down = _list_unready(desired, observed, outdated)
@@ -104,7 +105,8 @@ def _find_retiring_wait(
     """
     if not desired.retiring:
         return None
-    pairs, nodes = format_pairs(desired.retiring), format_nodes(numbers)
+    pairs = format_pairs(desired.retiring)
+    nodes = format_nodes(numbers)
     if now < file.epochs[-1].start and not (desired.spec.document_ref and desired.keeps_rules):
         message = (
             f"{nodes}: will be updated once an epoch without {pairs} has started; to update them"
@@ -225,7 +227,8 @@ def _find_migration_wait(
 def _describe_unready(observed: Observed, numbers: Sequence[int]) -> Wait:
     problems = {}
     for number in numbers:
-        workload, health = observed.nodes.get(number), observed.health.get(number)
+        workload = observed.nodes.get(number)
+        health = observed.health.get(number)
         problem = None if workload is None else workload.problem
         if problem is None and health is not None:
             problem = "; ".join(health.problems.values())

@@ -107,7 +107,8 @@ def _make_registry(mark: Mark, health: WatchHealth) -> kopf.OperatorRegistry:
         meta: Mapping[str, Any],
         **given: Any,
     ) -> None:
-        known, newest = generations.get(uid or ""), meta.get("generation")
+        known = generations.get(uid or "")
+        newest = meta.get("generation")
         generations[uid or ""] = newest
         if type == "DELETED":
             generations.pop(uid or "", None)

@@ -67,7 +67,9 @@ class Watch:
         if self._backoff_s:
             log.info("the watch of %s recovered", self)
         self.active_s = time.monotonic()
-        self.problem, self._backoff_s, self._is_stream_broken = None, 0.0, False
+        self.problem = None
+        self._backoff_s = 0.0
+        self._is_stream_broken = False
 
     def record_gap(self) -> None:
         """Record that the watch restarts from a new list, which does not report deletions."""

@@ -134,7 +134,9 @@ class WatchSession:
 
 async def _follow(response: aiohttp.ClientResponse, watch: Watch) -> AsyncIterator[bytes]:
     """Yield the events of a stream, and then 410 Gone unless kopf can resume from the last one."""
-    opened_s, has_events, problem = time.monotonic(), False, None
+    opened_s = time.monotonic()
+    has_events = False
+    problem = None
     try:
         async for line in _read_lines(response):
             match json.loads(line):

@@ -61,13 +61,17 @@ class Storage:
 
 async def ensure_database(kube: Kube, ctx: Context) -> Storage:
     """Resolve the network's database, generating a managed database's passwords if needed."""
-    writer, gathered, inputs, may_create = ctx.writer, ctx.gathered, ctx.inputs, ctx.may_write
+    writer = ctx.writer
+    gathered = ctx.gathered
+    inputs = ctx.inputs
+    may_create = ctx.may_write
     managed = inputs.spec.postgres.managed
     if managed is None:
         return await _resolve_external(ExternalDatabase(kube, writer, gathered, inputs, may_create))
     name = names.postgres(inputs.name)
     await gather_named(kube, gathered, ((k.SECRET, name), (k.VOLUME_CLAIM, name)))
-    volume, server = gathered.get(k.VOLUME_CLAIM, name), gathered.get(k.STATEFUL_SET, name)
+    volume = gathered.get(k.VOLUME_CLAIM, name)
+    server = gathered.get(k.STATEFUL_SET, name)
     secret = gathered.get(k.SECRET, name)
     held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
     is_irreplaceable = volume is not None and server is not None and is_format1_server(server)

@@ -87,7 +87,8 @@ class ExternalDatabase:
         try:
             why = "spec.postgres.external references it"
             data = await self._read_secret(part.secret_name, (part.key,), why, "the database URL")
-            url, owner_url = decode(data[part.key]), decode(data.get(OWNER_KEY, ""))
+            url = decode(data[part.key])
+            owner_url = decode(data.get(OWNER_KEY, ""))
             reader = self._check_reader(
                 decode(data.get(READER_KEY, "")),
                 (url, owner_url),
@@ -130,7 +131,8 @@ class ExternalDatabase:
                 f"the username in Secret {cluster.owner_secret} is not {cluster.owner}, the owner"
                 f" in Cluster {part.cluster_name}; remedy: correct the Secret",
             )
-        login, warnings = (owner, password), list[str]()
+        login = (owner, password)
+        warnings = list[str]()
         if part.writer_secret_name is not None:
             field = "spec.postgres.cloudNativePG.writerSecretName references it"
             login = await self._read_login(part.writer_secret_name, field)
@@ -284,7 +286,8 @@ def decode(raw: str) -> str:
 
 def _describe_plain(database: Database, data: Mapping[str, str]) -> Database:
     """Describe a user's Secret that pods mount as it is."""
-    raw, owner_raw = data[database.key], data.get(OWNER_KEY)
+    raw = data[database.key]
+    owner_raw = data.get(OWNER_KEY)
     return replace(
         _add_servers(database, decode(raw), decode(owner_raw or "")),
         # Hashing the base64-encoded URLs detects changes without revealing the URLs.

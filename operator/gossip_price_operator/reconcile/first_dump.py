@@ -24,7 +24,8 @@ async def ensure_first_dump(
     ctx: Context, observed: Observed, backup: ObservedBackup
 ) -> Wait | None:
     """Create the Job if it is due, and return why that failed. The network is not stalled."""
-    inputs, gathered = ctx.inputs, ctx.gathered
+    inputs = ctx.inputs
+    gathered = ctx.gathered
     cron_job = gathered.get(k.CRON_JOB, names.backup(inputs.name))
     migration = gathered.get(k.JOB, get_migration_name(inputs))
     if inputs.spec.backup is None or cron_job is None or not is_owned(cron_job, inputs.uid):

@@ -52,7 +52,8 @@ async def protect_terminating(kube: k.Kube, ctx: Context) -> tuple[Claim, ...]:
 
 async def fetch_terminating(kube: k.Kube, resource: Manifest) -> tuple[Claim, ...] | None:
     """Return the terminating claims in use without reading the spec, or None if that fails."""
-    metadata, kinds = resource["metadata"], (k.VOLUME_CLAIM, k.DEPLOYMENT, *_DATA_KINDS)
+    metadata = resource["metadata"]
+    kinds = (k.VOLUME_CLAIM, k.DEPLOYMENT, *_DATA_KINDS)
     try:
         gathered = await gather(kube, metadata["namespace"], metadata["name"], kinds)
         found = await _select_terminating(kube, resource, gathered, _list_mounts(gathered))
@@ -98,7 +99,8 @@ async def track_history(ctx: Context, observed: Observed, last_dump: str) -> Los
         return None
     files = (names.epochs_record(ctx.inputs.name), names.network_file(ctx.inputs.name))
     holders = [live for name in files if (live := ctx.gathered.get(k.CONFIG_MAP, name))]
-    record, annotations = _read_record(holders), _get_annotations(ctx.resource)
+    record = _read_record(holders)
+    annotations = _get_annotations(ctx.resource)
     restored = annotations.get(RESTORED) or record.restored
     database = record.database
     if restored != record.restored:
@@ -156,7 +158,8 @@ def _get_dumps_claim(ctx: Context) -> str | None:
 
 def _find_claim(resource: Manifest, gathered: Gathered, name: str | None) -> Manifest | None:
     """Return a claim, unless it is being deleted with an earlier network of this name."""
-    live, network = gathered.get(k.VOLUME_CLAIM, name or ""), resource["metadata"]
+    live = gathered.get(k.VOLUME_CLAIM, name or "")
+    network = resource["metadata"]
     if live is None or not (deleted := live["metadata"].get("deletionTimestamp")):
         return live
     owners = live["metadata"].get("ownerReferences") or ()

@@ -68,7 +68,8 @@ async def ensure_identities(
 
     Raises KubeError.
     """
-    spec, network = inputs.spec, inputs.name
+    spec = inputs.spec
+    network = inputs.name
     deployed = _find_deployed_identities(gathered)
     # A node that is being removed keeps its keys, even if its entry was removed in the same edit.
     leaving = {

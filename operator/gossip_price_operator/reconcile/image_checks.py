@@ -107,7 +107,8 @@ async def ensure_image_checks(ctx: Context) -> None:
 
 
 def _list_checks(ctx: Context) -> Iterator[_Check]:
-    inputs, bands = ctx.inputs, {"bands": SETTINGS_VERSION}
+    inputs = ctx.inputs
+    bands = {"bands": SETTINGS_VERSION}
     if versions := find_versions(inputs.spec) | (bands if ctx.has_bands else {}):
         newest = _select_newest(versions)
         yield _Check(None, inputs.spec.nodes, inputs.node_image, "spec.nodes.image", *newest)

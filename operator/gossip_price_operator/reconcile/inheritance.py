@@ -33,7 +33,9 @@ async def ensure_inherited(ctx: Context) -> None:
 
 
 def _is_generated(inputs: Inputs, live: Manifest) -> bool:
-    labels, name, number = get_labels(live), live["metadata"]["name"], get_number(live)
+    labels = get_labels(live)
+    name = live["metadata"]["name"]
+    number = get_number(live)
     # A user's key Secret has the operator's labels too, even after it has left the spec.
     is_given = live["kind"] == k.SECRET.kind and (
         any(one.secret_name == name for one in inputs.spec.keys.existing)

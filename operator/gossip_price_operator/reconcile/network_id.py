@@ -61,7 +61,8 @@ async def check_network_id(
 
     `file` is the epoch record, or None if there is none.
     """
-    spec, name = network.spec, network.metadata.name
+    spec = network.spec
+    name = network.metadata.name
     expected = spec.network_id or (resource.get("status") or {}).get("networkId")
     source = f"ConfigMap {names.epochs_record(name)}"
     if file is None and spec.document_ref is not None:
@@ -168,7 +169,8 @@ async def _check_retained(
     marks = {key: _get_annotations(gathered.get(*key)) for key in (*keys, volume)}
     ours = [key for key in keys if marks[key].get(CREATED_FOR) == uid]
     earlier = [key for key in keys if names.NETWORK_ID in marks[key] and key not in ours]
-    found, resets = [], []
+    found = []
+    resets = []
     if earlier:
         listed = _format_names([secret for _, secret in earlier])
         found.append(f"Secret {listed} has keys of network {marks[earlier[0]][names.NETWORK_ID]}")

@@ -130,7 +130,8 @@ def find_outdated_image(
 
 def observe(ctx: Context) -> Observed:
     """Build the observed state from the gathered objects and the nodes' status responses."""
-    gathered, name = ctx.gathered, ctx.inputs.name
+    gathered = ctx.gathered
+    name = ctx.inputs.name
     pods = _group_by_number(gathered.pods)
     job = gathered.get(k.JOB, get_migration_name(ctx.inputs))
     refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])

@@ -102,7 +102,8 @@ def _list_failures(
     path = f"spec.containers{{{container['name']}}}"
     newest: dict[str, str] = {}
     for event in sorted(events, key=_get_time):
-        about, message = event["involvedObject"], str(event.get("message") or "")
+        about = event["involvedObject"]
+        message = str(event.get("message") or "")
         is_ours = about.get("uid") == pod["metadata"]["uid"] and about.get("fieldPath") == path
         if is_ours and _get_time(event) >= oldest and (match := _PROBE.search(message)):
             newest[match[1]] = message[match.start() :]

@@ -170,7 +170,8 @@ def _add_failures(
     """Report a shared object's failure as a warning if the pusher works despite it."""
     health = pusher.health
     if shared is not None and health is not None and not health.problems:
-        health, shared = replace(health, warnings=(shared, *health.warnings)), None
+        health = replace(health, warnings=(shared, *health.warnings))
+        shared = None
     return replace(pusher, health=health, blocker=own or shared)
 
 

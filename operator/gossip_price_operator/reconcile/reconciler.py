@@ -271,7 +271,8 @@ class Reconciler:
     async def _gather(self, resource: Manifest, network: PriceNetwork, memory: Memory) -> Context:
         """Read the network's objects and epochs, and return the initial reconciliation state."""
         metadata = resource["metadata"]
-        namespace, name = metadata["namespace"], metadata["name"]
+        namespace = metadata["namespace"]
+        name = metadata["name"]
         capabilities = await self._find_capabilities()
         kinds = [*OWN_KINDS]
         kinds += [k.POD_MONITOR] if capabilities.pod_monitor else []
@@ -326,7 +327,8 @@ class Reconciler:
             may_create=ctx.may_write,
         )
         ctx.inputs = replace(ctx.inputs, nodes=identities.nodes, bootstraps=identities.bootstraps)
-        ctx.lost, ctx.network_id = identities.lost, identities.network_id
+        ctx.lost = identities.lost
+        ctx.network_id = identities.network_id
         storage = await ensure_database(self._kube, ctx)
         ctx.inputs = replace(ctx.inputs, database=storage.database)
         ctx.inputs = replace(ctx.inputs, replicas=await ensure_replica_keys(self._kube, ctx))
@@ -391,7 +393,8 @@ class Reconciler:
         record = (k.CONFIG_MAP, names.epochs_record(ctx.inputs.name))
         published = (k.CONFIG_MAP, names.network_file(ctx.inputs.name))
         for manifest in wanted:
-            key, number = get_key(manifest), get_number(manifest)
+            key = get_key(manifest)
+            number = get_number(manifest)
             # Record an epoch before publishing it, and record the first epoch before creating
             # nodes.
             is_early = (key == published and ctx.file != file) or (

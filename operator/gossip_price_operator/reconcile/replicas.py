@@ -68,7 +68,8 @@ def find_replica_addresses(network: str, pods: Iterable[Manifest]) -> dict[int, 
 
 async def ensure_replica_keys(kube: Kube, ctx: Context) -> Replicas:
     """Read or generate the replicas' identities, and choose those to admit. Raises KubeError."""
-    part, name = ctx.inputs.spec.read_replicas, names.replicas(ctx.inputs.name)
+    part = ctx.inputs.spec.read_replicas
+    name = names.replicas(ctx.inputs.name)
     writer = ctx.writer.fork()
     if part is not None:
         await gather_named(kube, ctx.gathered, [(k.SECRET, name), (k.STATEFUL_SET, name)])

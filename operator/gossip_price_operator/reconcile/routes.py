@@ -67,7 +67,8 @@ class Routes:
 
         Raises KubeError only for failures that affect all objects.
         """
-        inputs, spec = self.inputs, self.inputs.spec
+        inputs = self.inputs
+        spec = self.inputs.spec
         wanted = {
             k.INGRESS: None if spec.ingress is None else make_ingress(inputs, spec.ingress),
             k.HTTP_ROUTE: (

@@ -270,7 +270,9 @@ class Workers:
         return None
 
     async def _work(self, network: Network) -> None:
-        memory, failures, idle_resyncs = Memory(), 0, 0
+        memory = Memory()
+        failures = 0
+        idle_resyncs = 0
         marks = self._marks[network]
         while True:
             try:

@@ -79,7 +79,8 @@ echo "wrote $name"
 
 def make_backup(inputs: Inputs) -> Iterator[Manifest]:
     """Yield the objects for `spec.backup`, if it is set."""
-    backup, managed = inputs.spec.backup, inputs.spec.postgres.managed
+    backup = inputs.spec.backup
+    managed = inputs.spec.postgres.managed
     if backup is None or managed is None:
         return
     if backup.claim_name is None:
@@ -110,7 +111,8 @@ def make_first_dump(inputs: Inputs, cron_job_uid: str, migration_uid: str) -> Ma
 
 
 def _make_cron_job(inputs: Inputs, backup: BackupPart, managed: Managed) -> Manifest:
-    name, database = names.backup(inputs.name), inputs.database
+    name = names.backup(inputs.name)
+    database = inputs.database
     if not database.is_format1:  # which has a single role
         database = replace(database, key=URL_KEYS["reader"])
     arguments = [f"{_DATABASE_PATH}/url", DUMPS_PATH, inputs.name, str(backup.keep)]

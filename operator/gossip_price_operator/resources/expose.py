@@ -91,7 +91,8 @@ def find_multiaddresses(
 
 def _list_exposed(inputs: Inputs) -> dict[str, Identity]:
     """Return the identities of the exposed nodes and bootstraps, by Service name."""
-    nodes, bootstraps = range(inputs.spec.nodes.count), range(inputs.spec.bootstrap.replicas)
+    nodes = range(inputs.spec.nodes.count)
+    bootstraps = range(inputs.spec.bootstrap.replicas)
     return {
         **{names.node(inputs.name, n): one for n, one in inputs.nodes.items() if n in nodes},
         **{

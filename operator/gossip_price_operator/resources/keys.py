@@ -43,7 +43,8 @@ def get_node_secret(network: PriceNetwork, number: int) -> str:
 
 def list_key_secrets(network: PriceNetwork) -> list[str]:
     """Return the names of the nodes' Secrets, followed by those of the bootstraps."""
-    spec, name = network.spec, network.metadata.name
+    spec = network.spec
+    name = network.metadata.name
     return [
         *(get_node_secret(network, number) for number in range(spec.nodes.count)),
         *(names.bootstrap_identity(name, ordinal) for ordinal in range(spec.bootstrap.replicas)),
@@ -145,7 +146,8 @@ def make_identity_annotations(identity: Identity) -> dict[str, str]:
 def read_identity_annotations(deployment: Mapping[str, Any]) -> Identity | None:
     """Return the identity recorded in a node Deployment's annotations, or None if it is missing."""
     annotations = deployment["metadata"].get("annotations") or {}
-    address, peer_id = annotations.get(names.ADDRESS), annotations.get(names.PEER_ID)
+    address = annotations.get(names.ADDRESS)
+    peer_id = annotations.get(names.PEER_ID)
     if not address or not peer_id:
         return None
     volumes = deployment["spec"]["template"]["spec"].get("volumes") or ()

@@ -50,7 +50,8 @@ def get_migration_name(inputs: Inputs) -> str:
 
 
 def _make_override(inputs: Inputs) -> Manifest:
-    placement, part = make_placement(inputs.spec.nodes), inputs.spec.migration
+    placement = make_placement(inputs.spec.nodes)
+    part = inputs.spec.migration
     override: Manifest = merge(placement, make_override(part))
     return override
 

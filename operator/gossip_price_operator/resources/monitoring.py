@@ -131,7 +131,8 @@ def _make_database_free(inputs: Inputs) -> str:
         wal = read_wal_bytes(postgres.managed.parameters)
         fallback = f"{size - min(wal, size // 2)} - {DATABASE_SIZE}"
     elif postgres.cloud_native_pg is not None:
-        claims, fallback = f"{postgres.cloud_native_pg.cluster_name}-[0-9]+", RECORDED_FREE
+        claims = f"{postgres.cloud_native_pg.cluster_name}-[0-9]+"
+        fallback = RECORDED_FREE
     else:
         return RECORDED_FREE
     available = (

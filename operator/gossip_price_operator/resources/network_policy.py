@@ -178,7 +178,8 @@ def _allow(
 
 def _allow_signers(inputs: Inputs, uris: Iterable[SignerUri | None]) -> list[Manifest]:
     """Return egress rules for remote signers and for the services that issue AWS credentials."""
-    endpoints, uses_agent = [], False
+    endpoints = []
+    uses_agent = False
     for uri in filter(None, uris):
         if uri.port is not None:
             endpoints.append(locate(uri.host or "", uri.port, inputs.namespace))
@@ -250,7 +251,8 @@ def _list_sources(inputs: Inputs) -> list[Endpoint]:
 
 
 def _make_database(inputs: Inputs) -> Iterator[Manifest]:
-    database, server = inputs.database, _select_server(inputs)
+    database = inputs.database
+    server = _select_server(inputs)
     clients = _select(inputs, _DATABASE_COMPONENTS)
     if inputs.spec.postgres.managed is not None:
         ours = [{"podSelector": _select(inputs, _add_replicas(inputs, _DATABASE_COMPONENTS))}]

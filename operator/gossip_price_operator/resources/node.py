@@ -84,7 +84,8 @@ def _make_deployment(inputs: Inputs, number: int, *, drains: bool) -> Manifest:
     part = inputs.spec.nodes
     name = names.node(inputs.name, number)
     given = _make_sources_volume(inputs.spec.price)
-    identity, entry = inputs.nodes[number], inputs.spec.keys.get(number)
+    identity = inputs.nodes[number]
+    entry = inputs.spec.keys.get(number)
     signer = None if entry is None else entry.signer_uri
     override = _make_node_override(inputs, entry)
     container = {
@@ -156,7 +157,8 @@ def _make_deployment(inputs: Inputs, number: int, *, drains: bool) -> Manifest:
 
 def _make_node_override(inputs: Inputs, entry: KeySecret | None) -> Manifest:
     """Return the nodes' override, with the fields that take precedence over `podTemplate`."""
-    part, own = inputs.spec.nodes, {}
+    part = inputs.spec.nodes
+    own = {}
     if part.restarted_at is not None:
         own["metadata"] = {"annotations": {RESTARTED_AT: part.restarted_at}}
     override: Manifest = merge(make_override(part), own)
@@ -172,7 +174,8 @@ def make_journal_volume(inputs: Inputs, number: int) -> Manifest:
     keeps its record of what it has signed.
     """
     storage = inputs.spec.nodes.storage
-    name, owner = names.node(inputs.name, number), make_journal_annotations(inputs.nodes[number])
+    name = names.node(inputs.name, number)
+    owner = make_journal_annotations(inputs.nodes[number])
     return make_volume_claim(
         make_metadata(inputs, name, names.NODE, number=number, annotations=owner),
         storage.size,

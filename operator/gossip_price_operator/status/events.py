@@ -126,7 +126,8 @@ def make_rule_events(
     resource: Manifest, spec: NetworkSpec, recorded: NetworkFile, plan: Plan, now: int
 ) -> Iterator[Manifest]:
     """Yield the Events about supplied pairs that lack their rules, after a new spec or epoch."""
-    epochs, generation = (plan.file or recorded).epochs, resource["metadata"]["generation"]
+    epochs = (plan.file or recorded).epochs
+    generation = resource["metadata"]["generation"]
     observed = (resource.get("status") or {}).get("observedGeneration")
     if spec.document_ref is None or (observed == generation and epochs == recorded.epochs):
         return
@@ -190,7 +191,8 @@ def _find_condition_events(
 
 def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
     """Return whether a condition's change from `old`, which may be empty, needs an event."""
-    name, status = item["type"], item["status"]
+    name = item["type"]
+    status = item["status"]
     if status == "Unknown" or item["reason"] == PAIRS_UNLISTED:  # see `make_rule_events`
         return False
     is_good = status == _HEALTHY_STATUS[name]
@@ -206,7 +208,8 @@ def _is_notable(item: Mapping[str, Any], old: Mapping[str, Any]) -> bool:
 def _describe_change(
     item: Mapping[str, Any], old: Mapping[str, Any], conditions: Sequence[Mapping[str, Any]]
 ) -> _EventData:
-    name, status = item["type"], item["status"]
+    name = item["type"]
+    status = item["status"]
     affected = item["message"] if name in DATA_CONDITIONS else ""
     return _EventData(
         item["reason"],

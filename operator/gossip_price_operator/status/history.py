@@ -60,7 +60,8 @@ def check_claims(terminating: Sequence[Claim] | None, previous: Mapping[str, Any
         return keep_unchecked(CLAIMS_INTACT, previous, "LookFailed")
     if not terminating:
         return make(Truth.TRUE, "Intact", "no volume claim in use is being deleted")
-    listed, others = terminating[:_LISTED_MAX], terminating[_LISTED_MAX:]
+    listed = terminating[:_LISTED_MAX]
+    others = terminating[_LISTED_MAX:]
     claims = ", ".join(one.name for one in listed) + (f" and {len(others)} more" if others else "")
     volumes = " ".join(one.volume for one in listed if one.volume) or "VOLUME"
     message = f"PersistentVolumeClaim {claims}: will be deleted with its data once its pod stops"

@@ -37,7 +37,8 @@ _TRANSIENT_PROBLEMS: Final = frozenset({"peers"})
 def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
     """Return BootstrapReady."""
     condition = make_condition_factory("BootstrapReady")
-    workload, wanted = observed.bootstrap, spec.bootstrap.replicas
+    workload = observed.bootstrap
+    wanted = spec.bootstrap.replicas
     if not wanted:
         return condition(Truth.TRUE, "NotNeeded", "the spec asks for no bootstrap node")
     if workload is None:
@@ -60,10 +61,12 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
 def check_nodes(view: View, spec: NetworkSpec, document: Document | None) -> Condition:
     """Return NodesReady. `document` is the active epoch, if there is one."""
     condition = make_condition_factory("NodesReady")
-    observed, count = view.observed, spec.nodes.count
+    observed = view.observed
+    count = spec.nodes.count
     bad: dict[int, Problem] = {}
     for number in range(count):
-        workload, health = observed.nodes.get(number), observed.health.get(number)
+        workload = observed.nodes.get(number)
+        health = observed.health.get(number)
         if workload is None:
             bad[number] = Problem("being created")
         elif not workload.is_ready:
@@ -163,7 +166,8 @@ def find_lost_quorum(view: View, document: Document) -> tuple[Problem, str] | No
         for number in list_members(view, document)
         if (problem := _find_absence(observed.nodes.get(number), observed.health.get(number)))
     }
-    available, needed = len(document.members) - len(unavailable), document.minimum_signers
+    available = len(document.members) - len(unavailable)
+    needed = document.minimum_signers
     retired = list_retired(view.identities.values()) & list_addresses([document])
     if available >= needed > available - len(retired) and not unavailable:
         return Problem(

@@ -62,7 +62,8 @@ def _is_remote(signer: SignerUri | None) -> bool:
 
 def _add_hint(condition: Condition, network: str, policy: str, field: str) -> Condition:
     if Cause.DNS in condition.cause:
-        policy, port = names.network_policy(network, "dns"), "the DNS server's port"
+        policy = names.network_policy(network, "dns")
+        port = "the DNS server's port"
         fix = f"if {port} is not 53 or 5353, set spec.access.networkPolicies to false"
     elif Cause.BLOCKED in condition.cause:
         fix = f"if a Service or proxy remaps the port, add the target port to {field}"

@@ -181,7 +181,8 @@ def _check_agreement(
     disagreement = max(reported, key=lambda one: one.round, default=None)
     if disagreement is None or (late and not may_affect(disagreement, set(late))):
         return None
-    detail, remedy = format_disagreement(disagreement), _COMPARE_SOURCES
+    detail = format_disagreement(disagreement)
+    remedy = _COMPARE_SOURCES
     if source_problems:
         remedy += f"; sources also fail: {join_node_problems(source_problems, 1).text}"
     if not late:

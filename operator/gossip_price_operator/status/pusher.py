@@ -49,7 +49,8 @@ def describe_pushers(
     network: str, spec: NetworkSpec, pushers: Sequence[ObservedPusher]
 ) -> tuple[list[dict[str, Any]], list[Condition]]:
     """Return the entries of `status.pushers` and, if there are any, PushersReady."""
-    entries, states = [], {}
+    entries = []
+    states = {}
     for pusher in pushers:
         state = _assess(pusher)
         if pusher.withheld is not None and pusher.withheld not in state.message:
@@ -94,7 +95,8 @@ def _summarize(states: Mapping[str, Condition]) -> Condition:
 
 
 def _assess(pusher: ObservedPusher) -> Condition:
-    workload, health = pusher.workload, pusher.health
+    workload = pusher.workload
+    health = pusher.health
     if (blocker := pusher.blocker) is not None:
         kept = "" if workload is None else "; the existing Deployment is left unchanged"
         return _condition(Truth.FALSE, blocker.reason, blocker.message + kept, cause=blocker.cause)

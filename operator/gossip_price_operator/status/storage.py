@@ -47,7 +47,8 @@ def check_storage(
     else:
         message = "the network file has not been read yet"
         return Condition(STORAGE_SUFFICIENT, Truth.UNKNOWN, "Creating", message)
-    volumes, memory = find_volume_warnings(spec, shape), _check_memory(spec.postgres.managed)
+    volumes = find_volume_warnings(spec, shape)
+    memory = _check_memory(spec.postgres.managed)
     if volumes or memory:
         reason = "VolumeTooSmall" if volumes else "MemoryTooSmall"
         return Condition(STORAGE_SUFFICIENT, Truth.FALSE, reason, "; ".join(volumes + memory))
@@ -64,7 +65,8 @@ def _check_memory(managed: Managed | None) -> list[str]:
     """Warn if the buffers take more than half of the memory, as /dev/shm may take the rest."""
     if managed is None:
         return []
-    buffers, limit = read_shared_buffers(managed.parameters), find_memory_limit(managed)
+    buffers = read_shared_buffers(managed.parameters)
+    limit = find_memory_limit(managed)
     if not limit or 2 * buffers <= limit:
         return []
     return [

@@ -88,7 +88,9 @@ def compute_status(
     previous = previous or {}
     if view.spec is None or view.plan is None:
         return _compute_blocked_status(view, now, previous)
-    spec, observed, plan = view.spec, view.observed, view.plan
+    spec = view.spec
+    observed = view.observed
+    plan = view.plan
     document = _find_active_epoch(observed, now)
     price = compute_last_price(observed, document, previous.get("lastPrice"))
     domain = _compute_conditions(view, spec, document, price, now)
@@ -207,7 +209,8 @@ def _find_overdue(
     was_overdue = before.get("Stalled", {}).get("reason") == _OVERDUE
     if not was_overdue and not has_lasted("Reconciling", Truth.TRUE):
         return []
-    observed, excused = view.observed, {"Degraded"}
+    observed = view.observed
+    excused = {"Degraded"}
     if not any(workload.problem for workload in observed.nodes.values()):
         excused.add("NodesReady")  # during a long rollout, some node is always starting
     if observed.file is not None and now < observed.file.epochs[-1].start + AWAITED_S:
@@ -222,7 +225,8 @@ def _summarize(
     """Return Ready, Reconciling and Stalled, of which exactly one is True."""
     if stalls := [wait for wait in plan.waits if wait.is_stalled]:
         return _summarize_stalled(stalls, domain)
-    false, unknown = _select(domain, Truth.FALSE), _select(domain, Truth.UNKNOWN)
+    false = _select(domain, Truth.FALSE)
+    unknown = _select(domain, Truth.UNKNOWN)
     waits = list(plan.waits)
     if plan.remove:
         waits.insert(0, Wait("NodesLeaving", f"{format_nodes(plan.remove)}: being removed"))
@@ -257,12 +261,15 @@ def _summarize_stalled(stalls: Sequence[Wait], domain: Iterable[Condition]) -> l
 
 def _summarize_ready(domain: Sequence[Condition], data: Sequence[Condition]) -> list[Condition]:
     due = (one.message for one in domain if one.reason == FIRST_PRICE_DUE)
-    reason, message = "Ready", next(due, "prices are being signed and stored")
+    reason = "Ready"
+    message = next(due, "prices are being signed and stored")
     (degraded,) = (one for one in domain if one.type == "Degraded")
     if problems := _select(data, Truth.FALSE):
-        reason, message = problems[0].reason, f"{message}, but {problems[0].message}"
+        reason = problems[0].reason
+        message = f"{message}, but {problems[0].message}"
     elif degraded.truth is Truth.TRUE:
-        reason, message = "Degraded", f"{message}, but {degraded.message}"
+        reason = "Degraded"
+        message = f"{message}, but {degraded.message}"
     return [
         Condition("Ready", Truth.TRUE, reason, message),
         Condition("Reconciling", Truth.FALSE, "Reconciled", "the network matches its spec"),

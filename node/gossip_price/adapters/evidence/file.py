@@ -117,7 +117,8 @@ class EvidenceFile:
                 connection.execute("PRAGMA secure_delete = OFF")
                 if not connection.execute("PRAGMA page_count").fetchone()[0]:
                     if self.oldest is not None:
-                        self.oldest, self.size = None, 0
+                        self.oldest = None
+                        self.size = 0
                         raise EvidenceError("the file was deleted, as happens on a full volume")
                     connection.executescript(_SCHEMA)
                 yield connection
@@ -130,7 +131,8 @@ class EvidenceFile:
             if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_ERROR) & 0xFF not in _DAMAGE_CODES:
                 raise EvidenceError(f"{error}; check the journal's volume") from error
             delete_evidence(self._journal)
-            self.oldest, self.size = None, 0
+            self.oldest = None
+            self.size = 0
             raise EvidenceError(
                 f"the file was damaged ({error}), and was replaced with an empty one"
             ) from error

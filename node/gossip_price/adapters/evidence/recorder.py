@@ -88,7 +88,8 @@ class EvidenceRecorder:
         elif event.kind is DiagnosticKind.ROUND_LOST:
             entry.lost = event.reason
         elif record := self._find_proven(event.id):
-            entry.report, entry.prices = event.id[:ID_BYTES], record.signed.prices
+            entry.report = event.id[:ID_BYTES]
+            entry.prices = record.signed.prices
             # The report may have observations that this node missed, or that a member sent twice.
             entry.used = [one.member for one in record.signed.observations]
             entry.observations |= {one.member: one.prices for one in record.signed.observations}
@@ -114,7 +115,8 @@ class EvidenceRecorder:
     async def flush(self) -> None:
         """Write what is pending, or report why it is lost."""
         written = self._thread.submit(self._write, self._pending, self._fetched)
-        self._pending, self._fetched = {}, {}
+        self._pending = {}
+        self._fetched = {}
         self._changed.clear()
         try:
             await asyncio.wrap_future(written)
@@ -156,7 +158,8 @@ class EvidenceRecorder:
     def _report(self, problem: str) -> None:
         now_ms = self._clock.now().mono_ms
         self._failures += 1
-        self._problem, self._shown_until_ms = problem[:PROBLEM_CHARS_MAX], now_ms + REPORTED_MS
+        self._problem = problem[:PROBLEM_CHARS_MAX]
+        self._shown_until_ms = now_ms + REPORTED_MS
         if now_ms >= self._quiet_until_ms:
             self._quiet_until_ms = now_ms + REPORTED_MS
             log.warning("evidence_failed", extra={"reason": problem, "count": self._failures})

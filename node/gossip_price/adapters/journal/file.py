@@ -199,7 +199,8 @@ class JournalFile:
         except BaseException:
             connection.close()
             raise
-        self._wal_bytes, self._is_synced = 0, True
+        self._wal_bytes = 0
+        self._is_synced = True
         return connection
 
     def _create(self, connection: sqlite3.Connection, now_ms: int) -> None:

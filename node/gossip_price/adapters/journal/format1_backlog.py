@@ -31,7 +31,8 @@ async def store_format1_backlog(
 
     After each attempt, `on_result` receives the log event of its problem, or "".
     """
-    delay_s, logged = 1, ""
+    delay_s = 1
+    logged = ""
     while True:
         try:
             unreadable = await _store(journal, documents, url, writer)

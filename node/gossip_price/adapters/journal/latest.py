@@ -37,7 +37,8 @@ class LatestIndex(msgspec.Struct, array_like=True):
 
     def add(self, signed: SignedReport) -> None:
         """Index a report. Reports may arrive in any order, and more than once."""
-        round_, prices = signed.report.round, signed.prices
+        round_ = signed.report.round
+        prices = signed.prices
         if round_ < self.from_round:
             return
         epoch = self.epochs.setdefault(signed.report.epoch, _Epoch())
@@ -96,7 +97,8 @@ def _read_mark(connection: sqlite3.Connection) -> tuple[int, int]:
 
 
 def _rebuild(connection: sqlite3.Connection) -> LatestIndex:
-    index, size = LatestIndex(), 0
+    index = LatestIndex()
+    size = 0
     with closing(
         connection.execute("SELECT round, signed FROM proven ORDER BY round DESC")
     ) as rows:

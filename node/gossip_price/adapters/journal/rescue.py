@@ -34,7 +34,8 @@ def was_interrupted(path: Path) -> bool:
 
 def rescue(path: Path) -> None:
     """Move the log of the closed SQLite file `path` into that file. Raises OSError."""
-    wal, marker = path.with_name(path.name + "-wal"), _name_marker(path)
+    wal = path.with_name(path.name + "-wal")
+    marker = _name_marker(path)
     log = _parse_log(wal.read_bytes())
     if not log.pages:
         return
@@ -76,7 +77,8 @@ def _parse_log(raw: bytes) -> _Log:
     if words is None or (checksum := _add_checksum([0, 0], raw[:24], words)) != expected:
         return _Log(pages, 0)
     uncommitted: dict[int, bytes] = {}
-    file_bytes, frame_bytes = 0, _FRAME.size + page_bytes
+    file_bytes = 0
+    frame_bytes = _FRAME.size + page_bytes
     for start in range(_HEADER.size, len(raw) - frame_bytes + 1, frame_bytes):
         number, count, frame_salt, *expected = _FRAME.unpack_from(raw, start)
         page = raw[start + _FRAME.size : start + frame_bytes]

@@ -221,10 +221,12 @@ def _find_step_end(
         f"SELECT round, {size} FROM proven"  # noqa: S608 - our own expressions
         f" WHERE round >= ? AND round < ? AND {condition} ORDER BY round LIMIT ?"
     )
-    last, total = None, 0
+    last = None
+    total = 0
     with closing(connection.execute(statement, (rounds.start, rounds.stop, step.rows))) as rows:
         for round_, length in rows:
-            last, total = round_, total + length
+            last = round_
+            total = total + length
             if total >= step.size:
                 break
     return last

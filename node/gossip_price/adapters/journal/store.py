@@ -124,7 +124,8 @@ class SqliteJournal:
             (pending,) = connection.execute(
                 "SELECT count(*) FROM proven INDEXED BY proven_by_round WHERE stored = 0"
             ).fetchone()
-            overflow, overflow_signed_ms = pending - len(proven), 0
+            overflow = pending - len(proven)
+            overflow_signed_ms = 0
             if overflow:
                 (overflow_signed_ms,) = connection.execute(
                     "SELECT last_signed_ms FROM proven WHERE stored = 0 ORDER BY round, id LIMIT 1"
@@ -360,7 +361,8 @@ class SqliteJournal:
 
 
 def _put_proven(connection: sqlite3.Connection, record: ProvenRecord) -> None:
-    signed, observed = record.signed, record.signed.observations
+    signed = record.signed
+    observed = record.signed.observations
     connection.execute(
         "INSERT INTO proven (id, round, last_signed_ms, signed, observations)"
         " VALUES (?, ?, ?, ?, ?)"

@@ -128,11 +128,14 @@ def _decode_multiaddr(data: bytes) -> Address:
     """Decode a TCP address. Raises ValueError or LookupError for any other input."""
     kind = _KINDS[data[0]]
     if kind.startswith("ip"):
-        start, length = 1, 4 if kind == "ip4" else 16
+        start = 1
+        length = 4 if kind == "ip4" else 16
     elif data[1] < 0x80:
-        start, length = 2, data[1]
+        start = 2
+        length = data[1]
     else:
-        start, length = 3, data[1] & 0x7F | data[2] << 7
+        start = 3
+        length = data[1] & 0x7F | data[2] << 7
     tail = _TAIL.fullmatch(data, start + length)
     if tail is None or (tail[2] is not None and tail[2][0] != len(tail[3])):
         raise ValueError("not a plain TCP address")

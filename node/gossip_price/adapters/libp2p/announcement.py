@@ -58,7 +58,8 @@ def parse_announcement(data: bytes) -> Announcement | None:
         return None
     try:
         content = json.loads(data)
-        texts, hears = content["addresses"], content["hears"]
+        texts = content["addresses"]
+        hears = content["hears"]
         if not isinstance(texts, list) or not isinstance(hears, list):
             return None
         if not 0 < len(texts) <= ADDRESSES_MAX or len(hears) > MEMBERS_MAX:

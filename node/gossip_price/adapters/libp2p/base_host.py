@@ -188,7 +188,8 @@ class BaseHost(ABC, Generic[SessionT, Handshake]):
             self._on_addresses(stream.session.peer, addresses)
 
     async def _receive_identify(self, stream: Stream) -> list[str]:
-        found, peer = await read_identify(stream), stream.session.peer
+        found = await read_identify(stream)
+        peer = stream.session.peer
         if found.protocols and peer in self.sessions:
             self._lacking[peer] = frozenset(self._list_protocols()) - found.protocols
         return found.addresses

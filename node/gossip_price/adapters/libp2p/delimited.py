@@ -26,7 +26,8 @@ _LENGTH_DELIMITED: Final = 2
 def encode_delimited(message: Any) -> bytes:
     """Serialize a protobuf message with its varint length prefix."""
     body = bytes(message.SerializeToString())
-    prefix, length = bytearray(), len(body)
+    prefix = bytearray()
+    length = len(body)
     while length >= 0x80:
         prefix.append(length & 0x7F | 0x80)
         length >>= 7
@@ -83,7 +84,8 @@ class MessageSplitter:
                 return
             data = bytes(self._rest)
             self._rest.clear()
-        offset, self._skipping = self._skipping, 0
+        offset = self._skipping
+        self._skipping = 0
         count = 0
         while offset < len(data):
             found = self._find_field(data, offset) if self._oversized else _find(data, offset)
@@ -98,7 +100,8 @@ class MessageSplitter:
             if self._oversized:
                 self._oversized -= end - offset
             elif not is_within_limit:
-                self._oversized, end = end - start, start
+                self._oversized = end - start
+                end = start
             offset = end
             if is_within_limit and start < end and count < MESSAGES_PER_READ_MAX:
                 count += 1

@@ -50,7 +50,8 @@ class Forwarding:
     def learn(self, peer: str, authors: frozenset[str]) -> None:
         """Record the authors from which a connected peer says it receives messages directly."""
         if self._direct_peers.get(peer) != authors:
-            self._direct_peers[peer], self._forwarder_cache[peer] = authors, {}
+            self._direct_peers[peer] = authors
+            self._forwarder_cache[peer] = {}
             self._plans.clear()
 
     def forget(self, peer: str) -> None:

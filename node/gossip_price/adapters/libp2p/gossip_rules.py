@@ -113,7 +113,8 @@ class MessageRules:
         """Return the author, or None to ignore the message. Raises ValueError to reject it."""
         # [ignore] The message was already received or published here. An unseen message with this
         # node's own peer ID passes, because it comes from a duplicate instance.
-        from_id, seqno = message.from_id, message.seqno
+        from_id = message.from_id
+        seqno = message.seqno
         id_ = from_id + seqno
         if id_ in self.seen:
             return None
@@ -135,7 +136,8 @@ class MessageRules:
         _verify_message(message)
         # [ignore] A forwarded message is a replay. Direct messages are exempt, because the author's
         # clock may have been set back.
-        known, number = self._get_author(author), int.from_bytes(seqno, "big")
+        known = self._get_author(author)
+        number = int.from_bytes(seqno, "big")
         is_direct = author == forwarder
         if not is_direct and number + REPLAY_WINDOW_NS < known.newest:
             return None

@@ -75,7 +75,8 @@ class GossipStreams(Generic[S]):
 
     def handle_connection(self, session: Session) -> None:
         """Open a stream on a new connection, or remove a process whose last connection closed."""
-        name, peer = session.peer, self._find_peer(session)
+        name = session.peer
+        peer = self._find_peer(session)
         if not session.is_closed:
             if peer is None:
                 peer = Peer(name, session.process)
@@ -114,7 +115,9 @@ class GossipStreams(Generic[S]):
             except OSError as error:
                 log.debug("cannot open a pubsub stream to %s: %r", peer.name, error)
                 peer.retry_s = _increase(peer.retry_s)
-        before, peer.stream, peer.opening = peer.stream, stream, None
+        before = peer.stream
+        peer.stream = stream
+        peer.opening = None
         stream.on_closed = partial(self._handle_closed, peer, stream, time.monotonic())
         if before is not None:
             before.reset()
@@ -146,7 +149,8 @@ class GossipStreams(Generic[S]):
         peer = self._find_peer(stream.session)
         if peer is None:
             return  # The peer has disconnected.
-        before, peer.inbound_stream = peer.inbound_stream, stream
+        before = peer.inbound_stream
+        peer.inbound_stream = stream
         if before is not None:
             before.reset()
         if peer.stream is None and (peer.opening is None or peer.retry_s > RETRY_S):

@@ -48,7 +48,8 @@ def format_peer_id(id_: bytes) -> str:
 
 def verify_signature(id_: bytes, signature: bytes, data: bytes) -> None:
     """Raise ValueError unless `signature` over `data` is valid for the key in peer ID `id_`."""
-    kind, key = id_[2:6], id_[6:]
+    kind = id_[2:6]
+    key = id_[6:]
     try:
         if kind == _ED25519:
             Ed25519PublicKey.from_public_bytes(key).verify(signature, data)

@@ -62,7 +62,8 @@ class MessageCache:
         """Add a message, and evict those beyond the lifetime or capacity."""
         if id_ in self._messages:
             return  # A flood can evict an id from the seen cache while its message is still here.
-        now_s, size = time.monotonic(), len(message.data) + METADATA_BYTES_MAX
+        now_s = time.monotonic()
+        size = len(message.data) + METADATA_BYTES_MAX
         self._messages[id_] = CachedMessage(now_s, id_, topic, author, message, size)
         self._bytes += size
         while (
@@ -95,7 +96,8 @@ class MessageCache:
         now_s = time.monotonic()
         since_s, asked = self._requested.get(id_, (now_s, ()))
         if since_s < now_s - IHAVE_INTERVAL_S:
-            since_s, asked = now_s, ()
+            since_s = now_s
+            asked = ()
         if peer in asked or len(asked) >= REQUESTS_PER_ID:
             return False
         self._requested[id_] = since_s, (*asked, peer)

@@ -58,7 +58,8 @@ class PeerStore:
         first = [address for address in entry.addresses[:1] if address in given]
         merged = tuple(dict.fromkeys((*first, *given, *entry.addresses)))[:ADDRESSES_MAX]
         if not set(given) <= set(entry.addresses):
-            entry.delay_s, entry.next_dial = 0.0, now + wait_s
+            entry.delay_s = 0.0
+            entry.next_dial = now + wait_s
         changed = merged != entry.addresses
         entry.addresses = merged
         return changed
@@ -94,11 +95,10 @@ class PeerStore:
             entry.delay_s = min(delay_max_s, 2 * max(entry.delay_s, BACKOFF_FIRST_S / 2))
             entry.next_dial = now + entry.delay_s * (0.5 + jitter / 2)
             return False
-        entry.delay_s, entry.next_dial = 0.0, now
-        before, entry.addresses = (
-            entry.addresses,
-            tuple(dict.fromkeys((address, *entry.addresses)))[:ADDRESSES_MAX],
-        )
+        entry.delay_s = 0.0
+        entry.next_dial = now
+        before = entry.addresses
+        entry.addresses = tuple(dict.fromkeys((address, *entry.addresses)))[:ADDRESSES_MAX]
         return before != entry.addresses
 
     def snapshot(self) -> dict[str, tuple[str, ...]]:

@@ -106,7 +106,8 @@ class _Scan:
         self._found: list[Candle] = []
 
     async def run(self, steps_max: int) -> StoredCandles:
-        query, deadline = self._query, time.monotonic() + SCAN_S
+        query = self._query
+        deadline = time.monotonic() + SCAN_S
         newest = await self._find_round(query.begin, query.end, 0)
         stored_before = max(self._expired, 0 if newest is None else newest + 1)
         for step in range(steps_max):
@@ -124,7 +125,8 @@ class _Scan:
         return StoredCandles(whole[::-1], stored_before, cut_at)
 
     def _is_done(self) -> bool:
-        found, limit = self._found, self._query.limit
+        found = self._found
+        limit = self._query.limit
         is_full = len(found) >= limit and self._end <= found[limit - 1].start
         return is_full or self._end <= self._begin
 
@@ -193,7 +195,8 @@ class _Scan:
         """Group `source`, which covers the time from `bottom` to `_end`, and move `_end` back."""
         period = _format_period(self._query.resolution, column)
         statement = _GROUP.format(period=period, aggregates=aggregates, source=source)
-        wanted, found = self._count_wanted(), self._found
+        wanted = self._count_wanted()
+        found = self._found
         records = await self._connection.fetch(statement, self._query.pair, wanted, bottom, *values)
         for record in records:
             candle = Candle(*map(int, record))

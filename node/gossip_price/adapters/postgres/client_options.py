@@ -47,7 +47,8 @@ class ClientOptions(dict[str, str]):
                 (in_url.get(name), "the database URL"),
             ):
                 if value:
-                    self[name], self._origins[name] = value, origin
+                    self[name] = value
+                    self._origins[name] = origin
 
     def cite(self, name: str) -> str:
         """Return an option, its value and where it is set, for messages."""

@@ -118,7 +118,9 @@ async def compact_batch(
     existing = {one.report: one async for one in read_packed(connection, rounds[0], rounds[-1] + 1)}
     new: list[PackedReport] = []
     done: list[Report] = []
-    ids, moved, left = IdBatch(), 0, 0
+    ids = IdBatch()
+    moved = 0
+    left = 0
     async for rows in connection.cursor(_REPORTS, rounds, prefetch=20):
         try:
             report = Report(parse_hash(rows["epoch"]), rows["round"], parse_hash(rows["root"]))

@@ -44,7 +44,8 @@ def to_columns(rows: Sequence[StoredRow]) -> list[Sequence[str | None]]:
     """
     ordered = sorted(rows, key=attrgetter("id"))
     numbers: dict[tuple[object, ...], str] = {}
-    reports, shared = [], []
+    reports = []
+    shared = []
     for row in ordered:
         number = numbers.get(key := _get_shared(row))
         if number is None:
@@ -78,10 +79,13 @@ def _format_observed(row: StoredRow) -> str | None:
     """Return the JSON text of `price_json.make_observed`, whose values need no escaping."""
     if row.observed is None:
         return None
-    members, last, text = [], 0, "null"
+    members = []
+    last = 0
+    text = "null"
     for member, price in row.observed:
         if price != last:  # Members that use the same sources often see the same price.
-            last, text = price, f'"{format_price(price)}"' if price else "null"
+            last = price
+            text = f'"{format_price(price)}"' if price else "null"
         members.append(f'{{"member":"{format_address(member)}","price":{text}}}')
     return f"[{','.join(members)}]"
 

@@ -181,7 +181,8 @@ class Maintenance:
 
     async def _run_logged_pass(self) -> None:
         status = self.status
-        compacted, expired = status.compacted_prices, status.expired_rows
+        compacted = status.compacted_prices
+        expired = status.expired_rows
         was_held = status.retention_held_s
         try:
             outcome = await self.run_pass()
@@ -233,7 +234,8 @@ class Maintenance:
 
     async def _work(self, connection: Connection) -> Outcome:
         """Do the work that is due, check derived data, and store the candles that this marks."""
-        self._horizon, self._has_checked_pairs = None, False
+        self._horizon = None
+        self._has_checked_pairs = False
         try:
             outcome = await self._take_steps(connection)
             if outcome is not Outcome.OLD_SCHEMA and await self._check(connection):
@@ -287,7 +289,8 @@ class Maintenance:
             oldest = min(newest, await find_oldest(connection) or 0)
             start = _floor(random.randint(oldest, newest), DAY_S)  # noqa: S311  # not a secret
             self._sweeps = [self._make_sweep(start, LAST), self._make_sweep(FIRST, start - 1)]
-        has_repaired, until_s = False, monotonic() + self._check_s
+        has_repaired = False
+        until_s = monotonic() + self._check_s
         while self._sweeps and monotonic() < until_s:
             async with self._lock(connection, await self._read_clock(connection)) as faults:
                 if not faults:
@@ -390,7 +393,8 @@ class Maintenance:
         return monotonic() < self._old_node_until_s
 
     async def _measure_lag(self, connection: Connection, now_s: int) -> None:
-        status, (compact_after_s, retention_s) = self.status, self._policy
+        status = self.status
+        compact_after_s, retention_s = self._policy
         compact_before = _floor(now_s - (compact_after_s or 0), PERIOD_S)
         [(status.stale_periods, uncompacted, oldest)] = await connection.fetch(
             _OLDEST, _floor(now_s, PERIOD_S), compact_before

@@ -168,7 +168,8 @@ def _to_history_row(row: StoredRow, packed: PackedReport) -> HistoryRow:
 
 
 def _make_placeholders(packed: PackedReport, pair: str | None) -> Iterator[HistoryRow]:
-    epoch, root = "0x" + packed.epoch.hex(), "0x" + packed.root.hex()
+    epoch = "0x" + packed.epoch.hex()
+    root = "0x" + packed.root.hex()
     for place in range(_count_prices(packed, pair)):
         id_ = keccak256(f"{epoch} {packed.round} {root} {place}".encode())
         claim = ClaimedRow("0x" + id_.hex(), None, None, None, pair, packed.round, epoch, root, ())

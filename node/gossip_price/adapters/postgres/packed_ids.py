@@ -59,7 +59,8 @@ class IdBatch:
 
     async def write(self, connection: Connection) -> None:
         """Append the collected entries to the index."""
-        days, buckets = [day for day, _ in self._entries], [bucket for _, bucket in self._entries]
+        days = [day for day, _ in self._entries]
+        buckets = [bucket for _, bucket in self._entries]
         await connection.execute(_APPEND, days, buckets, list(map(bytes, self._entries.values())))
 
 

@@ -77,7 +77,8 @@ async def expire_batch(connection: Connection, horizon: int) -> int:
     # A day expires only when its candles are up to date, because they cannot be computed later.
     if (stale := await connection.fetchval(_FIND_STALE)) is not None:
         horizon = min(horizon, stale - stale % DAY_S)
-    end, tags = 0, []
+    end = 0
+    tags = []
     if (oldest := await find_oldest(connection)) is not None and oldest < horizon:
         end = await find_last(connection, oldest, horizon - 1, BATCH_ROWS, BATCH_ROWS) + 1
         tags += [await connection.execute(statement, end) for statement in _DELETE_PRICES]

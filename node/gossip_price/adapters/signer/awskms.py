@@ -68,11 +68,13 @@ class KmsSigner(CheckedSigner):
         # botocore's debug log contains session tokens, and its warnings quote responses.
         for name in ("botocore", "urllib3"):
             logging.getLogger(name).setLevel(logging.ERROR)
-        self._uri, self._key_id = uri, uri.target
+        self._uri = uri
+        self._key_id = uri.target
         self._slots = threading.BoundedSemaphore(THREADS)
         self._lock = threading.Lock()
         self._client: Any = None
-        self._created_at, self._is_rejected = 0.0, False
+        self._created_at = 0.0
+        self._is_rejected = False
 
     async def close(self) -> None:
         """Close the connections."""
@@ -194,12 +196,14 @@ class KmsSigner(CheckedSigner):
             is_due = self._is_rejected and time.monotonic() - self._created_at >= RENEWAL_S
             if self._client is None or is_due:
                 self._created_at = time.monotonic()
-                self._client, self._is_rejected = _make_client(self._uri), False
+                self._client = _make_client(self._uri)
+                self._is_rejected = False
             return self._client
 
 
 def _make_client(uri: SignerUri) -> Any:
-    session, endpoint = Session(), uri.options.get("endpoint")
+    session = Session()
+    endpoint = uri.options.get("endpoint")
     if (path := uri.options.get("credentials-file")) is not None:
         try:
             read_secret(path)  # botocore would silently use other credentials

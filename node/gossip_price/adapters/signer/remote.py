@@ -52,10 +52,8 @@ class CheckedSigner(ABC):
         r, s = await self._limit(self._request_signature(message))
         # Services differ in whether they return a high s, and in how they encode v, if at all.
         if 0 < r < CURVE_ORDER and 0 < s < CURVE_ORDER:
-            compact, digest = (
-                r.to_bytes(32) + min(s, CURVE_ORDER - s).to_bytes(32),
-                keccak256(message),
-            )
+            compact = r.to_bytes(32) + min(s, CURVE_ORDER - s).to_bytes(32)
+            digest = keccak256(message)
             for signature in (compact + b"\x1b", compact + b"\x1c"):
                 with suppress(SignatureError):
                     if recover(digest, signature) == self.address:

@@ -40,7 +40,8 @@ class Web3Signer(CheckedSigner):
 
     def __init__(self, uri: SignerUri) -> None:
         super().__init__(f"Web3Signer at {show_url(uri.target)}")
-        self._uri, self._identifier = uri, ""
+        self._uri = uri
+        self._identifier = ""
         # A named CA replaces the public ones, because the service is private.
         is_private = "ca-file" in uri.options
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if is_private else make_tls()

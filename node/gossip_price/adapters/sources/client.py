@@ -120,7 +120,8 @@ class SourceClient:
             self._unlisted.update(missing, now_ms)
         self._busy_ms = {url: ms for url, ms in self._busy_ms.items() if now_ms - ms < BUSY_MS}
         if tuple(pairs) != self._pairs:
-            self._pairs, self._is_search_due = tuple(pairs), False
+            self._pairs = tuple(pairs)
+            self._is_search_due = False
             self._recent = {pair: self._recent[pair] for pair in pairs if pair in self._recent}
             self._freshness.keep(pairs)
             self._tables.clear()
@@ -172,7 +173,8 @@ class SourceClient:
 
     def _plan(self) -> Sequence[Request]:
         """Return the requests that a round needs without the stream."""
-        pairs, unlisted = self._pairs, self._unlisted.errors
+        pairs = self._pairs
+        unlisted = self._unlisted.errors
         if self.source.is_narrowed(pairs):
             # One unlisted pair can fail a whole batch, so omit those unless it is the only pair.
             listed = [pair for pair in pairs if pair not in unlisted or len(pairs) == 1]
@@ -203,8 +205,10 @@ class SourceClient:
         """Record the stream's valid quotes, leaving the other pairs to be requested over HTTP."""
         if self._stream is None or not observation.is_repeated:
             return
-        quotes, quiet = self._stream.get_quotes(), self._stream.find_quiet()
-        pairs, timing = self._pairs, observation.timing
+        quotes = self._stream.get_quotes()
+        quiet = self._stream.find_quiet()
+        pairs = self._pairs
+        timing = observation.timing
         # Do not open a stream during a pause, or if the source lists none of the pairs.
         if quotes or not (self._throttle.get_pause_s() or set(self._unlisted.errors) >= set(pairs)):
             self._stream.want(
@@ -276,7 +280,8 @@ class SourceClient:
     async def _send(self, request: Request, context: _QueryContext, *, is_extra: bool) -> None:
         """Send a request and retry transient failures for as long as that is useful."""
         pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
-        was_busy, throttle = request.url in self._busy_ms, self._throttle
+        was_busy = request.url in self._busy_ms
+        throttle = self._throttle
         for attempt in count(1):
             # A request that waits for its retry holds no slot, so it delays no other pair.
             async with context.slots:
@@ -288,7 +293,8 @@ class SourceClient:
                         reused = self._reuse(request, context.reuse_ms)
                         self._record(context, dict.fromkeys(pairs, refusal) | reused)
                     return
-                sent_ms, self._is_search_due = self._clock.now().mono_ms, False
+                sent_ms = self._clock.now().mono_ms
+                self._is_search_due = False
                 results, outcome = await self._late.run(self._send_once(request, context))
             self._record(context, results)
             if outcome == "busy":
@@ -305,7 +311,8 @@ class SourceClient:
         """Return the earlier results for a request's pairs, up to that age and `maxAge`."""
         if self._throttle.get_pause_s():
             return {}  # the pause must show as the source's failure
-        now, reused = self._clock.now(), {}
+        now = self._clock.now()
+        reused = {}
         for pair in self._recent.keys() & {one.pair for one in request.readings}:
             result, origin_ms = self._recent[pair]
             if (age_ms := now.mono_ms - origin_ms) <= min(oldest_ms, self._freshness.max_age_ms):
@@ -399,8 +406,10 @@ class SourceClient:
         cached_ms: int,
         context: _QueryContext,
     ) -> dict[str, QuoteResult]:
-        now, time_unit = self._clock.now(), self.source.time_unit
-        readings, table = request.readings, self._find_table(request)
+        now = self._clock.now()
+        time_unit = self.source.time_unit
+        readings = request.readings
+        table = self._find_table(request)
         results: dict[str, QuoteResult] = {}
         if table is not None and cached_ms <= self._freshness.max_age_ms:
             results.update(parsed.read_table(table))
@@ -424,7 +433,8 @@ class SourceClient:
         self, parsed: ParsedResponse, request: Request, results: Mapping[str, QuoteResult]
     ) -> dict[str, QuoteResult]:
         """Return an error for each quote if no price in the response has changed for too long."""
-        limit_s, first = self.source.get_stale_after_s(request), request.readings[0]
+        limit_s = self.source.get_stale_after_s(request)
+        first = request.readings[0]
         if limit_s is None or (prices := parsed.hash_prices(first)) is None:
             return {}
         mono_ms = self._clock.now().mono_ms

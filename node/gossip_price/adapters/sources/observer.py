@@ -139,7 +139,8 @@ class HttpPriceSource:
                 f"timeout_s and max_age_s must be positive, got {timeout_s} and {max_age_s}"
             )
         sources = assign_pairs(sources, bounds)
-        pairs, derived = omit_edges(pairs), resolve_derived(derived, sources)
+        pairs = omit_edges(pairs)
+        derived = resolve_derived(derived, sources)
         # Fail only if no pair can be priced. Otherwise one unsupported pair from a new epoch would
         # stop the node from restarting.
         if pairs and all(find_coverage_problem((pair,), sources, derived) for pair in pairs):
@@ -328,7 +329,8 @@ class HttpPriceSource:
             return not all(priced) and not (any(priced) and has_new)
 
         def find_limit_s(failed: Collection[str], attempts: int) -> float:
-            so_far, is_quick = combine(), attempts < QUICK_ATTEMPTS
+            so_far = combine()
+            is_quick = attempts < QUICK_ATTEMPTS
             if any(map(so_far.is_blocking, failed)):
                 return last_s if is_quick or not is_probe else 0
             return deadline_s if is_quick and not all(map(so_far.is_agreed, failed)) else 0
@@ -363,9 +365,11 @@ class HttpPriceSource:
     def _find_timing(self, deadline_s: float, *, is_probe: bool) -> Timing:
         if self._get_timing is not None:
             return self._get_timing()
-        interval_s, now_s = DAY_S, self._clock.now().wall_ms // 1_000
+        interval_s = DAY_S
+        now_s = self._clock.now().wall_ms // 1_000
         if not is_probe:
-            interval_s, self._started_s = max(1, now_s - self._started_s), now_s
+            interval_s = max(1, now_s - self._started_s)
+            self._started_s = now_s
         return Timing(interval_s, deadline_s, compute_skew(interval_s))
 
     async def _query(
@@ -375,7 +379,8 @@ class HttpPriceSource:
         results: dict[str, QuoteResult],
         observation: Observation,
     ) -> None:
-        client, poller = self._clients[name], self._pollers.get(name)
+        client = self._clients[name]
+        poller = self._pollers.get(name)
         try:
             misfit = poller and client.find_misfit(observation.timing, observation.rates)
             if misfit and not misfit.is_slow:
@@ -436,7 +441,8 @@ class HttpPriceSource:
         for one in all_pairs:
             if (found := self.outcome.find(one)) is None:
                 continue
-            median, results = found.price, found.results
+            median = found.price
+            results = found.results
             quotes = {name: get_quote(result) for name, result in results.items()}
             received = sorted(quote.price for quote in quotes.values() if quote is not None)
             if median is None and received:
@@ -481,7 +487,8 @@ async def _wait_for_sources(
     the price to whichever sources came first, so the others get that long.
     """
     now_s = asyncio.get_running_loop().time
-    until_s, last_s = now_s() + deadline_s, now_s() + last_s
+    until_s = now_s() + deadline_s
+    last_s = now_s() + last_s
     _, tasks = await asyncio.wait(tasks, timeout=max(deadline_s - retry_s, deadline_s / 2))
     while tasks and now_s() < last_s and is_outage():
         # A task may have some results long before it finishes.

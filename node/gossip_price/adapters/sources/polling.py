@@ -61,7 +61,8 @@ class Poller:
         try:
             await self._query(pairs, new, observation)
         finally:  # also when the observation's deadline cancels the query
-            self._polled, self._results = poll, new
+            self._polled = poll
+            self._results = new
             self._keep(pairs, now.mono_ms)
             results.update(new | {pair: quote for pair, (quote, _) in self._quotes.items()})
 
@@ -82,7 +83,8 @@ class Poller:
             if (isinstance(result, Quote) and not result.wide) or is_unknown:
                 failed.discard(pair)
         if failed != self._failed:
-            self._failed, self._failed_ms = failed, mono_ms
+            self._failed = failed
+            self._failed_ms = mono_ms
         is_late = not self._results.keys() >= set(pairs)
         self._is_repeated_soon = is_late and not self._is_repeated_soon
         limit_ms = LATE_REPEAT_MS_MAX if self._is_repeated_soon else REPEAT_MS_MAX

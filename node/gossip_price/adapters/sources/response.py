@@ -139,7 +139,8 @@ class ParsedResponse:
         if not isinstance(entries, dict):
             return {}
         quotes = {}
-        is_inverted, is_plain = table.sample.is_inverted, _PLAIN.fullmatch
+        is_inverted = table.sample.is_inverted
+        is_plain = _PLAIN.fullmatch
         for pair, key in table.key_by_pair.items():
             text = entries.get(key)
             if isinstance(text, str) and is_plain(text) and (number := Decimal(text)):
@@ -154,7 +155,8 @@ class ParsedResponse:
         Other fields are left out, because a timestamp may advance while the prices are frozen.
         Returns None if the response has no such prices.
         """
-        path, own = reading.path, reading.pair_elements
+        path = reading.path
+        own = reading.pair_elements
         depth = next((at for at, element in enumerate(path) if element in own), len(path))
         try:
             table = self._follow(path[:depth])
@@ -186,7 +188,8 @@ class ParsedResponse:
 
         An empty side is 0. Exchanges show it as 0, an empty string or null.
         """
-        sides, missing = [], 0
+        sides = []
+        missing = 0
         for path in (reading.bid_path, reading.ask_path):
             try:
                 sides.append(_read_price(self._follow(path)))
@@ -234,7 +237,8 @@ class ParsedResponse:
 
     def _search(self, value: object, element: str) -> tuple[object, int]:
         """Return what a path element selects, or `_MISSING` and the most entries searched."""
-        found, most = _MISSING, 0
+        found = _MISSING
+        most = 0
         for alternative in element.split("|"):
             entries, name = self._list_entries(value, alternative)
             if name in entries:

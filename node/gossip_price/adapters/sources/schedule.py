@@ -77,7 +77,8 @@ def take_turns(
         first, rest = [], first + rest
     share = capacity - len(first)
     start = floor(number * share)
-    count, at = floor((number + 1) * share) - start, start % len(rest)
+    count = floor((number + 1) * share) - start
+    at = start % len(rest)
     rest = rest[at:] + rest[:at]
     return Turns(first + rest[:count], rest[count:], ceil(len(rest) / share))
 

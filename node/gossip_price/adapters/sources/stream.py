@@ -138,7 +138,8 @@ class StreamClient:
         self._skew_ms = self._lag_ms = 0
         #: How far the clock can be ahead of the source's, and when that was estimated. It outlasts
         #: a connection, because the next one may be behind from its start.
-        self._lead_ms, self._estimated_ms = inf, 0
+        self._lead_ms = inf
+        self._estimated_ms = 0
         #: The latest quote and its arrival time, by pair.
         self._quotes: dict[str, tuple[Quote, int]] = {}
         #: When the newest quote was produced: its arrival time minus the lag that its timestamp
@@ -187,7 +188,8 @@ class StreamClient:
         The source is known not to list the `unlisted` pairs, and `skew_s` is how wrong this node's
         clock may be.
         """
-        now_ms, self._skew_ms = self._clock.now().mono_ms, skew_s * 1_000
+        now_ms = self._clock.now().mono_ms
+        self._skew_ms = skew_s * 1_000
         if is_needed:
             self._needed_until_ms = now_ms + NEEDED_MS
         self._short_rounds = (
@@ -300,7 +302,8 @@ class StreamClient:
     ) -> None:
         """Process messages while they are wanted. Raises `SourceError` if prices stop."""
         opened_ms = now_ms = self._clock.now().mono_ms
-        self._newest_ms, self._last_message = opened_ms - LAG_MS_MAX - 1, b""
+        self._newest_ms = opened_ms - LAG_MS_MAX - 1
+        self._last_message = b""
         while now_ms <= max(self._wanted_ms + SHORT_ROUND_MS, self._needed_until_ms):
             try:
                 async with asyncio.timeout(SILENCE_MS_MAX / 1_000):
@@ -352,7 +355,8 @@ class StreamClient:
             # No message arrives before it is sent, so the fastest one bounds the clock's lead.
             drifted_ms = self._lead_ms + (now.mono_ms - self._estimated_ms) * _DRIFT
             self._lead_ms = max(0, min(drifted_ms, apparent_ms, self._skew_ms))
-            self._dated_ms[pair], self._estimated_ms = quote.time_ms, now.mono_ms
+            self._dated_ms[pair] = quote.time_ms
+            self._estimated_ms = now.mono_ms
             self._lag_ms = max(0, round(apparent_ms - self._lead_ms))
         if self._lag_ms <= LAG_MS_MAX:
             self._quotes[pair] = quote, now.mono_ms
@@ -393,7 +397,8 @@ class StreamClient:
     def _recover(self) -> None:
         if self._logged_reason:
             log.info("stream_recovered", extra={"source": self._source.name})
-        self._pause_ms, self._logged_reason = 0, ""
+        self._pause_ms = 0
+        self._logged_reason = ""
 
 
 def _explain(error: Exception) -> SourceError:

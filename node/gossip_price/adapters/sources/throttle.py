@@ -136,14 +136,16 @@ class Throttle:
         pause_s: float = error.retry_after_s
         # Concurrent requests fail together and count as one event.
         if error.reason in REFUSALS and not self.get_pause_s():
-            self._slowdown, self._slowed_ms = min(2 * self._slowdown, SLOWDOWN_MAX), now.mono_ms
+            self._slowdown = min(2 * self._slowdown, SLOWDOWN_MAX)
+            self._slowed_ms = now.mono_ms
             pause_s = pause_s or self._back_off()
         until_ms = now.mono_ms + round(pause_s * 1_000)
         if not pause_s or until_ms < self._paused_until_ms:
             return error
         until = datetime.fromtimestamp(now.wall_ms // 1_000 + ceil(pause_s), UTC)
         detail = f"{error.detail}; requests are paused until {until:%Y-%m-%d %H:%M:%S} UTC"
-        self.pause_error, self._paused_until_ms = SourceError(error.reason, detail), until_ms
+        self.pause_error = SourceError(error.reason, detail)
+        self._paused_until_ms = until_ms
         return self.pause_error
 
     def _back_off(self) -> float:
@@ -157,5 +159,6 @@ class Throttle:
     def _get_slowdown(self) -> int:
         now_ms = self._clock.now().mono_ms
         if self._slowdown > 1 and now_ms - self._slowed_ms >= RECOVERY_MS:
-            self._slowdown, self._slowed_ms = self._slowdown // 2, now_ms
+            self._slowdown = self._slowdown // 2
+            self._slowed_ms = now_ms
         return self._slowdown

@@ -50,7 +50,8 @@ class Unlisted:
                 if pair in self._missing_ms:
                     since_ms = self._missing_ms[pair] = self._missing_ms[pair] or now_ms
                     pause_ms = min(UNLISTED_MS, (now_ms - since_ms) * _BACKOFF)
-                self.errors[pair], self._until_ms[pair] = result, now_ms + pause_ms
+                self.errors[pair] = result
+                self._until_ms[pair] = now_ms + pause_ms
 
     def pause_search(self, now_ms: int) -> None:
         """Record that the source has rejected a search."""

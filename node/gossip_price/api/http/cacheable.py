@@ -75,7 +75,8 @@ async def make_body(parts: Sequence[bytes]) -> JsonBody:
 
     The ETag covers a repeated part only once, so the other parts must determine where it repeats.
     """
-    distinct, etag = dict.fromkeys(parts), ""
+    distinct = dict.fromkeys(parts)
+    etag = ""
     for piece in _split(distinct):
         etag = make_etag(etag.encode() + piece)
         await asyncio.sleep(0)
@@ -129,7 +130,8 @@ class _PartsResponse(Response):
 
 def _pack(parts: Iterable[bytes], size_max: int) -> Iterator[bytes | None]:
     """Yield None after each step, and then the gzip encoding unless it exceeds `size_max`."""
-    packer, packed = zlib.compressobj(wbits=_GZIP_WBITS), bytearray()
+    packer = zlib.compressobj(wbits=_GZIP_WBITS)
+    packed = bytearray()
     for piece in _split(parts):
         packed += packer.compress(piece)
         # An epoch that exceeds gzip's window of 32 KiB is stored again for each price.
@@ -149,7 +151,8 @@ def _join(parts: Iterable[bytes], size_min: int) -> Iterator[bytes]:
         size += len(part)
         if size >= size_min:
             yield b"".join(chunk)
-            chunk, size = [], 0
+            chunk = []
+            size = 0
     yield b"".join(chunk)
 
 

@@ -149,9 +149,11 @@ class Pacing:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Handle one request."""
-        client, is_monitoring = find_client(scope), scope["path"] in _MONITORING
+        client = find_client(scope)
+        is_monitoring = scope["path"] in _MONITORING
         request = _Request(client + scope["path"] if is_monitoring else client, is_monitoring)
-        scope[_SCOPE_KEY], scope[_PACING_KEY] = request, self
+        scope[_SCOPE_KEY] = request
+        scope[_PACING_KEY] = self
 
         async def send_noting(message: Message) -> None:
             if message["type"] == "http.response.start":

@@ -81,7 +81,8 @@ class AppServer:
         proxies = [ip_network(one) for one in trusted_proxies]
         protocol = partial(_Protocol, CONNECTIONS_MAX + streams_max, set(), proxies)
         self._host, self._port = _parse_address(address)
-        self._ready, self._stopping = asyncio.Event(), asyncio.Event()
+        self._ready = asyncio.Event()
+        self._stopping = asyncio.Event()
         self._server = _Server(
             Config(
                 app,

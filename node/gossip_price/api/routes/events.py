@@ -106,7 +106,8 @@ class EventStream:
             await stream.wait()
             if (unread := subscriber.take(count)) is None:
                 raise TooSlowError
-            data, is_behind = unread, subscriber.wakeup.is_set()
+            data = unread
+            is_behind = subscriber.wakeup.is_set()
             if self._ring.is_closed and not is_behind:
                 await stream.write(data, is_last=True)
                 return

@@ -31,7 +31,8 @@ def make_evidence_routes(
     """Return the evidence route. `recorder` is None on a node without a signing key."""
 
     async def evidence(request: Request) -> Response:
-        parameters, now_s = Parameters(request, ("pair", "time")), wall_ms() // 1000
+        parameters = Parameters(request, ("pair", "time"))
+        now_s = wall_ms() // 1000
         is_latest = parameters.get_text("time") is None
         unix_s = now_s if is_latest else parameters.require_time("time")
         if recorder is None:

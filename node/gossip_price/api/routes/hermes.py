@@ -196,7 +196,8 @@ class _Hermes(PriceStream):
         parameters = Parameters(request, ("encoding", *_FLAGS), ignores_others=True)
         flags = {name: parameters.get_choice(name, ("true", "false")) for name in _FLAGS}
         encoding = parameters.get_choice("encoding", ("hex", "base64")) or "hex"
-        ids, is_lenient = get_feed_ids(request, IDS_MAX), flags[_IGNORE] == "true"
+        ids = get_feed_ids(request, IDS_MAX)
+        is_lenient = flags[_IGNORE] == "true"
         known = _index_feeds(tuple(self._archive.get_documents()), self._overrides)
         if not is_lenient and (unknown := [f"0x{id_.hex()}" for id_ in ids if id_ not in known]):
             fix = "they are unknown or were removed; /hermes/v2/price_feeds lists the current ones"
@@ -212,7 +213,8 @@ class _Hermes(PriceStream):
         If the newest has no band, an earlier round serves under its own time. Hermes also serves a
         feed's last update, and Pyth's pusher exits on an error.
         """
-        search, prices = ProvenSearch(self._archive, wanted.pairs), {}
+        search = ProvenSearch(self._archive, wanted.pairs)
+        prices = {}
         await search.run()
         reports = self._proven.reports[:SETTLED_MAX]
         for feed in wanted.feeds:

@@ -22,11 +22,11 @@ def make_quote(feed: PythFeed, price: FoundPrice) -> dict[str, Any] | None:
     """Return Pyth's `Price` as the contract computes it, or None if the contract refuses it."""
     if price.band is None:
         return None
-    row, (low, high), unit = price.row, price.band, 10 ** (_SIGNED_DECIMALS - feed.decimals)
-    value, conf = (
-        row.price // unit,
-        -(-compute_confidence(row.price, low.price, high.price) // unit),
-    )
+    row = price.row
+    low, high = price.band
+    unit = 10 ** (_SIGNED_DECIMALS - feed.decimals)
+    value = row.price // unit
+    conf = -(-compute_confidence(row.price, low.price, high.price) // unit)
     if not (0 < value < 2**63 and 0 < conf < 2**64):
         return None
     time_s = row.report.round

@@ -34,7 +34,8 @@ def make_pair_routes(board: PairBoard) -> list[BaseRoute]:
         Parameters(request, ())
         summaries = await board.read()
         if summaries is not newest:
-            newest, changes = summaries, changes + 1
+            newest = summaries
+            changes = changes + 1
         built = await cache.get(b"", changes, lambda: _build(summaries))
         return await respond(request, built.body)
 
@@ -50,7 +51,8 @@ async def _build(summaries: tuple[PairSummary, ...]) -> Built:
 
 
 def _describe(summary: PairSummary) -> dict[str, Any]:
-    latest, previous = summary.latest, summary.previous
+    latest = summary.latest
+    previous = summary.previous
     return {
         "pair": summary.pair,
         "price": None if latest is None else format_price(latest.price),

@@ -78,7 +78,8 @@ class Fanout:
         self, scope: Scope, subscriber: Subscriber, pairs: Sequence[str] | None
     ) -> None:
         """Send new prices of `pairs`, or of all present and future pairs, until the stream ends."""
-        stream, named = subscriber.stream, None if pairs is None else tuple(pairs)
+        stream = subscriber.stream
+        named = None if pairs is None else tuple(pairs)
         group = self._groups.setdefault((named, subscriber.options.is_brief), _Group(named))
         lane = self._lanes[-1 if named is None else bisect_left(_LANE_PAIRS, len(named))]
         while not self.is_over(stream):
@@ -119,7 +120,8 @@ class Fanout:
 
     async def _advance(self, subscriber: Subscriber, group: _Group) -> None:
         """Move a subscriber to the newest reports, reusing its group's last step if that fits."""
-        start, last = subscriber.position, group.last
+        start = subscriber.position
+        last = group.last
         if last is None or last[1].number != self._proven.number or last[0] != start:
             pairs, end = await self._proven.find_due(group.pairs, start)
             if last is not None and last[1] == end:
@@ -129,7 +131,8 @@ class Fanout:
 
     async def _encode_next(self, subscriber: Subscriber) -> bytes:
         """Return the first event that is due, or nothing if its prices are too old."""
-        (report, pairs), options = subscriber.due[0], subscriber.options
+        report, pairs = subscriber.due[0]
+        options = subscriber.options
         if options.max_age_s and options.is_too_old(report.round, self._proven.wall_ms()):
             return b""
         if options.hermes and self._proven.has_ended(report.document):
@@ -155,7 +158,8 @@ class _Lane:
 
     async def hold(self, scope: Scope, subscriber: Subscriber, group: _Group) -> None:
         """Keep a subscriber in the lane until it is blocked or its stream is over."""
-        stream, members = subscriber.stream, self._members
+        stream = subscriber.stream
+        members = self._members
         members[subscriber] = group
         if self._task is None or self._task.done():
             self._task = start_paced(

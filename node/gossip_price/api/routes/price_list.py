@@ -72,7 +72,8 @@ def encode_prices(prices: Iterable[FoundPrice], *, is_brief: bool) -> Iterator[S
             price.is_settled, price.is_stored, price.stored_ms,
         )  # fmt: skip
         if shared != described:
-            described, mapping = shared, describe_price(price, is_brief=is_brief)
+            described = shared
+            mapping = describe_price(price, is_brief=is_brief)
             mapping.pop("document", None)
         else:
             mapping["id"] = "0x" + row.id.hex()
@@ -106,7 +107,8 @@ def iter_updates(prices: Iterable[FoundPrice]) -> Iterator[str]:
     for price in prices:
         by_report.setdefault(price.row.report, []).append(price)
     for found in by_report.values():
-        document, signatures = found[0].document, dict(found[0].row.signatures)
+        document = found[0].document
+        signatures = dict(found[0].row.signatures)
         for first in range(0, len(found), CALL_PRICES_MAX):
             rows = [price.row for price in found[first : first + CALL_PRICES_MAX]]
             yield "0x" + encode_update(document, rows, signatures).hex()

@@ -53,7 +53,8 @@ class PriceStream:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Stream prices until the client disconnects or the node shuts down."""
-        request, proven = Request(scope), self._proven
+        request = Request(scope)
+        proven = self._proven
         named, options = self._read_request(request)
         pairs = list(self._archive.list_pairs(has_edges=False)) if named is None else named
         if request.method == "HEAD":
@@ -83,7 +84,9 @@ class PriceStream:
         self, scope: Scope, stream: Stream, pairs: list[str], options: PriceOptions
     ) -> Subscriber:
         """Send the prices that are in memory, and then those that need a search."""
-        proven, number, ranks = self._proven, self._proven.number, {}
+        proven = self._proven
+        number = self._proven.number
+        ranks = {}
         due: dict[ProvenReport, list[str]] = {}
         newest = await proven.find_newest(pairs)
         for pair, report in self._archive.select_conclusive(newest).items():
@@ -102,7 +105,8 @@ class PriceStream:
         return subscriber
 
     async def _search(self, pairs: list[str], *, is_brief: bool) -> _Encoded:
-        search, found = ProvenSearch(self._archive, pairs), []
+        search = ProvenSearch(self._archive, pairs)
+        found = []
         await search.run()
         for price in search.prices.values():
             found.append((price, encode_price(price, is_brief=is_brief)))
@@ -127,7 +131,8 @@ class PriceStream:
         return await asyncio.shield(task)
 
     async def _send_found(self, stream: Stream, found: _Encoded, options: PriceOptions) -> None:
-        now_ms, documents = self._proven.wall_ms(), self._archive.get_documents()
+        now_ms = self._proven.wall_ms()
+        documents = self._archive.get_documents()
         fresh = [one for one in found if not options.is_too_old(one[0].row.report.round, now_ms)]
         for part in split_events(fresh, documents, is_brief=options.is_brief):
             if self._fanout.is_over(stream):

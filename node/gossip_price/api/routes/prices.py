@@ -71,7 +71,8 @@ def make_price_routes(archive: Archive) -> list[BaseRoute]:
         cursor = parameters.get_cursor()
         before = before if cursor is None else min(before, cursor)
         preferences = {one.strip() for one in request.headers.get("prefer", "").split(",")}
-        has_future, has_edges = INCLUDE_FUTURE in preferences, INCLUDE_EDGES in preferences
+        has_future = INCLUDE_FUTURE in preferences
+        has_edges = INCLUDE_EDGES in preferences
         if not has_future:
             before = min(before, archive.recent.get_end())
 
@@ -206,7 +207,10 @@ async def _find_latest(
             raise make_database_error(search.error)
         progress = "been proven" if is_proven else "settled"
         raise ProblemError(404, f"no price of {format_pairs(pairs)} has {progress} yet")
-    prices, missing, size, now_ms = [], [], 0, archive.proven.wall_ms()
+    prices = []
+    missing = []
+    size = 0
+    now_ms = archive.proven.wall_ms()
     for pair in pairs:
         price = search.prices.get(pair)
         if price is not None and options.is_too_old(price.row.report.round, now_ms):

@@ -97,10 +97,12 @@ def _make_route(handler: Callable[[Request], Awaitable[object]], lifetime: str) 
         try:
             return await respond(request, await encode_body(await handler(request)), lifetime)
         except ChartsBusyError as error:
-            status, detail = 503, str(error)
+            status = 503
+            detail = str(error)
             headers["retry-after"] = RETRY_S
         except ProblemError as error:
-            status, detail = error.status_code, error.detail
+            status = error.status_code
+            detail = error.detail
             headers.update(error.headers or {})
         body = msgspec.json.encode({"s": "error", "errmsg": detail})
         return Response(body, status, headers, "application/json")
@@ -159,7 +161,8 @@ def _search(request: Request, pairs: Collection[str]) -> list[dict[str, str]]:
 
 
 async def _read_history(request: Request, charts: Charts, pair: str) -> dict[str, Any]:
-    resolution, countback = _get_resolution(request), _get_count(request, "countback")
+    resolution = _get_resolution(request)
+    countback = _get_count(request, "countback")
     # `countback` takes priority over `from`.
     begin = 0 if countback else _get_time(request, "from")
     end = _get_time(request, "to")

@@ -68,7 +68,8 @@ def run(options: argparse.Namespace) -> int:
         for one in answers
     ]
     if options.json:
-        summary, members = summarise(views) if views else None, msgspec.to_builtins(answers)
+        summary = summarise(views) if views else None
+        members = msgspec.to_builtins(answers)
         print(json.dumps({"summary": summary, "notice": NOTICE, "members": members}))
     elif views:
         show(views, origins, Console(highlight=False))

@@ -76,7 +76,8 @@ def _format_quote(quote: EvidenceQuote) -> str:
 
 
 def _list_outcome(view: Evidence) -> Iterator[_Cell]:
-    title, received = "received by", {one.member: one for one in view.observations}
+    title = "received by"
+    received = {one.member: one for one in view.observations}
     for member in range(view.members):
         value = "-"
         if one := received.get(member):

@@ -130,7 +130,8 @@ def _export(options: argparse.Namespace, rows: _Rows) -> None:
     selection = Selection(options.since, options.until, frozenset(options.pairs))
     if options.since is not None and options.until is not None and options.since >= options.until:
         raise UncheckableError("--since must be earlier than --until")
-    write, trust = choose_writer(options.file, options.format), read_trust(options)
+    write = choose_writer(options.file, options.format)
+    trust = read_trust(options)
     with ExitStack() as stack:
         file = stack.enter_context(open_output(options.file, force=options.force))
         source = stack.enter_context(_open_source(options, trust, selection))

@@ -62,7 +62,8 @@ class NodeReader:
     """One node's unverified prices. Its methods raise UncheckableError if the node fails."""
 
     def __init__(self, node: BlockingNode, trust: Trust, selection: Selection | None) -> None:
-        self._node, self.place = node, node.origin
+        self._node = node
+        self.place = node.origin
         with self._parsing():
             self.epochs: Epochs = dict(read_epochs(self._get("epochs", {})).items())
         if selection is not None:
@@ -155,7 +156,8 @@ class NodeReader:
                 yield key[0], given
             if page.next is None:
                 return
-            query["cursor"], empty = page.next, 0 if prices else empty + 1
+            query["cursor"] = page.next
+            empty = 0 if prices else empty + 1
         raise UncheckableError(f"{self.place} returned {empty} empty pages; {_USE_DATABASE}")
 
     def _get(self, route: str, query: dict[str, Any], if_absent: bytes = b"") -> bytes:

@@ -104,7 +104,8 @@ def run(options: argparse.Namespace) -> int:
         else:
             bootstrap = own[-1] if own else None
             network = make_network(options.data, spec, bootstrap=bootstrap, keep=options.keep)
-            file, bootstraps = network.file, (network.bootstrap_peer_id,)
+            file = network.file
+            bootstraps = (network.bootstrap_peer_id,)
     except (SpecError, DocumentError, DataDirectoryError, OSError) as error:
         return report_error(error)
     document = file.epochs[-1]

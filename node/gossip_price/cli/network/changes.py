@@ -240,7 +240,8 @@ def _adjust_quorum(
     origin: Document, count: int, named: Mapping[str, int]
 ) -> dict[str, tuple[int, str]]:
     """Return the threshold and f for `count` members, each with the reason if it changes."""
-    size, default = len(origin.members), compute_faulty_default(count)
+    size = len(origin.members)
+    default = compute_faulty_default(count)
     faulty = origin.faulty
     if compute_faulty_default(size) <= faulty:  # f was not set below its default
         faulty = max(faulty, default)
@@ -251,7 +252,8 @@ def _adjust_quorum(
             f" would be {count}; lower it, or add members"
         )
 
-    threshold, reason = origin.minimum_signers, ""
+    threshold = origin.minimum_signers
+    reason = ""
     was_smallest = threshold <= _compute_default(size, origin.faulty)
     if "minimum_signers" in named:
         threshold = named["minimum_signers"]
@@ -268,9 +270,11 @@ def _adjust_quorum(
         if threshold == count:
             reason = f"lowered to the default for {count} members"
     elif threshold > count:
-        threshold, reason = count, f"lowered, because only {count} members remain"
+        threshold = count
+        reason = f"lowered, because only {count} members remain"
     elif threshold < (safe := _compute_safe(count, faulty)):
-        threshold, reason = safe, f"raised to the smallest safe number for {count} members"
+        threshold = safe
+        reason = f"raised to the smallest safe number for {count} members"
 
     if "faulty" not in named:
         while faulty > default and threshold < _compute_safe(count, faulty):

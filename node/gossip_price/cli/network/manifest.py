@@ -25,7 +25,8 @@ def find_manifest_target(
     target = find_target(epochs, _add_manifest(change, spec))
     if not allow_removal:
         _refuse_removals(path, target)
-    wanted, threshold = spec.consensus.minimum_signers, target.document.minimum_signers
+    wanted = spec.consensus.minimum_signers
+    threshold = target.document.minimum_signers
     if wanted in (None, threshold):
         return target
     warning = (

@@ -104,7 +104,8 @@ def run(options: argparse.Namespace) -> int:
 
 
 def _change(options: argparse.Namespace) -> int:
-    change, lead_s = read_change(options), read_time("--lead", options.lead)
+    change = read_change(options)
+    lead_s = read_time("--lead", options.lead)
     network = read_network(options.file)
     newest = network.epochs[-1]
     if manifest := getattr(options, "manifest", None):
@@ -221,7 +222,8 @@ def _require_known_protocol(target: Target) -> None:
 def _require_protocol_consent(target: Target, url: str | None) -> None:
     """Raise DocumentError if the pairs raise the protocol and nothing checks the members."""
     if "protocol" in target.reasons and url is None:
-        needed, pairs = target.document.protocol, target.document.listed_pairs
+        needed = target.document.protocol
+        pairs = target.document.listed_pairs
         raise DocumentError(
             f"pairs: {format_pairs(list(filter(has_short_symbol, pairs)))} needs protocol"
             f" {needed}, and older nodes reject a network file with a one-character symbol; upgrade"

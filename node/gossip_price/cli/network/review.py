@@ -86,7 +86,8 @@ def list_peer_differences(before: Peers, after: Peers) -> Iterator[str]:
 
 def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
     """Yield warnings about an epoch of `file`, or a planned one, that is valid but fragile."""
-    count, threshold = len(wanted.members), wanted.minimum_signers
+    count = len(wanted.members)
+    threshold = wanted.minimum_signers
     if threshold == count:
         yield f"all {count} members must sign, so prices stop while any of them is offline"
     elif count - threshold < wanted.faulty:

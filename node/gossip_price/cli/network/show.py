@@ -60,7 +60,8 @@ def run(options: argparse.Namespace) -> int:
         members = read_members("--member", options.member)
     except (DocumentError, OSError) as error:
         return report_error(error)
-    newest, now_s = file.epochs[-1], int(time.time())
+    newest = file.epochs[-1]
+    now_s = int(time.time())
     fingerprint = compute_fingerprint(file)
     # Nodes may not have adopted a future epoch yet, and a client cannot use a hash that they lack.
     trusted = f"0x{EpochChain(file.epochs).get_current(now_s).hash.hex()}"

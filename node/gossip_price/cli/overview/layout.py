@@ -52,11 +52,13 @@ def print_table(console: Console, columns: Sequence[Column]) -> None:
 
 def _split(widths: Sequence[int], gap: int, available: int) -> Iterator[list[int]]:
     """Yield the column indices of each part of a table."""
-    part, used = [0], widths[0]
+    part = [0]
+    used = widths[0]
     for index, width in enumerate(widths[1:], 1):
         if len(part) > 1 and used + gap + width > available:
             yield part
-            part, used = [0], widths[0]
+            part = [0]
+            used = widths[0]
         part.append(index)
         used += gap + width
     yield part

@@ -31,7 +31,10 @@ MATRIX_MEMBERS_MAX: Final = 16
 #: Above this many pairs, only pairs without a price in the latest round are listed.
 PAIRS_LISTED_MAX: Final = 12
 _STYLES: Final = {"alive": "green", "late": "yellow", "silent": "bold red", "never": "bold red"}
-_DIM, _WARN, _BAD, _GOOD = "dim", "yellow", "bold red", "bold green"
+_DIM = "dim"
+_WARN = "yellow"
+_BAD = "bold red"
+_GOOD = "bold green"
 _UNKNOWN: Final = "-"
 #: The left-aligned columns of the member table.
 _TEXTS: Final = frozenset({"address", "state", "db", "version"})
@@ -61,7 +64,8 @@ def show(overview: Overview, reasons: Sequence[str], console: Console) -> None:
 
 def _show_head(overview: Overview, console: Console) -> None:
     network = overview.network
-    epoch, quorum = network.epoch, network.quorum
+    epoch = network.epoch
+    quorum = network.quorum
     start = "" if epoch.start is None else f" since {_format_time(epoch.start)}"
     lines = [
         Text.assemble(("network ", "bold"), shorten(network.network_id)),
@@ -218,7 +222,8 @@ def _show_prices(overview: Overview, console: Console) -> None:
         note = "a bootstrap node receives no prices and cannot tell whether they are simulated"
         print_line(console, Text(f"  {note}; set --url to a member"))
         return
-    prices, newest = overview.status.prices, overview.status.settled_round
+    prices = overview.status.prices
+    newest = overview.status.settled_round
     if newest is None:
         console.print("  none yet")
         return

@@ -124,7 +124,8 @@ def _find_in_sources(overview: Overview) -> Iterator[str]:
             f"this node's source {one.source} has been an outlier for {pairs} for {minutes}"
             " minutes; `gossip-price explain` shows its quotes"
         )
-    overdue, needed = _list_overdue(overview), overview.network.quorum.needed
+    overdue = _list_overdue(overview)
+    needed = overview.network.quorum.needed
     # With fewer observations than a quorum, working sources would not give a price either.
     latest = next((one for one in overview.rounds if len(one.observed) >= needed), None)
     if latest is not None and latest.pair in overdue:
@@ -145,7 +146,8 @@ def _find_in_members(overview: Overview) -> Iterator[str]:
 
 
 def _find_in_database(overview: Overview) -> Iterator[str]:
-    network, database = overview.network, overview.status.database
+    network = overview.network
+    database = overview.status.database
     if database.reachable is False:
         cause = f" ({database.problem})" if database.problem else ""
         effect = "unstored prices are kept in the journals"

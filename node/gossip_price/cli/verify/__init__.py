@@ -156,7 +156,8 @@ def _check(options: argparse.Namespace, check: Check) -> None:
         options.database = _find_default_database(options)
     if check.current is not None:
         _check_current_options(options)
-    trust, jobs = read_trust(options), options.jobs or count_cpus()
+    trust = read_trust(options)
+    jobs = options.jobs or count_cpus()
     try:
         since = None if options.since is None else parse_first_round(options.since)
     except argparse.ArgumentTypeError as error:

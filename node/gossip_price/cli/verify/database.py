@@ -47,7 +47,8 @@ _Rows = Iterator[tuple[float, Stored | Failure]]
 def check_database(url: str, trust: Trust, since: int | None, check: Check, jobs: int) -> None:
     """Verify each row and the derived data into `check`. Raises UncheckableError."""
     with open_snapshot(url, trust) as snapshot, suppress(StopError):
-        check.place, check.book = snapshot.place, snapshot.book
+        check.place = snapshot.place
+        check.book = snapshot.book
         rows = snapshot.read(Selection(since))
         with closing(verify_stored(rows, snapshot.book, jobs)) as outcomes:
             for outcome in outcomes:
@@ -89,7 +90,9 @@ class Snapshot:
     def __init__(
         self, runner: asyncio.Runner, connection: Connection, place: str, trust: Trust
     ) -> None:
-        self._runner, self._connection, self.place = runner, connection, place
+        self._runner = runner
+        self._connection = connection
+        self.place = place
         runner.run(connection.transaction(isolation="repeatable_read", readonly=True).start())
         self._prefix: str | None = runner.run(connection.fetchval(format1.FIND_TABLE_PREFIX))
         self._has_prices = self._prefix != ""
@@ -141,7 +144,8 @@ class Snapshot:
         """Yield the faults in the derived tables, from the day of the round `since` on."""
         if not self._has_packed:
             return
-        run, connection = self._runner.run, self._connection
+        run = self._runner.run
+        connection = self._connection
         first = FIRST if since is None else since - since % DAY_S
         sweep = Sweep(first, LAST, lambda: asyncio.sleep(0), repairs=False)
         with _reading(self.place):

@@ -132,7 +132,8 @@ def _verify(item: _Item, columns: Columns, pairs: frozenset[str]) -> Proven:
             signers = verify_price(price, document)
             check_first_signer(row.first_signer, signers, document, price.report.round)
         case GivenPrice() as given, Document() as document:
-            price, (signers, _) = given.price, verify_given(given, document)
+            price = given.price
+            signers, _ = verify_given(given, document)
         case Format1Price() as price, Format1Document() as format1:
             signers = verify_format1(price, format1)
         case _:

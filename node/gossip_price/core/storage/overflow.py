@@ -29,7 +29,8 @@ class Overflow:
         if count:
             self.count = self.unstored = count
             self.oldest_ms = oldest_ms
-            self._next, self._next_ms = (0, b""), due_ms
+            self._next = (0, b"")
+            self._next_ms = due_ms
 
     def add(self, record: ProvenRecord, *, is_unstored: bool, due_ms: int = 0) -> None:
         """Record an evicted report. A pass that starts because of it waits until `due_ms`."""
@@ -52,7 +53,8 @@ class Overflow:
     def start_page(self, retry_ms: int) -> Key:
         """Return the key after which to read. Without a result, it is read again at `retry_ms`."""
         if self._after is None:
-            self._after, self._next = self._next or (0, b""), None
+            self._after = self._next or (0, b"")
+            self._next = None
         self._page_ms = retry_ms
         return self._after
 
@@ -65,7 +67,8 @@ class Overflow:
 
     def finish_page(self, last: Key | None, next_ms: int) -> None:
         """Continue after the key `last` at `next_ms`, or end the pass if `last` is None."""
-        self._after, self._page_ms = last, next_ms
+        self._after = last
+        self._page_ms = next_ms
         if last is None and self._next is None:
             # A full journal drops reports, so the count may have been too high.
             self.count = self.unstored = 0

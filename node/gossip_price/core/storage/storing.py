@@ -89,7 +89,8 @@ class Storing:
         """Return the number and age of the reports that are waiting to settle or be stored."""
         unsettled = self._reports.list_unsettled()
         proven_ms = [tally.proven_ms for tally in unsettled if tally.proven_ms is not None]
-        unstored, overflow = self._write_queue.list_unstored(), self._write_queue.overflow
+        unstored = self._write_queue.list_unstored()
+        overflow = self._write_queue.overflow
         signed_ms = [one.record.last_signed_ms for one in unstored]
         if overflow.unstored:
             signed_ms.append(overflow.oldest_ms)
@@ -120,7 +121,8 @@ class Storing:
         self._audit_ms = None
         # The audit reads the expected rows from the journal, so it needs a working journal.
         if not self._is_closing and not self._journal.is_failing:
-            chain, is_member = self._clock.chain, self._clock.may_write(now)
+            chain = self._clock.chain
+            is_member = self._clock.may_write(now)
             self._effects.extend(self._audit.advance(chain, now, is_member=is_member))
             self._audit_ms = self._audit.get_deadline_ms(is_member=is_member)
         self._refill(now)
@@ -165,7 +167,8 @@ class Storing:
         if event.records is None:
             self._effects.emit_diagnostic(DiagnosticKind.AUDIT_FAILED, detail="journal")
             return
-        queue, last = self._write_queue, None
+        queue = self._write_queue
+        last = None
         for record in event.records:
             if last is not None and not queue.has_room:
                 break

@@ -192,7 +192,8 @@ class WriteQueue:
 
     def take_evicted(self) -> list[bytes]:
         """Return and clear the ids of the reports that have moved to the overflow."""
-        evicted, self._evicted = self._evicted, []
+        evicted = self._evicted
+        self._evicted = []
         return evicted
 
     def add_missing(self, settled: Settled, now: Now) -> None:
@@ -370,7 +371,8 @@ class WriteQueue:
         unless its first report alone exceeds that.
         """
         ids: list[bytes] = []
-        horizon_ms, rows = now.mono_ms, 0
+        horizon_ms = now.mono_ms
+        rows = 0
         for heap in (self._fresh, self._backlog):
             while (due_ms := self._peek(heap)) is not None and due_ms <= horizon_ms:
                 id_ = heap[0][2]

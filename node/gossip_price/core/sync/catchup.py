@@ -93,7 +93,8 @@ class Catchup:
         A search starts once a day has differed for long enough. Normally the encoded hashes are
         identical and do not need to be decoded.
         """
-        ours, holder = days.encode(), self._peers.get(peer)
+        ours = days.encode()
+        holder = self._peers.get(peer)
         if data == ours:
             if holder is not None:
                 holder.differing = {}

@@ -175,7 +175,8 @@ class Requests:
 
         An honest node serves only data that it has validated, so invalid data bans the responder.
         """
-        peer, request = event.peer, self._in_flight.pop(event.peer, None)
+        peer = event.peer
+        request = self._in_flight.pop(event.peer, None)
         if request is None:  # The request was sent before a restart.
             return
         try:
@@ -304,7 +305,8 @@ class Requests:
         """Count a request and return whether it is within the rate limits (REQ-1)."""
         second = mono_ms // 1000
         if second != self._second:
-            self._second, self._request_counts = second, {}
+            self._second = second
+            self._request_counts = {}
         count = self._request_counts.get(peer, 0)
         if count >= REQUEST_RATE_MAX or (not count and len(self._request_counts) >= REQUESTERS_MAX):
             return False

@@ -168,7 +168,8 @@ class Archive:
 
         Raises OlderUnavailableError, or InvalidRowError if a newer row is invalid.
         """
-        before, begin = min((end_round, b""), self.recent.get_end()), self.get_begin()
+        before = min((end_round, b""), self.recent.get_end())
+        begin = self.get_begin()
         gaps = self.gaps.list_due()
         recent = await self.recent.read_page(Wanted(pair), before, begin, 1)
         # Unlike a page, this has no cursor, so the database takes over where the search stopped.
@@ -225,7 +226,8 @@ class Archive:
 
         Raises StoreUnavailableError, or InvalidRowError if only invalid rows were found.
         """
-        before, limit = self.recent.get_end(), 1
+        before = self.recent.get_end()
+        limit = 1
         for _ in range(1 + _INVALID_PAGES_MAX):
             rows = await self._history.read_page(pair, before, from_round, limit)
             book = await self.epochs.make_book(rows)
@@ -235,7 +237,8 @@ class Archive:
                 await asyncio.sleep(0)
             if len(rows) < limit:
                 return None
-            before, limit = rows[-1].key, _INVALID_PAGE
+            before = rows[-1].key
+            limit = _INVALID_PAGE
         raise InvalidRowError("unproven", f"all of the latest rows for {pair} are invalid")
 
     async def read_stored(self, from_round: int, limit: int) -> Page:
@@ -263,7 +266,8 @@ class Archive:
             live = [price for price in recent.prices if price.key[0] >= live_from]
             if len(live) == limit or from_round >= live_from:
                 return _make_page(live, limit)
-            begin, count = min(before, (live_from, b"")), limit - len(live)
+            begin = min(before, (live_from, b""))
+            count = limit - len(live)
             if not wanted.has_edges and any(one.bands for one in self.get_documents()):
                 count = 3 * count + _SPARE_ROWS
             rows = await self._history.read_page(wanted.pair, begin, from_round, count)

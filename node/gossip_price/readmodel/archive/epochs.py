@@ -101,7 +101,8 @@ class KnownEpochs:
     def _merge(self) -> EpochList:
         epochs = dict(self._table_epochs)
         for document in self._get_chain().documents:
-            own, stored = self._get_handover(document.hash), epochs.get(document) or ()
+            own = self._get_handover(document.hash)
+            stored = epochs.get(document) or ()
             # The database's signatures are unverified, so they never replace a quorum.
             is_enough = len(own) >= min(document.minimum_signers, len(stored))
             epochs[document] = own if is_enough else stored

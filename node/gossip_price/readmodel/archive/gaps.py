@@ -64,7 +64,9 @@ class Gaps:
         self._due: Sequence[range] = ()
         self._due_at_s: int | None = None
         self._query: _Query | None = None
-        chain, start, stop = get_chain(), 0, 0
+        chain = get_chain()
+        start = 0
+        stop = 0
         for round_, _ in restored.on_disk:
             if round_ > stop:
                 self._fill(start, stop)

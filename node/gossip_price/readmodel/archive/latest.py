@@ -44,7 +44,8 @@ class LatestSearch:
 
     async def run(self) -> None:
         """Search the journal and memory, and then the database."""
-        recent, begin = self._archive.recent, self._archive.get_begin()
+        recent = self._archive.recent
+        begin = self._archive.get_begin()
         gaps = self._archive.gaps.list_due()
         for report, priced in recent.iter_latest(self._pairs):
             if priced and self._trees_left:
@@ -91,9 +92,12 @@ class LatestSearch:
             reason: MissingReason = "limit"
             if count < LOOKUPS_MAX and self._trees_left:
                 try:
-                    price, reason = await self._archive.find_stored(pair, from_round), "no_price"
+                    price = await self._archive.find_stored(pair, from_round)
+                    reason = "no_price"
                 except InvalidRowError as error:
-                    price, reason, self.error = None, "invalid", error
+                    price = None
+                    reason = "invalid"
+                    self.error = error
                 if price is not None:
                     self._trees_left -= 1  # A compacted report needs its tree too.
                     self._add(price)

@@ -55,7 +55,8 @@ class ProvenReport:
 
     def update(self, record: ProvenRecord) -> None:
         """Replace the record with one that has more signatures."""
-        self.record, self._template = record, None
+        self.record = record
+        self._template = None
 
     def get_price(self, pair: str) -> int:
         """Return the pair's price, or 0 if the report has none."""
@@ -73,11 +74,14 @@ class ProvenReport:
         return FoundPrice(row, self.document, is_stored, stored_ms, self.is_settled, band)
 
     def _make_row(self, pair: str) -> StoredRow:
-        record, document, price = self.record, self.document, self.get_price(pair)
+        record = self.record
+        document = self.document
+        price = self.get_price(pair)
         if self._template is None:
             bare = structs.replace(record, signed=structs.replace(record.signed, observations=()))
             (self._template,) = make_rows(bare, document, b"", pair)
-        leaf, place = compute_leaf(pair, price), self._places[pair]
+        leaf = compute_leaf(pair, price)
+        place = self._places[pair]
         observed = tuple(
             (document.addresses[one.member], read_packed_price(one.prices, place))
             for one in record.signed.observations
@@ -208,7 +212,8 @@ class ProvenPrices:
     def replay(self, settled: SettledReport) -> None:
         """Add a report from the journal, and send it to the subscribers for which it is new."""
         if settled.record.id not in self._by_id and (report := self._publish(settled.record)):
-            report.is_settled, report.stored_ms = True, settled.stored_ms
+            report.is_settled = True
+            report.stored_ms = settled.stored_ms
             self._trim(report)
 
     async def find_newest(self, pairs: Collection[str]) -> dict[str, ProvenReport]:
@@ -288,13 +293,15 @@ class ProvenPrices:
 
     def follow_clock(self) -> None:
         """Update the horizon. If the clock went back, forget the rounds that are now ahead."""
-        before, self._horizon = self._horizon, compute_horizon(self.wall_ms() / 1000)
+        before = self._horizon
+        self._horizon = compute_horizon(self.wall_ms() / 1000)
         if self._horizon >= before:
             return
         for report in [one for one in self._reports if one.round >= self._horizon]:
             self._drop(report)
         # The forgotten reports may have displaced any that are left.
-        self._live_from, self._dropped = self._horizon, _LOWEST
+        self._live_from = self._horizon
+        self._dropped = _LOWEST
         self.number += 1
 
     def _publish(self, record: ProvenRecord | None) -> ProvenReport | None:

@@ -202,7 +202,8 @@ class RecentPrices:
                 rows = self._journal.read_newest(before, from_round, _BATCH)
                 self._is_journal_readable = True
             except JournalError:
-                rows, self._is_journal_readable = (), False
+                rows = ()
+                self._is_journal_readable = False
             found = {(row[0].signed.report.round, row[0].id): row for row in rows}
             last = min(found) if len(rows) == _BATCH else (from_round, b"")
             # Memory has the reports that the journal failed to record.
@@ -226,7 +227,8 @@ class RecentPrices:
             latest = self._find_indexed(pair)
             if latest is None:
                 # Only a report written by an older release can have a price, so use the database.
-                complete_from, stopped_at = max(complete_from, stopped_at), None
+                complete_from = max(complete_from, stopped_at)
+                stopped_at = None
             elif (round_ := latest[0].signed.report.round) < stopped_at:
                 before = round_ + 1, b""
                 stopped_at = await self._collect(prices, wanted, before, from_round, limit)
@@ -238,7 +240,8 @@ class RecentPrices:
 
         Items without pairs are included, so that the caller can yield to the event loop regularly.
         """
-        wanted, end = list(pairs), self.get_end()
+        wanted = list(pairs)
+        end = self.get_end()
         reports = (report for _, report in islice(self.walk(end, 0), LOOK_MAX) if report)
         report = None
         for report, priced in _take_priced(islice(reports, LATEST_LOOK), wanted):
@@ -293,7 +296,8 @@ class RecentPrices:
         Each round is read completely, because prices within a round are ordered by price ID and not
         by report.
         """
-        last, skipped = before[0], 0
+        last = before[0]
+        skipped = 0
         # The previous page may have ended in the middle of a round, so read that round again.
         for round_, report in self.walk((last + 1, b"") if before[1] else before, from_round):
             if round_ < last and len(prices) >= limit:

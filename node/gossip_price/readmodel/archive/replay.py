@@ -34,7 +34,8 @@ class Replay:
 
     def check(self) -> None:
         """Pass on the reports that became due since the last call. Call this every few seconds."""
-        before, self._end = self._end, self._recent.get_end()
+        before = self._end
+        self._end = self._recent.get_end()
         if self._end < before:
             latest = self._recent.iter_latest(self._get_chain().newest.pairs)
             reports = [report for report, priced in latest if priced]

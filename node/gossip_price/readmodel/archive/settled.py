@@ -56,7 +56,8 @@ class SettledReport(NamedTuple):
 
     def list_prices(self, pairs: Collection[str] | None = None) -> list[FoundPrice]:
         """Return the prices of `pairs`, or all prices, with their proofs and bands."""
-        record, document = self.record, self.document
+        record = self.record
+        document = self.document
         if pairs is not None and len(pairs) <= _FEW_PAIRS:
             find_row: Callable[[str], StoredRow | None] = self._make_row
         else:
@@ -72,8 +73,10 @@ class SettledReport(NamedTuple):
         """Return the row that `make_rows` builds for a pair, without reading other pairs."""
         if not (price := self.get_price(pair)):
             return None
-        signed, document = self.record.signed, self.document
-        addresses, place = document.addresses, index_pairs(document)[pair]
+        signed = self.record.signed
+        document = self.document
+        addresses = document.addresses
+        place = index_pairs(document)[pair]
         leaf = compute_leaf(pair, price)
         signatures = {addresses[one.member]: one.signature for one in signed.signatures}
         observed = tuple(

@@ -69,7 +69,8 @@ class Charts:
         candles = stored.candles
         own = _aggregate(self._window.iterate(pair, begin, end), resolution)
         if candles and own and candles[-1].start == own[0].start:
-            candles, own = candles[:-1], [candles[-1].join(own[0]), *own[1:]]
+            own = [candles[-1].join(own[0]), *own[1:]]
+            candles = candles[:-1]
         return Chart((candles + own)[-limit:], cut_at=stored.cut_at)
 
     async def find_last_price(self, pair: str) -> int | None:

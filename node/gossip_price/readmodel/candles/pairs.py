@@ -86,18 +86,21 @@ class PairBoard:
             self._stored = {pair: one for pair, one in kept if one.round >= since - STALE_S}
         previous = dict(self._stored)
         for pair in pairs:
-            stored, latest = self._stored.get(pair), self._window.get_latest(pair)
+            stored = self._stored.get(pair)
+            latest = self._window.get_latest(pair)
             if latest is not None:
                 end = min(latest.round + 1, INTEGER_MAX if stored is None else stored.round)
                 if own := next(self._window.iterate(pair, since, end), None):
                     previous[pair] = own
             await asyncio.sleep(0)
-        self._previous, self._refreshed_s = previous, self._wall_s()
+        self._previous = previous
+        self._refreshed_s = self._wall_s()
 
     def _summarise(
         self, pair: str, now: int, sources: int | None, edges: Edges | None
     ) -> PairSummary:
-        latest, previous = self._window.get_latest(pair), self._previous.get(pair)
+        latest = self._window.get_latest(pair)
+        previous = self._previous.get(pair)
         if latest is None or latest.round < now - DAY_S:
             previous = None
         elif previous is None or previous.round > latest.round:

@@ -139,7 +139,8 @@ class PriceWindow:
         for _ in range(0, REPORTS_MAX, _BATCH):
             rows = journal.read_newest(key, 0, _BATCH)
             for record, _ in rows:
-                report, prices = record.signed.report, record.signed.prices
+                report = record.signed.report
+                prices = record.signed.prices
                 key = (report.round, record.id)
                 document = self._get_chain().find(report.epoch)
                 if document is not None and not self._add(*key, document, prices):

@@ -121,7 +121,8 @@ class LiveBoard:
         """Return the prices in a member's newest recent observation."""
         for seen in islice(self._book, _OBSERVATION_ROUNDS):
             if member in seen.observations:
-                document, packed = seen.document, seen.observations[member]
+                document = seen.document
+                packed = seen.observations[member]
                 return [
                     {"pair": pair, "round": seen.start, "price": price}
                     for pair in document.listed_pairs[:ALL_PAIRS_MAX]

@@ -45,7 +45,9 @@ class Deviations:
     def drop_after(self, last: int) -> None:
         """Forget a round that starts after `last`, so that earlier ones are compared again."""
         if self._round > last:
-            self._round, self._rounds_off, self._found = 0, {}, {}
+            self._round = 0
+            self._rounds_off = {}
+            self._found = {}
 
     def compare(self, seen: RoundSeen, prices: bytes) -> None:
         """Compare a settled round's observations with its agreed `prices`.
@@ -56,7 +58,8 @@ class Deviations:
         if seen.start <= self._round:
             return
         self._round = seen.start
-        document, observations = seen.document, dict(seen.observations)
+        document = seen.document
+        observations = dict(seen.observations)
         agreed = unpack_listed(document, prices)
         self._rounds_off = {
             member: self._rounds_off.get(member, 0) + 1

@@ -76,7 +76,8 @@ class Disagreements:
         """Forget the rounds that start after `last`, so that earlier ones are evaluated again."""
         self._pending = {start: seen for start, seen in self._pending.items() if start <= last}
         if self._round > last:
-            self._round, self._latest = 0, None
+            self._round = 0
+            self._latest = None
 
     def evaluate_due(self) -> None:
         """Evaluate the rounds whose observations should all have arrived but have no report."""
@@ -95,7 +96,8 @@ class Disagreements:
         found = list(_list_disagreeing(seen, prices))
         if self._is_rate_limited():
             self._omitted.update(one.pair for one in found)
-        before, self._latest = self._latest, _describe(seen, found)
+        before = self._latest
+        self._latest = _describe(seen, found)
         self._round = seen.start
         self._expires_ms = _compute_due_ms(seen) + _KEPT_ROUNDS * seen.document.interval * 1000
         # The end waits for the rate limit, so that a relapse after it is never suppressed.
@@ -105,7 +107,8 @@ class Disagreements:
                 "disagreement_ended",
                 extra={"round": seen.start, **repeated, **take_omitted(self._omitted)},
             )
-            self._warned_ms, self._suppressed = None, 0
+            self._warned_ms = None
+            self._suppressed = 0
         if self._latest != before:
             if self._latest is not None:
                 self._warn(self._latest)
@@ -137,7 +140,8 @@ class Disagreements:
         if self._suppressed:
             fields["repeated"] = self._suppressed
         log.warning("disagreement", extra=fields | take_omitted(self._omitted) | {"remedy": REMEDY})
-        self._warned_ms, self._suppressed = self._wall_ms(), 0
+        self._warned_ms = self._wall_ms()
+        self._suppressed = 0
 
 
 def _compute_due_ms(seen: RoundSeen) -> int:
@@ -159,7 +163,8 @@ def _describe(seen: RoundSeen, found: list[DisagreeingPair]) -> Disagreement | N
 
 def _list_disagreeing(seen: RoundSeen, prices: bytes) -> Iterator[DisagreeingPair]:
     """Yield the unpriced pairs that a quorum observed, but not within `maxDeviation`."""
-    document, pairs = seen.document, seen.document.listed_pairs
+    document = seen.document
+    pairs = seen.document.listed_pairs
     unpriced = list_unpriced(unpack_listed(document, prices)) if prices else range(len(pairs))
     if not unpriced or len(seen.observations) < document.minimum_signers:
         return

@@ -56,7 +56,8 @@ class Jumps:
         document = self._get_chain().find(diagnostic.epoch)
         if document is None or not self._round.advance(diagnostic.round):
             return
-        pairs, prices = document.listed_pairs, select_listed(document, diagnostic.prices)
+        pairs = document.listed_pairs
+        prices = select_listed(document, diagnostic.prices)
         numerator, denominator = JUMP_SHARE.as_integer_ratio()
         changes = zip(pairs, map(self._prices.get, pairs, prices), prices, strict=False)
         jumped = {

@@ -77,7 +77,8 @@ class AgreementChecker(Checker):
         if self._inspected_at is None or not members:
             return None
         now_s = self._inspected_at.true_ms // 1000
-        oldest, cut = _compute_oldest(now_s + _CLOCKS_S), self._compute_cut(now_s)
+        oldest = _compute_oldest(now_s + _CLOCKS_S)
+        cut = self._compute_cut(now_s)
         first = _select(_read_known(self._journals[members[0]]), oldest, cut)
         for index in members:
             all_known = _read_known(self._journals[index])

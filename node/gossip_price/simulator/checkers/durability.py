@@ -161,7 +161,8 @@ class DurabilityChecker(Checker):
 
     def _may_write(self, node: int, id_: bytes) -> bool:
         """Return whether a node is a member of the report's epoch or of the latest one."""
-        address, epochs = self.setting.addresses[node], [self.epochs[-1]]
+        address = self.setting.addresses[node]
+        epochs = [self.epochs[-1]]
         if id_ in self._reports:
             epochs.append(self.params_by_epoch[self._reports[id_][0].epoch])
         return any(address in params.addresses for params in epochs)

@@ -98,10 +98,8 @@ class LivenessChecker(Checker):
         for observation in observations:
             self._get_round(observation.round).observed.setdefault(self.setting.addresses[node], at)
         for report in reports:
-            params, round_ = (
-                self.params_by_epoch.get(report.claim.epoch),
-                self._get_round(report.claim.round),
-            )
+            params = self.params_by_epoch.get(report.claim.epoch)
+            round_ = self._get_round(report.claim.round)
             if params is None:
                 continue
             signers = round_.signers.setdefault(report.id, set())
@@ -201,7 +199,8 @@ class LivenessChecker(Checker):
         The deadline follows from the first leader slot of a healthy member. There is no deadline
         with link faults or Byzantine members.
         """
-        round_, latency_max_ms = self._get_round(start), self.setting.latency_max_ms
+        round_ = self._get_round(start)
+        latency_max_ms = self.setting.latency_max_ms
         if self.byzantine or latency_max_ms is None or len(unhealthy) == len(params.addresses):
             return
         if round_.proven_ms is None or self._has_link_fault(params, start):

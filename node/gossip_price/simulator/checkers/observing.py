@@ -32,7 +32,8 @@ class ObservingChecker(Checker):
         params = self.params_by_epoch[epoch]
         delay_s = params.fallback_delay
         last_ms = min(1_800 * delay_s, 1_000 * max(delay_s, params.interval))
-        after_ms, slack_ms = at.wall_ms - round_ * 1000, self.setting.lateness_ms
+        after_ms = at.wall_ms - round_ * 1000
+        slack_ms = self.setting.lateness_ms
         if after_ms > last_ms + slack_ms:
             self.add_violation(at, node, f"observed after {after_ms} ms, limit {last_ms}", round_)
         elif after_ms < last_ms - slack_ms and not any(prices):

@@ -56,7 +56,8 @@ class WriteOrderChecker(Checker):
 
     def connected(self, at: Moment, node: int) -> None:
         self._connected_ms[node] = at.mono_ms
-        self._settled[node], self._due_ms[node] = set(), {}
+        self._settled[node] = set()
+        self._due_ms[node] = {}
 
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
         if self._is_exempt or node not in self._connected_ms:
@@ -123,7 +124,9 @@ class ScanOrderChecker(Checker):
     def _check_turn(self, at: Moment, node: int, read: AuditRead) -> None:
         id_, due_ms, late = self._unchecked.get(node, (b"", 0, 0))
         if not id_ or id_ != read.unchecked:
-            id_, due_ms, late = read.unchecked, at.mono_ms + _RECEIPT_CHECK_MS, 0
+            id_ = read.unchecked
+            due_ms = at.mono_ms + _RECEIPT_CHECK_MS
+            late = 0
         late += at.mono_ms > due_ms
         self._unchecked[node] = id_, due_ms, late
         if late > _LATE_READS_MAX:

@@ -96,7 +96,8 @@ class ProofChecker(Checker):
             return "its epoch is unknown"
         if row.pair not in params.pairs or not 0 < row.price < 1 << 96:
             return f"pair {row.pair} is not in its epoch, or price {row.price} is out of range"
-        report_id, leaf = self.evidence.compute_id(claim), hash_leaf(row.pair, row.price)
+        report_id = self.evidence.compute_id(claim)
+        leaf = hash_leaf(row.pair, row.price)
         if keccak256(report_id + leaf) != row.id:
             return "its ID is not the hash of its content"
         if climb(leaf, row.proof) != claim.prices:

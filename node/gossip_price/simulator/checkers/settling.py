@@ -72,7 +72,8 @@ class _Awaited:
 
     def postpone(self, last_ms: int) -> None:
         """Recompute the due time for a signature that arrived at `last_ms`."""
-        settle_ms, cap_ms = self.params.settle * 1000, self.params.settle_cap * 1000
+        settle_ms = self.params.settle * 1000
+        cap_ms = self.params.settle_cap * 1000
         self.due_ms = min(last_ms + settle_ms, self.proven_ms + cap_ms)
 
 
@@ -134,7 +135,8 @@ class SettlingChecker(Checker):
         }
 
     def received(self, at: Moment, node: int, author: str, data: bytes) -> None:
-        ids, proven = self._known[node], self._journaled.get(node, {})
+        ids = self._known[node]
+        proven = self._journaled.get(node, {})
         for report in self.evidence.read(data).reports:
             if not report.bits & ~ids.get(report.id, _UNKNOWN).bits:
                 continue
@@ -171,11 +173,10 @@ class SettlingChecker(Checker):
     # --- not too late -------------------------------------------------------------------------
 
     def journaled(self, at: Moment, node: int, proven: Proven) -> None:
-        id_, signers = proven.id, len(proven.signatures)
-        params, ever = (
-            self.params_by_epoch.get(proven.claim.epoch),
-            self._journaled.setdefault(node, {}),
-        )
+        id_ = proven.id
+        signers = len(proven.signatures)
+        params = self.params_by_epoch.get(proven.claim.epoch)
+        ever = self._journaled.setdefault(node, {})
         if params is None or self._find(node, id_, signers) is not None:
             return
         if id_ not in self._done[node]:
@@ -195,7 +196,8 @@ class SettlingChecker(Checker):
             self._check(at, node, event, one)
         elif event.kind == "proven":
             # If it was proven before a restart, the journal lost that record.
-            one.proven_ms, one.is_known = at.mono_ms, False
+            one.proven_ms = at.mono_ms
+            one.is_known = False
             self._postpone(at, node, one)
         elif one.signers < event.signers <= len(self._find_first_ms(node, event.id)):
             one.signers = event.signers
@@ -210,7 +212,8 @@ class SettlingChecker(Checker):
         awaited = self._awaited[node]
         if id_ in awaited:
             return awaited[id_]
-        params, began_ms = self._journaled.get(node, {}).get(id_), self._began_ms[node]
+        params = self._journaled.get(node, {}).get(id_)
+        began_ms = self._began_ms[node]
         if params is None or began_ms is None or id_ in self._done[node]:
             return None
         one = awaited[id_] = _Awaited(params, began_ms, signers, is_known=True)
@@ -249,7 +252,8 @@ class SettlingChecker(Checker):
 
     def _check_due(self, at: Moment, node: int) -> None:
         """Count a loop iteration for each due report, and flag those that never settle."""
-        mono_ms, next_ms = at.mono_ms, _NO_TIME_MS
+        mono_ms = at.mono_ms
+        next_ms = _NO_TIME_MS
         if self._began_ms[node] is None:
             self._began_ms[node] = mono_ms
         for id_, one in list(self._awaited[node].items()):

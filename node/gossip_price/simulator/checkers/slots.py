@@ -61,14 +61,16 @@ class SlotsChecker(Checker):
 
     def began(self, at: Moment, node: int, *, lost_volume: bool) -> None:
         self._processes[node] = _Process({})
-        self._rounds[node], self._voted[node] = defaultdict(_Round), {}
+        self._rounds[node] = defaultdict(_Round)
+        self._voted[node] = {}
 
     def peers_changed(self, at: Moment, node: int, peers: frozenset[str]) -> None:
         process = self._processes[node]
         process.opened_ms = {one: process.opened_ms.get(one, at.mono_ms) for one in peers}
 
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
-        process, key = self._processes[node], (event.epoch, event.round)
+        process = self._processes[node]
+        key = (event.epoch, event.round)
         match event.kind:
             case "observed":
                 process.attended[event.round].add(event.member)
@@ -83,7 +85,8 @@ class SlotsChecker(Checker):
                 self._enter(at, node, event)
 
     def _enter(self, at: Moment, node: int, event: LoggedEvent) -> None:
-        process, params = self._processes[node], self.params_by_epoch[event.epoch]
+        process = self._processes[node]
+        params = self.params_by_epoch[event.epoch]
         is_rewind = event.round + params.interval < process.highest
         self._discard_rounds(at, node, is_rewind=is_rewind)
         if is_rewind:
@@ -108,7 +111,8 @@ class SlotsChecker(Checker):
     def _discard_rounds(self, at: Moment, node: int, *, is_rewind: bool) -> None:
         """Forget the rounds that have expired, and those that a corrected clock has not reached."""
         for epoch, start in tuple(self._rounds[node]):
-            params, age_s = self.params_by_epoch[epoch], at.wall_ms // 1000 - start
+            params = self.params_by_epoch[epoch]
+            age_s = at.wall_ms // 1000 - start
             if age_s >= params.window + _EXPIRY_S or (is_rewind and age_s < -params.skew):
                 del self._rounds[node][epoch, start]
                 self._voted[node].pop(start, None)
@@ -131,7 +135,8 @@ class SlotsChecker(Checker):
                 self.add_violation(decided, node, text, report.claim.round)
 
     def _may_vote(self, at: Moment, node: int, round_: _Round, report: DecodedReport) -> bool:
-        params, start = self.params_by_epoch[report.claim.epoch], report.claim.round
+        params = self.params_by_epoch[report.claim.epoch]
+        start = report.claim.round
         signers = {
             signer
             for (id_, signer), seen in round_.signed.items()
@@ -144,8 +149,10 @@ class SlotsChecker(Checker):
         return at.wall_ms >= compute_slot_ms(params, start, leaders[rank])
 
     def _may_propose(self, at: Moment, node: int, round_: _Round, report: DecodedReport) -> bool:
-        params, start = self.params_by_epoch[report.claim.epoch], report.claim.round
-        me, leaders = self.setting.addresses[node], order_leaders(params, start)
+        params = self.params_by_epoch[report.claim.epoch]
+        start = report.claim.round
+        me = self.setting.addresses[node]
+        leaders = order_leaders(params, start)
         if at.wall_ms >= compute_slot_ms(params, start, me):
             return True
         # A proposal carries all observations that its author had.

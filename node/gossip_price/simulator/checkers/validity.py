@@ -69,7 +69,8 @@ class ValidityChecker(Checker):
     def _learn(self, reports: Iterable[DecodedReport]) -> None:
         """Record the observations of each proposal whose prices they yield."""
         for report in reports:
-            claim, params = report.claim, self.params_by_epoch.get(report.claim.epoch)
+            claim = report.claim
+            params = self.params_by_epoch.get(report.claim.epoch)
             if not report.observations or params is None:
                 continue
             prices = find_prices(params, claim.round, report.observations)
@@ -99,7 +100,8 @@ class ValidityChecker(Checker):
                 )
 
     def _find_problem(self, params: EpochParams, claim: Claim, pair: str, price: int) -> str | None:
-        place, byzantine = params.pairs.index(pair), self.count_byzantine(params)
+        place = params.pairs.index(pair)
+        byzantine = self.count_byzantine(params)
         seen = [prices[place] for prices in self._seen.get((claim.epoch, claim.round), ())]
         honest = [one for one in seen if one]
         if byzantine <= params.faulty and not min(honest, default=0) <= price <= max(
@@ -114,10 +116,8 @@ class ValidityChecker(Checker):
         if node in self.byzantine:
             return
         for row in rows:
-            id_, params = (
-                self.evidence.compute_id(row.claim),
-                self.params_by_epoch.get(row.claim.epoch),
-            )
+            id_ = self.evidence.compute_id(row.claim)
+            params = self.params_by_epoch.get(row.claim.epoch)
             if params is None or row.pair not in params.pairs or id_ not in self._proposals:
                 continue  # reported by the proof checker, or when the report was proven
             prices, proposals = self._proposals[id_]

@@ -152,7 +152,8 @@ class VotesChecker(Checker):
 
     def _learn(self, report: DecodedReport) -> None:
         """Record a report's fields and whether its attached observations yield its prices."""
-        claim, params = report.claim, self.params_by_epoch.get(report.claim.epoch)
+        claim = report.claim
+        params = self.params_by_epoch.get(report.claim.epoch)
         self._claims.setdefault(report.id, claim)
         self._seen.setdefault(claim.round, {}).setdefault(report.id, set()).update(report.signers)
         if params is not None and report.observations and report.id not in self._derived:
@@ -164,7 +165,8 @@ class VotesChecker(Checker):
 
     def _count(self, at: Moment, node: int, report: DecodedReport) -> None:
         """Add a report's signers and check that its round has at most one proven report."""
-        claim, params = report.claim, self.params_by_epoch.get(report.claim.epoch)
+        claim = report.claim
+        params = self.params_by_epoch.get(report.claim.epoch)
         if params is None:
             return
         signers = self._signers.setdefault(claim.round, {})

@@ -87,10 +87,12 @@ def scan_oldest_first() -> AbstractContextManager[None]:
     original = Scan.run
 
     def run(self: Any) -> Any:
-        last, middle = self._last, (self._first + self._context.now.wall_ms // 1000) // 2
+        last = self._last
+        middle = (self._first + self._context.now.wall_ms // 1000) // 2
         self._last = middle
         yield from original(self)
-        self._first, self._last = middle + 1, last
+        self._first = middle + 1
+        self._last = last
         yield from original(self)
 
     return changed(Scan, "run", run)

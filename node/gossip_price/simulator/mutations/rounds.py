@@ -148,7 +148,8 @@ def _check_less(**omitted: bool) -> Callable[[], AbstractContextManager[None]]:
     """Return a mutant that validates proposals but skips the named rule."""
 
     def check_derivation(signed: Any, document: Any, known: Any) -> Any:
-        report, given = signed.report, signed.observations
+        report = signed.report
+        given = signed.observations
         members = {one.member for one in given}
         if len(members) != len(given) and "distinct" not in omitted:
             return validation._reject("repeated_observer")

@@ -42,7 +42,8 @@ def blame_second_signature() -> AbstractContextManager[None]:
 
     def take_vote(self: Any, vote: Vote, author: str, now: Now) -> Any:
         tally = self._reports.get(vote.report.compute_id(self._clock.chain.separator))
-        member, signature = vote.signature.member, vote.signature.signature
+        member = vote.signature.member
+        signature = vote.signature.signature
         if tally is not None and tally.signatures.get(member, signature) != signature:
             self._record_vote(tally, member)
         return original(self, vote, author, now)

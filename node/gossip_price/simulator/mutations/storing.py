@@ -72,7 +72,8 @@ def await_all_until_cap() -> AbstractContextManager[None]:
 
 
 def settle_a_second_late() -> AbstractContextManager[None]:
-    original, deadline = Consensus.settle_next, Consensus.get_deadline_ms
+    original = Consensus.settle_next
+    deadline = Consensus.get_deadline_ms
 
     def settle_next(self: Any, now: Now) -> Tally | None:
         return original(self, Now(now.wall_ms, now.mono_ms - 1_000))
@@ -106,7 +107,8 @@ def settle_one_of_many() -> AbstractContextManager[None]:
 
 
 def settle_by_wall_clock() -> AbstractContextManager[None]:
-    original, deadline = Machine.step, Machine.get_deadline_ms
+    original = Machine.step
+    deadline = Machine.get_deadline_ms
     offsets: weakref.WeakKeyDictionary[Machine, int] = weakref.WeakKeyDictionary()
 
     def move(self: Any, now: Now) -> Now:

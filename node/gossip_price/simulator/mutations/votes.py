@@ -44,7 +44,8 @@ def sign_before_journal() -> AbstractContextManager[None]:
             self.records += records
 
     def take(self: Any, events: Any, now: Now) -> Any:
-        journal, later = self._journal, Later(self)
+        journal = self._journal
+        later = Later(self)
         if len(later.records) > 8:
             with suppress(JournalError):
                 journal.write(list(later.records))

@@ -54,7 +54,8 @@ class EvidenceCollector(Collector):
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current values."""
-        outliers, evidence = self._watch.list_outliers(), self._describe()
+        outliers = self._watch.list_outliers()
+        evidence = self._describe()
         yield _OUTLIER_SINCE.show_all(
             {(one.source, pair): since for one in outliers for pair, since in one.since.items()}
         )

@@ -131,7 +131,8 @@ class MembersCollector(Collector):
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current per-member metrics and the quorum margin."""
-        now, document = self._now(), self._get_document()
+        now = self._now()
+        document = self._get_document()
         presences = self._describe(now)
         me = next((one.member for one in presences if one.is_me), None)
         yield from self._show_connections(document, me)
@@ -169,7 +170,8 @@ class MembersCollector(Collector):
 
 def _show_presences(presences: Sequence[MemberPresence], now: Now) -> Iterable[Metric]:
     others = [one for one in presences if not one.is_me]
-    isolated, deaf = find_isolated(presences), find_deaf(presences)
+    isolated = find_isolated(presences)
+    deaf = find_deaf(presences)
     yield _show(_PRESENT, {one.member: is_present(one) for one in others})
     yield _show(
         _AGE,

@@ -155,7 +155,8 @@ class NodeMetrics(Collector):
         self._journal_writable = _JOURNAL_WRITABLE.make_gauge(registry)
         self._journal_writable.set(1)
         _SIMULATED.make_gauge(registry).set(is_simulated)
-        self._newest_proven, self._newest_settled = NewestRound(wall_s), NewestRound(wall_s)
+        self._newest_proven = NewestRound(wall_s)
+        self._newest_settled = NewestRound(wall_s)
         _PROVEN_ROUND.make_gauge(registry).set_function(self._newest_proven.get)
         self._settled_signers = _SETTLED_SIGNERS.make_gauge(registry)
         for document in documents:

@@ -180,7 +180,8 @@ class Channel(asyncio.BufferedProtocol):
             return bytes(data)
         if self._rest:
             data = self._rest + data
-        offset, plain = 0, []
+        offset = 0
+        plain = []
         while len(data) - offset >= 2:
             end = offset + 2 + (data[offset] << 8 | data[offset + 1])
             if end > len(data):
@@ -262,7 +263,8 @@ class Channel(asyncio.BufferedProtocol):
     def start_encryption(self, sending_key: bytes, receiving_key: bytes) -> None:
         """Switch to encrypted transport after the handshake, and decrypt any buffered bytes."""
         buffered = self._unread.take(len(self._unread))
-        self._sending, self._receiving = _Cipher(sending_key), _Cipher(receiving_key)
+        self._sending = _Cipher(sending_key)
+        self._receiving = _Cipher(receiving_key)
         if buffered:
             self._dispatch(self._decrypt(buffered))
 
@@ -271,7 +273,8 @@ class Channel(asyncio.BufferedProtocol):
 
         If `on_data` raises ProtocolError, the connection is aborted.
         """
-        self._on_data, self._on_closed = on_data, on_closed
+        self._on_data = on_data
+        self._on_closed = on_closed
         if self.reason is not None:
             on_closed(self.reason)
         elif len(self._unread):

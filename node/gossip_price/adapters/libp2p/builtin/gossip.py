@@ -209,7 +209,8 @@ class Gossip:
         author = self._rules.validate(message, forwarder.name)
         if author is None:
             return
-        id_, topic = compute_message_id(message), message.topicIDs[0]
+        id_ = compute_message_id(message)
+        topic = message.topicIDs[0]
         if self._cache.finish_request(id_) and author != forwarder.name:
             self._mark_link_broken(author)
         self._cache_message(id_, topic, author, message)

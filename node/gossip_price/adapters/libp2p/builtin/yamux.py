@@ -29,8 +29,14 @@ from gossip_price.network.multiaddrs import Address
 PROTOCOL: Final = "/yamux/1.0.0"
 _HEADER: Final = struct.Struct("!BBHII")  # version, type, flags, stream id, length
 _DATA, _WINDOW, _PING, _GO_AWAY = range(4)
-_SYN, _ACK, _FIN, _RST = 1, 2, 4, 8
-_NORMAL, _PROTOCOL_ERROR = 0, 1  # Go Away codes
+# The flags of a frame.
+_SYN = 1
+_ACK = 2
+_FIN = 4
+_RST = 8
+# The codes of a Go Away frame.
+_NORMAL = 0
+_PROTOCOL_ERROR = 1
 #: A busy piped stream, whose input is never buffered here, gets this window, so that a large gossip
 #: message does not wait a round trip for each window update.
 PIPED_WINDOW_BYTES: Final = 1024 * 1024
@@ -148,7 +154,8 @@ class Stream:
             increase = self._consumed + size - self._window_size
             self.session.send(_WINDOW, 0, self._id, increase)
             self._receive_window += increase
-            self._window_size, self._consumed = size, 0
+            self._window_size = size
+            self._consumed = 0
 
     @property
     def receive_window(self) -> int:
@@ -333,7 +340,8 @@ class Session:
         """Open an outbound stream. Raises ConnectionError if the connection has closed."""
         if self.is_closed:
             raise ConnectionError(self._channel.reason)
-        stream_id, self._next = self._next, self._next + 2
+        stream_id = self._next
+        self._next = self._next + 2
         stream = self._streams[stream_id] = Stream(self, stream_id)
         self.send(_WINDOW, _SYN, stream_id, 0)
         return stream
@@ -385,8 +393,11 @@ class Session:
 
     def _parse(self, data: bytes) -> None:
         if self._head:
-            data, self._head = self._head + data, b""
-        offset, end, frames = 0, len(data), 0
+            data = self._head + data
+            self._head = b""
+        offset = 0
+        end = len(data)
+        frames = 0
         while offset < end:
             if self._body:
                 piece = data[offset : offset + self._body]
@@ -429,7 +440,9 @@ class Session:
         # Up to one window of data may still be in flight for a closed stream.
         if length > (PIPED_WINDOW_BYTES if stream is None else stream.receive_window):
             raise ProtocolError("Yamux data frame exceeds the receive window")
-        self._reader, self._body, self._flags = stream, length, flags
+        self._reader = stream
+        self._body = length
+        self._flags = flags
         if not length:
             self._apply_flags(stream, flags)
 

@@ -165,7 +165,8 @@ class Gossip:
         for peer in connected:
             if peer not in self._ids:
                 id_ = ProcessId(base58.b58decode(name))
-                self._ids[peer], self._processes[id_] = id_, peer
+                self._ids[peer] = id_
+                self._processes[id_] = peer
             if peer.stream is None and self._ids[peer] in self._pubsub.peers:
                 self._remove_stream(self._ids[peer])
         if not connected:
@@ -205,7 +206,8 @@ class Gossip:
     async def _read_frames(self, peer: Peer, stream: Stream) -> None:
         await self._joined.wait()
         frames: deque[bytes] = deque()
-        reader, splitter = TrioStream(stream), MessageSplitter(frames.append, FRAME_BYTES_MAX)
+        reader = TrioStream(stream)
+        splitter = MessageSplitter(frames.append, FRAME_BYTES_MAX)
         try:
             while True:
                 splitter.feed(await reader.read())

@@ -42,7 +42,8 @@ class Guest(trio.abc.Instrument):
         self._users += 1
         if self._users == 1:
             loop = self._loop = asyncio.get_running_loop()
-            self._ready, self._ended = asyncio.Event(), loop.create_future()
+            self._ready = asyncio.Event()
+            self._ended = loop.create_future()
             trio.lowlevel.start_guest_run(
                 self._run,
                 run_sync_soon_threadsafe=self._schedule_from_thread,
@@ -85,7 +86,8 @@ class Guest(trio.abc.Instrument):
 
     def after_task_step(self, task: trio.lowlevel.Task) -> None:
         """Charge a step's CPU time, including that of scheduling it, to the task's group."""
-        before_s, self._charged_s = self._charged_s, time.thread_time()
+        before_s = self._charged_s
+        self._charged_s = time.thread_time()
         group = task.context.get(_GROUP)
         if group is not None and group.cpu_limiter is not None:
             # A guest system can count a pause of its virtual machine as CPU time.

@@ -97,7 +97,8 @@ class Host(BaseHost[Session, Socket]):
         self.serve(IDENTIFY_PUSH, self._receive_push)
 
     def _make_library_host(self, keys: Any) -> Any:
-        own, peerstore = ID(self.identity.id), PeerStore()
+        own = ID(self.identity.id)
+        peerstore = PeerStore()
         peerstore.add_key_pair(own, keys)
         config = ConnectionConfig(
             max_connections=_UNLIMITED,
@@ -219,7 +220,8 @@ class Host(BaseHost[Session, Socket]):
                 raise
 
         async def handle(stream: TrioStream) -> None:
-            task, done = self.start(run(stream.stream)), trio.Event()
+            task = self.start(run(stream.stream))
+            done = trio.Event()
             task.add_done_callback(lambda _: done.set())
             try:
                 await done.wait()

@@ -122,7 +122,8 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
 
     async def publish(self, msg_forwarder: Any, pubsub_msg: Any) -> None:
         """Cache a validated message and send it to the subscribers that need it."""
-        author, topic = format_peer_id(pubsub_msg.from_id), pubsub_msg.topicIDs[0]
+        author = format_peer_id(pubsub_msg.from_id)
+        topic = pubsub_msg.topicIDs[0]
         self.cache.add(compute_message_id(pubsub_msg), topic, author, pubsub_msg)
         self._advertiser.add(author, topic)
         recipients = self.pubsub.peer_topics.get(topic, ())
@@ -170,7 +171,8 @@ class Router(Service, GossipSub):  # type: ignore[misc]  # The library is untype
 
     async def handle_rpc(self, rpc: Any, sender_peer_id: Any) -> None:
         """Process the control messages of GossipSub 1.1. Others and other topics are ignored."""
-        control, peer = rpc.control, self._processes[sender_peer_id]
+        control = rpc.control
+        peer = self._processes[sender_peer_id]
         ihaves = (each for each in control.ihave if each.topicID in self.mesh)
         if peer.stream and (missing := self.cache.request(peer.name, ihaves, self._rules.seen)):
             await self.emit_iwant(missing, sender_peer_id)

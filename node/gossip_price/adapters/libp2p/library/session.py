@@ -168,7 +168,8 @@ class Session:
         Call this at a fixed interval. Any received frame counts as a response, and so does being
         throttled, because the response is then not read.
         """
-        is_active, self._is_active = self._is_active or self.is_throttled, False
+        is_active = self._is_active or self.is_throttled
+        self._is_active = False
         self._missed = 0 if is_active else self._missed + self._is_ping_sent
         self._checked_s = time.monotonic()
         self._checks = (self._checks + 1) % _PING_VALUES
@@ -204,7 +205,8 @@ class _FrameFilter:
         """Return the next frame's header or body, which the library reads in turn."""
         session = self._session
         if self._body:
-            body, self._body = self._body, b""
+            body = self._body
+            self._body = b""
             return body
         if stream := session.streams.get(self._stream_id):
             stream.handle_frame()
@@ -245,8 +247,12 @@ class _FrameFilter:
             return None
         if body and session.unread + len(body) > UNREAD_MAX:
             await session.send(TYPE_WINDOW_UPDATE, FLAG_RST, stream_id, 0)
-            kind, flags, length, body = TYPE_WINDOW_UPDATE, FLAG_RST, 0, b""
-        self._stream_id, self._body = stream_id, body
+            kind = TYPE_WINDOW_UPDATE
+            flags = FLAG_RST
+            length = 0
+            body = b""
+        self._stream_id = stream_id
+        self._body = body
         # The library has no use for ACK, and ignores FIN and RST in a frame that has it.
         return _HEADER.pack(0, kind, flags & ~FLAG_ACK, stream_id, length)
 

@@ -53,7 +53,9 @@ class IdCheck:
     """
 
     def __init__(self, first: int, last: int, *, is_expiring: bool, repairs: bool) -> None:
-        self._first, self._last, self._repairs = first, last, repairs
+        self._first = first
+        self._last = last
+        self._repairs = repairs
         self._keeps_extra = is_expiring
         #: The buckets that are left to compare in the current share, and the size of a share.
         self._share = range(0)
@@ -97,7 +99,8 @@ class IdCheck:
             cells = await connection.fetchval(_COUNT_CELLS, self._first, self._last)
             self._share_size = max(1, BUCKETS * ENTRIES_MAX // max(1, cells))
         self._share = range(self._share.stop, min(BUCKETS, self._share.stop + self._share_size))
-        self._position, self._seen = self._first, (0, 0)
+        self._position = self._first
+        self._seen = (0, 0)
 
     async def _collect(
         self,
@@ -124,7 +127,8 @@ class IdCheck:
         """Compare the next buckets of the share, and return whether any of them differs."""
         size = max(map(len, self._expected.values()), default=0) // ENTRY_BYTES
         count = max(1, STEP_ENTRIES // max(1, size))
-        buckets, self._share = self._share[:count], self._share[count:]
+        buckets = self._share[:count]
+        self._share = self._share[count:]
         expected = {one: bytes(self._expected.pop(one)) for one in buckets if one in self._expected}
         missing = {bucket: _split(entries) for bucket, entries in expected.items()}
         extra: set[int] = set()
@@ -133,7 +137,8 @@ class IdCheck:
             buckets.start or -_SMALLINT_MAX - 1,
             buckets[-1] if buckets.stop < BUCKETS else _SMALLINT_MAX,
         )
-        day, compared = self._first // DAY_S, 0
+        day = self._first // DAY_S
+        compared = 0
         async for bucket, entries in connection.cursor(_READ, day, *bounds, prefetch=50):
             stored = _split(entries)
             if not self._keeps_extra and not stored <= _split(expected.get(bucket, b"")):

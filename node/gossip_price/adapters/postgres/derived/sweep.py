@@ -63,7 +63,9 @@ class Sweep:
     ) -> None:
         self.last = last
         self.is_done = False
-        self._pause, self._repairs, self._with_ids = pause, repairs, with_ids
+        self._pause = pause
+        self._repairs = repairs
+        self._with_ids = with_ids
         #: The current day's first and last second, and where its candles have yet to be checked.
         self._day = (first, first - 1)
         self._position = first
@@ -91,7 +93,9 @@ class Sweep:
 
     def rewind(self) -> None:
         """Return to the start of the current day, after a step was rolled back."""
-        self._position, self._ids, self.is_done = self._day[0], None, False
+        self._position = self._day[0]
+        self._ids = None
+        self.is_done = False
         self._day = (self._position, self._position - 1)
 
     async def _check_candles(self, connection: Connection) -> list[Fault]:

@@ -29,7 +29,8 @@ class ConfirmedDigests:
 
     def add(self, digest: ReportDigest, oldest_round: int) -> None:
         """Add a digest unless its hour is full, and forget the hours before `oldest_round`."""
-        hour, oldest = digest.round // HOUR_S, oldest_round // HOUR_S
+        hour = digest.round // HOUR_S
+        oldest = oldest_round // HOUR_S
         if hour not in self._hours:
             self._hours = {one: kept for one, kept in self._hours.items() if one >= oldest}
         fingerprints = self._hours.setdefault(hour, bytearray())

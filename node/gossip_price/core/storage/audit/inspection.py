@@ -97,11 +97,13 @@ class AuditContext:
 
     def update(self, chain: EpochChain, now: Now) -> None:
         """Set the epochs and the time that procedures see when they resume."""
-        self.chain, self.now = chain, now
+        self.chain = chain
+        self.now = now
 
     def take_effects(self) -> list[Effect]:
         """Return and clear the pending effects."""
-        effects, self.effects = self.effects, []
+        effects = self.effects
+        self.effects = []
         return effects
 
     @property
@@ -149,7 +151,8 @@ class Inspection:
 
     def request(self, effect: ev.AuditEffect | None) -> Steps[ev.AuditEvent | None]:
         """Run one step after any pending delay, and return its result."""
-        delay_ms, self._delay_ms = self._delay_ms, 0
+        delay_ms = self._delay_ms
+        self._delay_ms = 0
         return (yield Step(effect, delay_ms))
 
     def try_read(self, effect: ev.AuditEffect, kind: type[_Result]) -> Steps[_Result | None]:
@@ -199,7 +202,8 @@ class Inspection:
 
     def _list_known(self, records: Iterable[ProvenRecord]) -> list[Settled]:
         """Return the reports of supported epochs, except those that may not be written yet."""
-        context, known = self.context, []
+        context = self.context
+        known = []
         for record in records:
             document = context.chain.find(record.signed.report.epoch)
             is_supported = document is not None and document.protocol in context.protocols
@@ -266,7 +270,8 @@ class Inspection:
         # This node may write a waiting report between two statements.
         group = [one for one in group if not queue.is_waiting(one.record.id)]
         expected = self.expect(group)
-        ids, size = tuple(expected), compute_page_rows(self.context.chain)
+        ids = tuple(expected)
+        size = compute_page_rows(self.context.chain)
         seen: set[bytes] = set()
         invalid: set[bytes] = set()
         packed: tuple[FoundPacked, ...] = ()
@@ -321,7 +326,8 @@ class Inspection:
 
     def check_rows(self, rows: Sequence[FoundRow], expected: Expected) -> Steps[set[bytes]]:
         """Classify rows, correct the invalid ones and return their ids (AUDIT-3)."""
-        context, corrections = self.context, []
+        context = self.context
+        corrections = []
         for found in rows:
             row, document = expected.get(found.id, (None, None))
             if row is not None and document is not None:
@@ -345,7 +351,8 @@ class Inspection:
         Returns whether each was kept, or None if an invalid one could not be removed.
         """
         documents = {one.record.signed.report: one.document for one in known}
-        context, corrections = self.context, {}
+        context = self.context
+        corrections = {}
         for found in packed:
             id_ = found.report.compute_id(context.chain.separator)
             if found.report in documents:
@@ -427,7 +434,8 @@ def _group(known: Iterable[Settled], rows_max: int) -> Iterator[list[Settled]]:
     for settled in known:
         if group and rows + settled.count_rows() > rows_max:
             yield group
-            group, rows = [], 0
+            group = []
+            rows = 0
         group.append(settled)
         rows += settled.count_rows()
     if group:

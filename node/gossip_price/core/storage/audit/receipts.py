@@ -18,7 +18,8 @@ def check_receipts(context: AuditContext) -> Steps[None]:
 
     A failure ends the check, because the next one starts within a minute.
     """
-    ids, size = list(context.queue.receipted), compute_page_reports(context.chain)
+    ids = list(context.queue.receipted)
+    size = compute_page_reports(context.chain)
     for start in range(0, len(ids), size):
         if start:
             yield Step(None, AUDIT_PAUSE_MS)
@@ -32,7 +33,8 @@ def check_receipts(context: AuditContext) -> Steps[None]:
 
 
 def _check_page(inspection: Inspection, known: Sequence[Settled]) -> Steps[None]:
-    context, queue = inspection.context, inspection.context.queue
+    context = inspection.context
+    queue = inspection.context.queue
     rounds = tuple(sorted({one.record.signed.report.round for one in known}))
     query = make_digest_query(context.chain, rounds[0], rounds[-1], len(known))
     effect = ev.ReadDigests(0, replace(query, rounds=rounds), AUDIT_READ_MS)

@@ -34,7 +34,8 @@ def read_ahead(context: AuditContext) -> Steps[None]:
 
 def _read_next(inspection: Inspection, first: int) -> Steps[int]:
     """Read one page of rounds from `first` or the current round on, and return its end."""
-    chain, wall_s = inspection.context.chain, inspection.context.now.wall_ms // 1000
+    chain = inspection.context.chain
+    wall_s = inspection.context.now.wall_ms // 1000
     document = chain.get_current(wall_s)
     first = max(first, document.get_round(wall_s))
     interval = min(one.interval for one in chain.documents if one.epoch >= document.epoch)

@@ -127,7 +127,8 @@ def matches_digest(digest: ReportDigest, record: ProvenRecord, document: Documen
 
 def proves_itself(digest: ReportDigest, chain: EpochChain, protocols: frozenset[int]) -> bool:
     """Return whether a digest with its prices shows a complete report whose rows are all valid."""
-    document, round_ = _find_document(digest.epoch, chain), digest.round
+    document = _find_document(digest.epoch, chain)
+    round_ = digest.round
     if document is None or not _can_prove(document, round_, chain, protocols):
         return False
     given = dict(digest.prices)

@@ -77,7 +77,8 @@ class Scan:
 
     def _compare_page(self, first: int) -> Steps[None]:
         """Compare the next page of the journal with the database, and move past it."""
-        inspection, chain = self._inspection, self._context.chain
+        inspection = self._inspection
+        chain = self._context.chain
         reports = compute_page_reports(chain, min(self._page_rows, self._context.page_rows_max))
         known, unstored, first = yield from inspection.recall(first, self._last, reports)
         query = make_digest_query(chain, first, self._last, max(reports, len(known)))
@@ -91,7 +92,8 @@ class Scan:
             self._failures += 1
             if self._failures < AUDIT_FAILURES_MAX:
                 return
-            page, cut = ev.DigestsRead(0, (), ()), self._last
+            page = ev.DigestsRead(0, (), ())
+            cut = self._last
         self._failures = 0
         unread: tuple[int, ...] = ()
         if cut is not None:
@@ -107,7 +109,8 @@ class Scan:
 
     def _is_queued(self, settled: Settled, unstored: frozenset[bytes]) -> bool:
         """Return whether this node has yet to write the report, so that it is not missing."""
-        id_, queue = settled.record.id, self._context.queue
+        id_ = settled.record.id
+        queue = self._context.queue
         if id_ in queue:
             return queue.is_unstored(id_)
         return id_ in unstored and queue.overflow.count > 0

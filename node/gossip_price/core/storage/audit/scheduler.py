@@ -80,7 +80,9 @@ class Audit:
         self._audited_store: bytes | None = None
         self._token = 0
         self._in_flight: _InFlight | None = None
-        self._receipts, self._recent, self._full = _Task(), _Task(), _Task()
+        self._receipts = _Task()
+        self._recent = _Task()
+        self._full = _Task()
         self._ahead = _Task()
         #: When the latest full scan that a finding caused has started or will start.
         self._widened_ms: int | None = None
@@ -96,9 +98,11 @@ class Audit:
         self.disconnect()
         spread_ms = self._compute_spread_ms(b"reconnect", AUDIT_SPREAD_MS)
         start_ms = now.mono_ms + 2 * WRITER_DISCOVERY_MS + spread_ms
-        recent, full = self._recent, self._full
+        recent = self._recent
+        full = self._full
         if self._audited_store not in (None, store):
-            full.scan, full.start_ms = None, start_ms
+            full.scan = None
+            full.start_ms = start_ms
             recent.start_ms = start_ms + AUDIT_RECENT_EVERY_MS
         else:
             recent.start_ms = start_ms
@@ -106,7 +110,9 @@ class Audit:
                 full.start_ms = self._find_next_ms(b"whole", AUDIT_FULL_EVERY_MS, now)
             full.start_ms = max(full.start_ms, start_ms)
             if full.scan is not None:
-                full.steps, full.effect, full.step_ms = full.scan.run(), None, start_ms
+                full.steps = full.scan.run()
+                full.effect = None
+                full.step_ms = start_ms
         self._audited_store = store
 
     def disconnect(self) -> None:
@@ -189,14 +195,17 @@ class Audit:
 
     def _start(self, task: _Task, now: Now) -> None:
         if task is self._receipts:
-            task.start_ms, task.steps = None, check_receipts(self._context)
+            task.start_ms = None
+            task.steps = check_receipts(self._context)
         elif task is self._ahead:
-            task.start_ms, task.steps = None, read_ahead(self._context)
+            task.start_ms = None
+            task.steps = read_ahead(self._context)
         else:
             task.scan = scan = Scan(self._context, is_full=task is self._full)
             task.start_ms = self._find_next_ms(scan.name.encode(), scan.every_ms, now)
             task.steps = scan.run()
-        task.effect, task.step_ms = None, now.mono_ms
+        task.effect = None
+        task.step_ms = now.mono_ms
 
     def _widen(self) -> None:
         """Schedule a full scan if the recent scan has findings, since damage may be older too.
@@ -232,7 +241,8 @@ class Audit:
 
     def take_found(self) -> list[bytes]:
         """Return and clear the ids of the reports that a receipt check has confirmed."""
-        found, self._context.found = self._context.found, []
+        found = self._context.found
+        self._context.found = []
         return found
 
     def _finish_statement(self, task: _Task, event: ev.AuditEvent) -> None:
@@ -252,4 +262,5 @@ class Audit:
             task.steps = task.scan = None
             self._schedule_receipt_check(now)
         else:
-            task.effect, task.step_ms = step.effect, now.mono_ms + step.delay_ms
+            task.effect = step.effect
+            task.step_ms = now.mono_ms + step.delay_ms

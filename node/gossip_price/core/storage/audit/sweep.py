@@ -51,7 +51,8 @@ class Sweep:
 
     def _check_digests(self, first: int) -> Steps[None]:
         """Move past the reports that prove themselves, up to the first round with other rows."""
-        inspection, context = self._inspection, self._inspection.context
+        inspection = self._inspection
+        context = self._inspection.context
         last = self._until[0]
         query = make_digest_query(context.chain, first, last, compute_page_reports(context.chain))
         effect = ev.ReadDigests(0, replace(query, with_prices=True), AUDIT_READ_MS)
@@ -76,7 +77,8 @@ class Sweep:
 
     def _check_rows(self, first: int) -> Steps[None]:
         """Classify and correct one page of rows, with the journal's rows as replacements."""
-        inspection, chain = self._inspection, self._inspection.context.chain
+        inspection = self._inspection
+        chain = self._inspection.context.chain
         limit = compute_page_rows(chain)
         reports = compute_page_reports(chain, limit)
         known, _, first = yield from inspection.recall(first, self._until[0], reports)

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
 from typing import Final, NamedTuple
 
 from gossip_price.config.manifest import read_resource
@@ -31,61 +33,131 @@ class Plan(NamedTuple):
     warnings: Sequence[str] = ()
 
 
+@dataclass(frozen=True)
+class _Manifest:
+    """What the manifest given with -f asks for. The defaults stand for no manifest."""
+
+    pairs: Sequence[str] = ()
+    banded: Sequence[str] = ()
+    pyth_feeds: Sequence[PythFeed] = ()
+    grid_s: int | None = None
+    warnings: Sequence[str] = ()
+
+
 def make_plan(
     options: argparse.Namespace, ahead: Sequence[Document], recorded: Sequence[Deployed]
 ) -> Plan:
     """Plan the feeds for the active and announced epochs `ahead`. Raises ValueError."""
+    active = ahead[0]
     pairs = dict.fromkeys(pair for document in ahead for pair in document.listed_pairs)
     bands = dict.fromkeys(pair for document in ahead for pair in document.bands)
-    for pair, _ in options.feed:
+    _require_listed(options.feed, pairs, active)
+    requested = _parse_pull_feeds(options.pull_feed, pairs, bands)
+    manifest = _Manifest() if options.file is None else _read_manifest(options.file, pairs, bands)
+
+    feeds = _list_new_feeds(options.feed, manifest.pairs, recorded)
+    chosen = {feed.pair: feed for feed in manifest.pyth_feeds} | requested
+    if options.grid is not None and not (options.grid and (chosen or manifest.banded)):
+        raise ValueError("--grid: expected at least 1s, together with --pull-feed or -f")
+    grid_s = options.grid or manifest.grid_s
+    warnings = list(manifest.warnings)
+
+    if previous := _find_pull_feed(recorded):
+        if _is_served(previous, chosen, grid_s):
+            return Plan(feeds, (), 0, warnings)
+        # Consumers rely on its IDs and grid, and the nodes have one setting for all contracts.
+        warnings += _describe_replacement(previous, chosen)
+        chosen = _keep_listings(previous, chosen) | chosen
+        grid_s = grid_s or previous.grid
+    pulled = _fill_listings(chosen, manifest.banded)
+    return Plan(feeds, pulled, grid_s or active.interval, warnings)
+
+
+def _require_listed(
+    feeds: Sequence[tuple[str, int]], pairs: Collection[str], active: Document
+) -> None:
+    for pair, _ in feeds:
         if pair not in pairs:
-            is_edge = pair in ahead[0].pair_set
+            is_edge = pair in active.pair_set
             cause = "a feed cannot serve the band edge" if is_edge else "unknown pair"
             raise ValueError(f"--feed: {cause} {pair!r}; use one of {', '.join(pairs)}")
-    existing = [(one.pair, one.decimals) for one in recorded]
-    feeds = [feed for feed in dict.fromkeys(options.feed) if feed not in existing]
-    chosen = _parse_pull_feeds(options.pull_feed, pairs, bands)
-    grid_s = options.grid
-    banded: list[str] = []
-    warnings: list[str] = []
-    if options.file is not None:
-        spec = parse_network(read_resource(options.file)).spec
-        warnings += (str(one.within(str(options.file))) for one in find_resource_warnings(spec))
-        listed = list(pairs)
-        banded = list(bands)
-        if spec.document_ref is None:
-            listed = list(spec.listed_pairs)
-            banded = list(spec.banded_pairs)
-        if missing := (listed - pairs.keys()) | (banded - bands.keys()):
-            raise ValueError(
-                f"-f: the network file lacks the pair or band {list_names(sorted(missing))}; apply"
-                " the manifest, and get the network file again"
-            )
-        covered = {pair for pair, _ in (*existing, *feeds)}
-        feeds += [parse_feed(pair) for pair in listed if pair not in covered]
-        if (api := spec.api) is not None:
-            chosen = {one.pair: one for one in parse_pyth_feeds(api.pyth_feeds or ())} | chosen
-            grid_s = grid_s or api.pyth_grid
-    if options.grid is not None and not (options.grid and (chosen or banded)):
-        raise ValueError("--grid: expected at least 1s, together with --pull-feed or -f")
-    if last := next((one for one in reversed(recorded) if one.name == "PullFeed"), None):
-        # Consumers rely on its IDs and grid, and the nodes have one setting for all contracts.
-        kept = {one.pair: one for one in last.pyth_feeds if one != make_pyth_feed(one.pair)}
-        is_served = all(one == kept.get(pair, make_pyth_feed(pair)) for pair, one in chosen.items())
-        if is_served and grid_s in (None, last.grid):
-            return Plan(feeds, (), 0, warnings)
-        warnings.append(
-            f"the PullFeed at {last.address} cannot be changed, so the requested IDs, decimals or"
-            " grid need a new address; move its consumers there, then remove it from the record"
+
+
+def _read_manifest(path: Path, pairs: Collection[str], bands: Collection[str]) -> _Manifest:
+    """Read a manifest, and check it against the network file's `pairs` and `bands`."""
+    spec = parse_network(read_resource(path)).spec
+    warnings = [str(problem.within(str(path))) for problem in find_resource_warnings(spec)]
+    listed = list(pairs)
+    banded = list(bands)
+    if spec.document_ref is None:
+        listed = list(spec.listed_pairs)
+        banded = list(spec.banded_pairs)
+    if missing := set(listed).difference(pairs) | set(banded).difference(bands):
+        raise ValueError(
+            f"-f: the network file lacks the pair or band {list_names(sorted(missing))}; apply"
+            " the manifest, and get the network file again"
         )
-        owners = {one.id: one.pair for one in chosen.values()}
-        for pair, id_, _ in last.pyth_feeds:
-            if owners.get(id_, pair) != pair:
-                warnings.append(f"ID 0x{id_.hex()} moves from {pair} to {owners[id_]}")
-                kept.pop(pair, None)
-        chosen = kept | chosen
-        grid_s = grid_s or last.grid
-    return Plan(feeds, _fill_listings(chosen, banded), grid_s or ahead[0].interval, warnings)
+    if spec.api is None:
+        return _Manifest(listed, banded, warnings=warnings)
+    pyth_feeds = parse_pyth_feeds(spec.api.pyth_feeds or ())
+    return _Manifest(listed, banded, pyth_feeds, spec.api.pyth_grid, warnings)
+
+
+def _list_new_feeds(
+    requested: Sequence[tuple[str, int]], pairs: Sequence[str], recorded: Sequence[Deployed]
+) -> list[tuple[str, int]]:
+    """Return the requested feeds that do not exist, and a default one for any pair without one."""
+    existing = [(contract.pair, contract.decimals) for contract in recorded]
+    feeds = [feed for feed in dict.fromkeys(requested) if feed not in existing]
+    covered = {pair for pair, _ in (*existing, *feeds)}
+    return feeds + [parse_feed(pair) for pair in pairs if pair not in covered]
+
+
+def _find_pull_feed(recorded: Sequence[Deployed]) -> Deployed | None:
+    """Return the record's newest PullFeed, if it has one."""
+    return next((contract for contract in reversed(recorded) if contract.name == "PullFeed"), None)
+
+
+def _is_served(contract: Deployed, chosen: Mapping[str, PythFeed], grid_s: int | None) -> bool:
+    """Return whether a PullFeed has these listings and this grid. Defaults need no listing."""
+    listed = _read_custom_listings(contract)
+    has_listings = all(
+        feed == listed.get(pair, make_pyth_feed(pair)) for pair, feed in chosen.items()
+    )
+    return has_listings and grid_s in (None, contract.grid)
+
+
+def _read_custom_listings(contract: Deployed) -> dict[str, PythFeed]:
+    """Return a PullFeed's listings whose ID or decimals are not the defaults, by pair."""
+    return {feed.pair: feed for feed in contract.pyth_feeds if feed != make_pyth_feed(feed.pair)}
+
+
+def _list_moved(
+    previous: Deployed, chosen: Mapping[str, PythFeed]
+) -> Iterator[tuple[PythFeed, str]]:
+    """Yield each listing of `previous` whose ID now belongs to another pair, with that pair."""
+    owners = {feed.id: feed.pair for feed in chosen.values()}
+    for feed in previous.pyth_feeds:
+        owner = owners.get(feed.id, feed.pair)
+        if owner != feed.pair:
+            yield feed, owner
+
+
+def _keep_listings(previous: Deployed, chosen: Mapping[str, PythFeed]) -> dict[str, PythFeed]:
+    """Return the custom listings of `previous` that its replacement inherits."""
+    kept = _read_custom_listings(previous)
+    for feed, _ in _list_moved(previous, chosen):
+        kept.pop(feed.pair, None)
+    return kept
+
+
+def _describe_replacement(previous: Deployed, chosen: Mapping[str, PythFeed]) -> Iterator[str]:
+    yield (
+        f"the PullFeed at {previous.address} cannot be changed, so the requested IDs, decimals or"
+        " grid need a new address; move its consumers there, then remove it from the record"
+    )
+    for feed, owner in _list_moved(previous, chosen):
+        yield f"ID 0x{feed.id.hex()} moves from {feed.pair} to {owner}"
 
 
 def _fill_listings(chosen: Mapping[str, PythFeed], banded: Sequence[str]) -> list[PythFeed]:

@@ -42,39 +42,59 @@ def summarise(views: Sequence[Evidence]) -> str:
     best = max(views, key=_rank)
     if best.outdated and not _is_proven(best):
         return (
-            f"Unknown: the network file of {name_members(one.member for one in views)} had another"
-            " epoch than the other members', who may have signed a price; ask one of them, and run"
-            " `gossip-price status`."
+            f"Unknown: the network file of {name_members(view.member for view in views)} had"
+            " another epoch than the other members', who may have signed a price; ask one of them,"
+            " and run `gossip-price status`."
         )
-    if len({one.price for one in views if _is_proven(one)}) > 1:
+    proven_prices = {view.price for view in views if _is_proven(view)}
+    if len(proven_prices) > 1:
         claims = _group(_Finding(one.member, f"{{who}}: {one.price or 'none'}") for one in views)
         return f"Members contradict each other, so verify the price ({'; '.join(claims)})."
-    clauses = _group(
-        [
-            *(_Finding(one.member, _OUTDATED) for one in views if one.outdated),
-            *_compare_sources(views),
-            *_compare_members(best, views),
-            *(finding for one in views for finding in _explain_member(one)),
-            *(finding for one in views for finding in _explain_sources(one)),
-        ]
-    )
+    clauses = _group(_list_findings(best, views))
     if len(clauses) > _CLAUSES_MAX:
         clauses[_CLAUSES_MAX:] = [f"and {len(clauses) - _CLAUSES_MAX} more below"]
-    if best.price:
-        is_bare = not best.confidence and any(one.band for one in best.observations)
-        band = " without its band" if is_bare else ""
-        head = f"{best.pair} was {best.price}{band}, signed by {name_members(best.signers)}"
-    else:
-        so_far = " recorded" if all(one.outcome == "open" for one in views) else ""
-        head = f"No price{so_far}: {_explain_round(best)}"
-    return "; ".join([head, *clauses]) + "."
+    return "; ".join([_state_outcome(best, views), *clauses]) + "."
+
+
+def _state_outcome(best: Evidence, views: Sequence[Evidence]) -> str:
+    """Return the first clause, which gives the price or the reason why there is none."""
+    if not best.price:
+        so_far = " recorded" if all(view.outcome == "open" for view in views) else ""
+        return f"No price{so_far}: {_explain_round(best)}"
+    has_lost_band = not best.confidence and any(one.band for one in best.observations)
+    band = " without its band" if has_lost_band else ""
+    return f"{best.pair} was {best.price}{band}, signed by {name_members(best.signers)}"
+
+
+def _list_findings(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
+    """Yield all findings, in the order in which the sentence names them."""
+    for view in views:
+        if view.outdated:
+            yield _Finding(view.member, _OUTDATED)
+    yield from _compare_sources(views)
+    yield from _compare_members(best, views)
+    for view in views:
+        if _is_proven(best) and not _is_proven(view) and not view.outdated:
+            yield _Finding(view.member, "{who} saw no signed report")
+    for view in views:
+        yield from _explain_member(view)
+    for view in views:
+        yield from _explain_sources(view)
 
 
 def name_members(indices: Iterable[int]) -> str:
     """Return a phrase such as `members 1 and 3`."""
-    if not (names := [str(index) for index in sorted(set(indices))]):
+    distinct = set(indices)
+    if not distinct:
         return "no member"
-    return f"members {', '.join(names[:-1])} and {names[-1]}" if names[1:] else f"member {names[0]}"
+    noun = "member" if len(distinct) == 1 else "members"
+    return f"{noun} {join_indices(distinct)}"
+
+
+def join_indices(indices: Iterable[int]) -> str:
+    """Return one or more distinct numbers in ascending order, as in `1, 3 and 4`."""
+    *others, last = map(str, sorted(indices))
+    return f"{', '.join(others)} and {last}" if others else last
 
 
 def _is_proven(view: Evidence) -> bool:
@@ -139,27 +159,28 @@ def _compare_sources(views: Sequence[Evidence]) -> Iterator[_Finding]:
 
 
 def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
-    """Yield the members that were absent, had no price or a distant one, or missed the report."""
-    observed = {one.member: one.price for one in best.observations}
-    queried = {one.member for one in views if one.steps}
+    """Yield the members that observed a distant price and, in a round without one, the absent."""
+    observed = {observation.member: observation.price for observation in best.observations}
+    if not observed:
+        return
+    queried = {view.member for view in views if view.steps}
     middle = median([float(price) for price in observed.values() if price] or [0])
-    for member in range(best.members if observed else 0):
+    reference = float(best.price or middle)
+    for member in range(best.members):
         if price := observed.get(member):
-            size, way = _find_distance(float(price), float(best.price or middle))
+            size, way = _find_distance(float(price), reference)
             if size >= _NOTABLE:
                 yield _Finding(member, f"{{who}} observed a price {{size}} {way}", size)
-        elif not best.price and member not in observed:
-            text = (
-                "{who} took part but did not reach"
-                if member in queried
-                else "nothing from {who} reached"
-            )
-            yield _Finding(member, f"{text} member {best.member}")
-        elif not best.price and member not in queried:
-            yield _Finding(member, "{who} had no price")
-    for view in views:
-        if _is_proven(best) and not _is_proven(view) and not view.outdated:
-            yield _Finding(view.member, "{who} saw no signed report")
+        elif best.price:
+            continue
+        elif member in observed:
+            # The evidence of a member that was queried has the cause instead.
+            if member not in queried:
+                yield _Finding(member, "{who} had no price")
+        elif member in queried:
+            yield _Finding(member, f"{{who}} took part but did not reach member {best.member}")
+        else:
+            yield _Finding(member, f"nothing from {{who}} reached member {best.member}")
 
 
 def _explain_member(view: Evidence) -> Iterator[_Finding]:

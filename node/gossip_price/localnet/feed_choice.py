@@ -31,6 +31,8 @@ _HOLDS: Final = {
     PriceKind.MIXED: "the data directory holds both real and simulated prices",
     PriceKind.UNKNOWN: "the data directory may hold real prices",
 }
+#: The kinds of data directory to which simulated prices are added only on request.
+_REAL_ONLY: Final = (PriceKind.REAL, PriceKind.MIXED, PriceKind.UNKNOWN)
 _SIMULATE_ELSEWHERE: Final = "use --feed simulated with another --data directory"
 
 
@@ -72,48 +74,70 @@ async def choose_prices(
     if feed not in FEEDS:
         variables = make_price_variables(PricePart(sources=(make_feed_source(feed),)))
         return Prices(variables, f"from {feed}", PriceKind.REAL)
-    is_real = not any(source.simulated for source in price.sources)
-    real_only = _HOLDS[existing] if existing and existing != PriceKind.SIMULATED else ""
-    if feed == "auto":
-        if real_only and not is_real:
-            raise NoLivePricesError(
-                f"a configured source is marked as simulated, but {real_only}: remove that source,"
-                " or use another --data directory"
-            )
-        if not real_only and not are_all_real(pairs):
-            return Prices({}, f"SIMULATED: {_RANDOM_WALK} (some pairs are fictitious)")
-        if existing == PriceKind.SIMULATED and is_real:
-            return Prices(
-                {},
-                f"SIMULATED, because {_HOLDS[existing]}; for live prices use another"
-                " --data directory",
-            )
-    names = ", ".join(source.name for source in price.sources)
+    if feed == "auto" and (simulated := _choose_without_probe(price, pairs, existing)):
+        return simulated
+
     variables = _make_variables(price, environ)
     # A price outside its bounds is still a live price.
-    quote_limits = {pair: one.quotes_only for pair, one in bounds.items()}
+    quote_limits = {pair: limits.quotes_only for pair, limits in bounds.items()}
     try:
         responses = await _probe(variables | make_bounds_variables(quote_limits), pairs)
+    except SettingsError as error:
+        problem = "; ".join(map(str, error.problems))
+    else:
         missing = [response for response in responses if not response.price]
         problem = f"{missing[0].pair}: {missing[0].detail}" if missing else ""
         if len(missing) < len(pairs):
-            lacking = f"; no price for {len(missing)} of {len(pairs)} pairs ({problem})"
-            origin = f"from {names}{lacking if missing else ''}"
-            if is_real:
-                return Prices(variables, f"live, {origin}", PriceKind.REAL, bounds)
-            return Prices(variables, f"SIMULATED, {origin}", bounds=bounds)
-    except SettingsError as error:
-        problem = "; ".join(map(str, error.problems))
+            origin = f"from {_name_sources(price)}"
+            if missing:
+                origin += f"; no price for {len(missing)} of {len(pairs)} pairs ({problem})"
+            if _has_simulated_source(price):
+                return Prices(variables, f"SIMULATED, {origin}", bounds=bounds)
+            return Prices(variables, f"live, {origin}", PriceKind.REAL, bounds)
+
     if variables.keys().isdisjoint(PROXIES) and (unused := find_unused_proxies(environ)):
         problem += f"; {unused}"
-    failure = f"no live prices from {names} ({problem})"
-    if real_only:
+    return _fall_back(feed, price, existing, problem)
+
+
+def _choose_without_probe(
+    price: PricePart, pairs: Sequence[str], existing: PriceKind | None
+) -> Prices | None:
+    """Return the simulated feed if `auto` cannot use the sources, whatever they would respond."""
+    if existing in _REAL_ONLY:
+        if _has_simulated_source(price):
+            raise NoLivePricesError(
+                f"a configured source is marked as simulated, but {_HOLDS[existing]}: remove that"
+                " source, or use another --data directory"
+            )
+        return None
+    if not are_all_real(pairs):
+        return Prices({}, f"SIMULATED: {_RANDOM_WALK} (some pairs are fictitious)")
+    if existing == PriceKind.SIMULATED and not _has_simulated_source(price):
+        fix = "for live prices use another --data directory"
+        return Prices({}, f"SIMULATED, because {_HOLDS[existing]}; {fix}")
+    return None
+
+
+def _fall_back(feed: str, price: PricePart, existing: PriceKind | None, problem: str) -> Prices:
+    """Return the simulated feed in place of sources that have no price, if that is allowed."""
+    failure = f"no live prices from {_name_sources(price)} ({problem})"
+    if existing in _REAL_ONLY:
         raise NoLivePricesError(
-            f"{failure}, and {real_only}: restore access to the sources, or {_SIMULATE_ELSEWHERE}"
+            f"{failure}, and {_HOLDS[existing]}: restore access to the sources, or"
+            f" {_SIMULATE_ELSEWHERE}"
         )
     if feed == "live":
         raise NoLivePricesError(f"{failure}: restore access to them, or use --feed simulated")
     return Prices({}, f"SIMULATED: {_RANDOM_WALK} (no live prices: {problem})")
+
+
+def _has_simulated_source(price: PricePart) -> bool:
+    return any(source.simulated for source in price.sources)
+
+
+def _name_sources(price: PricePart) -> str:
+    return ", ".join(source.name for source in price.sources)
 
 
 def describe_mixing(existing: PriceKind | None, added: PriceKind) -> str | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import combinations
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -38,6 +38,15 @@ class SourceWarnings(NamedTuple):
     fragile: list[str]
 
 
+class _Fault(NamedTuple):
+    pair: str
+    message: str
+
+
+#: The sources that are expected to list each pair.
+_Listing = Mapping[str, Sequence[Source]]
+
+
 def find_source_warnings(
     pairs: Sequence[str],
     sources: Sequence[Source],
@@ -61,43 +70,93 @@ def find_source_warnings(
         asked = _list_likely_sources(pair, sources, bounds.get(pair, UNBOUNDED), quoted)
         return [one for one in asked if (one.name, pair) not in unlisted]
 
-    dependent = list(_find_shared_providers(sources))
-    faults: dict[str, list[str]] = {}
-    listing = {
-        pair: list_sources(pair) for pair in list_requested_pairs(omit_edges(pairs), (), derived)
-    }
-    rates = {rate for pair in listing for one in listing[pair] if (rate := one.find_rate(pair))}
-    for rate in list_requested_pairs(sorted(rates), (), derived):
-        listed = list_sources(rate)
-        names = [one.name for one in listed if provides_rate(one, rate)]
-        dependent.extend(_find_shared_contracts(rate, listed))
+    requested = list_requested_pairs(omit_edges(pairs), (), derived)
+    by_pair = {pair: list_sources(pair) for pair in sorted(requested)}
+    by_rate = {rate: list_sources(rate) for rate in _list_rates(by_pair, derived)}
+    dependent = (
+        *_find_shared_providers(sources),
+        *_find_dependent_rates(by_rate),
+        *_find_dependent_pairs(by_pair, set(pairs), min_sources, bounds),
+    )
+    fragile = (
+        *_find_fragile_rates(by_rate),
+        *_find_fragile_pairs(by_pair, min_sources, bounds),
+        *_find_fragile_bands(find_bands(pairs), by_pair, derived, bounds),
+    )
+    return SourceWarnings(list(dict.fromkeys(dependent)), _group_faults(fragile))
+
+
+def _list_rates(by_pair: _Listing, derived: Derived) -> Sequence[str]:
+    """Return the pairs that must be requested to convert any source's quotes."""
+    rates: set[str] = set()
+    for pair, sources in by_pair.items():
+        rates.update(rate for source in sources if (rate := source.find_rate(pair)))
+    return list_requested_pairs(sorted(rates), (), derived)
+
+
+def _name_providers(rate: str, sources: Sequence[Source]) -> list[str]:
+    return [source.name for source in sources if provides_rate(source, rate)]
+
+
+def _find_dependent_rates(by_rate: _Listing) -> Iterator[str]:
+    for rate, sources in by_rate.items():
+        yield from _find_shared_contracts(rate, sources)
+        names = _name_providers(rate, sources)
         if len(names) == 1:
-            dependent.append(
+            yield (
                 f"only {names[0]} lists the conversion rate {rate}, so it controls every converted"
                 " price; add another source that lists it"
             )
-        elif len(names) == 2:
-            faults.setdefault(_TWO_FOR_RATE, []).append(rate)
-    published = set(pairs)
-    for pair, listed in sorted(listing.items()):
-        limits = bounds.get(pair, UNBOUNDED)
-        needed = limits.min_sources or min_sources
-        if not limits.sources and (fault := _find_mixture(pair, listed)):
-            faults.setdefault(fault, []).append(pair)
-        if fault := _find_pair_fault(pair, listed, needed):
-            faults.setdefault(fault, []).append(pair)
+
+
+def _find_dependent_pairs(
+    by_pair: _Listing,
+    published: Collection[str],
+    min_sources: int,
+    bounds: Mapping[str, PriceBounds],
+) -> Iterator[str]:
+    for pair, sources in by_pair.items():
         # A spare endpoint is harmless unless it can outvote another source, or meet a minimum that
         # was not chosen for this pair.
-        has_default_minimum = pair in published and not limits.min_sources and needed > 1
-        if len(_list_origins(pair, listed)) > 1 or has_default_minimum:
-            dependent.extend(_find_shared_contracts(pair, listed))
-    for pair in find_bands(pairs):
+        has_own_minimum = bool(bounds.get(pair, UNBOUNDED).min_sources)
+        has_default_minimum = pair in published and not has_own_minimum and min_sources > 1
+        if len(_list_origins(pair, sources)) > 1 or has_default_minimum:
+            yield from _find_shared_contracts(pair, sources)
+
+
+def _find_fragile_rates(by_rate: _Listing) -> Iterator[_Fault]:
+    for rate, sources in by_rate.items():
+        if len(_name_providers(rate, sources)) == 2:
+            yield _Fault(rate, _TWO_FOR_RATE)
+
+
+def _find_fragile_pairs(
+    by_pair: _Listing, min_sources: int, bounds: Mapping[str, PriceBounds]
+) -> Iterator[_Fault]:
+    for pair, sources in by_pair.items():
+        limits = bounds.get(pair, UNBOUNDED)
+        if not limits.sources and (message := _find_mixture(pair, sources)):
+            yield _Fault(pair, message)
+        if message := _find_pair_fault(pair, sources, limits.min_sources or min_sources):
+            yield _Fault(pair, message)
+
+
+def _find_fragile_bands(
+    banded: Iterable[str], by_pair: _Listing, derived: Derived, bounds: Mapping[str, PriceBounds]
+) -> Iterator[_Fault]:
+    for pair in banded:
         parts = list_requested_pairs([pair], (), derived)
-        fewest = min(len(_list_origins(part, listing[part])) for part in parts)
+        fewest = min(len(_list_origins(part, by_pair[part])) for part in parts)
         if 0 < fewest < OUTVOTING and not bounds.get(pair, UNBOUNDED).band_floor:
-            faults.setdefault(_FEW_FOR_BAND, []).append(pair)
-    fragile = [f"{format_pairs(faults[one])}: {one}" for one in faults]
-    return SourceWarnings(list(dict.fromkeys(dependent)), fragile)
+            yield _Fault(pair, _FEW_FOR_BAND)
+
+
+def _group_faults(faults: Iterable[_Fault]) -> list[str]:
+    """Return each message once, with the pairs to which it applies."""
+    by_message: dict[str, list[str]] = {}
+    for fault in faults:
+        by_message.setdefault(fault.message, []).append(fault.pair)
+    return [f"{format_pairs(pairs)}: {message}" for message, pairs in by_message.items()]
 
 
 def _list_likely_sources(

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from decimal import Decimal
 from operator import attrgetter
-from typing import Final
+from typing import Final, NamedTuple
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -56,6 +56,19 @@ class Aggregate(Struct, frozen=True, gc=False):
     live: int = 0
 
 
+class _Comparison(NamedTuple):
+    """How a pair's live quotes relate to their unweighted median."""
+
+    #: The prices of all live quotes, in ascending order.
+    prices: Sequence[Decimal]
+    median: Decimal
+    outliers: Mapping[str, SourceError]
+    #: The quotes that are not outliers.
+    near: Mapping[str, Quote]
+    #: The quotes that count towards `min_sources`.
+    counted: Mapping[str, Quote]
+
+
 def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteResult:
     """Convert a source's quote to the pair's quote currency, at the price of the pair `rate`.
 
@@ -88,43 +101,67 @@ def aggregate(
     bounds: PriceBounds = UNBOUNDED,
 ) -> Aggregate:
     """Return the median of the live quotes, or a failure if there are fewer than `min_sources`."""
-    live = {name: one for name, one in results.items() if isinstance(one, Quote)}
+    live = {name: result for name, result in results.items() if isinstance(result, Quote)}
     if thin := find_thin(live, bounds):
         live = _omit(live, thin)
         results = {**results, **thin}
+
     if is_rate and not bounds.outlier_limit and (apart := _find_rates_apart(live)):
-        spread_bp = _measure_spread_bp(sorted(one.price for one in live.values()))
+        spread_bp = _measure_spread_bp(_sort_prices(live))
         return _explain(pair, (), min_sources, {**results, **apart}, spread_bp)
+
     if doubted := _find_doubted(live, bounds):
         results = {**results, **doubted}
         if len(live) < OUTVOTING:
             live = _omit(live, doubted)
     if not live:
         return _explain(pair, live, min_sources, results)
-    prices = sorted([one.price for one in live.values()])
+
+    comparison = _compare(live, bounds)
+    if comparison.outliers:
+        results = {**results, **comparison.outliers, **doubted}
+    spread_bp = _measure_spread_bp(comparison.prices)
+    if violation := bounds.find_violation(comparison.median):
+        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
+    if len(comparison.counted) < min_sources:
+        return _explain(pair, comparison.counted, min_sources, results, spread_bp)
+    if camps := _describe_camps(comparison.prices):
+        return _fail(pair, "outlier", camps, results, spread_bp)
+
+    price = _choose_price(comparison, is_weighted=is_weighted)
+    if violation := bounds.find_violation(price):
+        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
+    seen = SourcePrice(pair, to_units(price), spread_bp, tuple(sorted(comparison.counted)))
+    return Aggregate(price, seen, results, len(live))
+
+
+def _compare(live: Mapping[str, Quote], bounds: PriceBounds) -> _Comparison:
+    """Find the outliers among one or more quotes, and decide whether they count."""
+    prices = _sort_prices(live)
     median = compute_median(prices)
-    spread_bp = _measure_spread_bp(prices)
-    near = live
-    if outliers := _find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP):
-        near = _omit(live, outliers)
-        results = {**results, **outliers, **doubted}
-    counted = near if bounds.drop_outliers or len(live) < OUTVOTING else live
-    if violation := bounds.find_violation(median):
-        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
-    if len(counted) < min_sources:
-        return _explain(pair, counted, min_sources, results, spread_bp)
-    low, high = prices[(len(prices) - 1) // 2], prices[len(prices) // 2]
+    outliers = _find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP)
+    near = _omit(live, outliers) if outliers else live
+    drops_outliers = bounds.drop_outliers or len(live) < OUTVOTING
+    counted = near if drops_outliers else live
+    return _Comparison(prices, median, outliers, near, counted)
+
+
+def _describe_camps(ordered: Sequence[Decimal]) -> str | None:
+    """Return an explanation if the two middle prices are too far apart to be averaged."""
+    low = ordered[(len(ordered) - 1) // 2]
+    high = ordered[len(ordered) // 2]
     if high > ARITHMETIC.multiply(low, MIDDLE_RATIO_MAX):
-        detail = f"the middle quotes {low:f} and {high:f} differ by more than a factor of two"
-        return _fail(pair, "outlier", detail, results, spread_bp)
-    if is_weighted and near:
-        median = _compute_weighted_median(near.values())
-    elif counted is not live:
-        median = compute_median(sorted([one.price for one in counted.values()]))
-    if violation := bounds.find_violation(median):
-        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
-    seen = SourcePrice(pair, to_units(median), spread_bp, tuple(sorted(counted)))
-    return Aggregate(median, seen, results, len(live))
+        return f"the middle quotes {low:f} and {high:f} differ by more than a factor of two"
+    return None
+
+
+def _choose_price(comparison: _Comparison, *, is_weighted: bool) -> Decimal:
+    """Return the weighted median without the outliers, or the median of the counted quotes."""
+    if is_weighted and comparison.near:
+        return _compute_weighted_median(comparison.near.values())
+    if len(comparison.counted) < len(comparison.prices):
+        return compute_median(_sort_prices(comparison.counted))
+    return comparison.median
 
 
 def price_directly(name: str, quotes: Mapping[str, Quote]) -> dict[str, SourcePrice]:
@@ -211,6 +248,10 @@ def _omit(quotes: Mapping[str, Quote], names: Collection[str]) -> dict[str, Quot
     return {name: one for name, one in quotes.items() if name not in names}
 
 
+def _sort_prices(quotes: Mapping[str, Quote]) -> list[Decimal]:
+    return sorted([quote.price for quote in quotes.values()])
+
+
 def _measure_spread_bp(ordered: Sequence[Decimal]) -> int:
     return round(ARITHMETIC.divide((ordered[-1] - ordered[0]) * 10_000, compute_median(ordered)))
 
@@ -219,7 +260,7 @@ def _find_rates_apart(quotes: Mapping[str, Quote]) -> dict[str, SourceError]:
     """Return an error for each of exactly two quotes of a conversion rate if they disagree."""
     if len(quotes) != 2:
         return {}
-    low, high = sorted(one.price for one in quotes.values())
+    low, high = _sort_prices(quotes)
     if high - low <= high * RATE_DISTANCE_MAX:
         return {}
     detail = f"the only two quotes, {low:f} and {high:f}, are over {RATE_DISTANCE_MAX:.0%} apart"

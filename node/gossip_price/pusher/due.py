@@ -76,6 +76,10 @@ class Situation:
     wall_s: float
     block_s: float
 
+    def get_epoch_start(self, document: Document) -> int:
+        """Return the start that the contract records for an epoch's prices. Version 1 has none."""
+        return document.start if self.version > 1 else 0
+
 
 def rank(answer: Answer) -> tuple[int, int]:
     """Return the key by which the contract orders a pair's answers."""
@@ -121,35 +125,46 @@ def explain_due(
 
 def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list[Update]:
     """Return the due updates, oldest on-chain price first, and add any problems to `status`."""
-    lineage = situation.lineage
-    state = situation.state
-    now_s = situation.now_s
-    _check_epochs(lineage, now_s, status)
-    wanted = situation.wanted
-    ends = dict(lineage.list_ends())
-    if policy.handovers_only or ends[wanted.documents[0]] <= now_s:
+    _check_epochs(situation.lineage, situation.now_s, status)
+    active = situation.wanted.documents[0]
+    ends = dict(situation.lineage.list_ends())
+    if policy.handovers_only or ends[active] <= situation.now_s:
         return []
-    _check_prices(situation, wanted.documents[0], status)
-    # The pusher ends an epoch when its successor starts, even though version 1 does not.
-    usable = {
-        one: end
-        for one in wanted.documents
-        for end in [min(ends[one], state.ends.get(hash_terms(one), 0))]
-        if now_s < end - min(_END_MARGIN_S, one.interval / 2)
-    }
-    due = []
-    for pair in wanted.pairs:
-        for document, end in reversed(usable.items()):
-            price = situation.prices.get((document.hash, pair))
-            if price is None or price.report.round >= end:
-                continue
-            start = document.start if situation.version > 1 else 0
-            old, new = state.answers[pair], Answer(price.price, price.report.round, start)
-            if why := explain_due(old, new, policy, situation.block_s, situation.wall_s):
-                is_large = policy.is_large(old, new.price)
-                due.append(Update(price, document, old, new, f"{pair} {why}", is_large))
-            break
+    _check_pair_names(situation.pairs, active, status)
+    _check_prices(situation, active, status)
+    usable = _find_usable_epochs(situation, ends)
+    updates = (_find_update(situation, policy, usable, pair) for pair in situation.wanted.pairs)
+    due = [update for update in updates if update is not None]
     return sorted(due, key=lambda update: (update.old.round, update.price.pair))
+
+
+def _find_usable_epochs(situation: Situation, ends: Mapping[Document, int]) -> dict[Document, int]:
+    """Return the end of each wanted epoch whose prices would be mined in time, oldest first."""
+    usable = {}
+    for document in situation.wanted.documents:
+        # The pusher ends an epoch when its successor starts, even though version 1 does not.
+        end = min(ends[document], situation.state.ends.get(hash_terms(document), 0))
+        margin_s = min(_END_MARGIN_S, document.interval / 2)
+        if situation.now_s < end - margin_s:
+            usable[document] = end
+    return usable
+
+
+def _find_update(
+    situation: Situation, policy: UpdatePolicy, usable: dict[Document, int], pair: str
+) -> Update | None:
+    """Return the update with a pair's price from the newest epoch that has one, if it is due."""
+    for document, end in reversed(usable.items()):
+        price = situation.prices.get((document.hash, pair))
+        if price is None or price.report.round >= end:
+            continue
+        old = situation.state.answers[pair]
+        new = Answer(price.price, price.report.round, situation.get_epoch_start(document))
+        why = explain_due(old, new, policy, situation.block_s, situation.wall_s)
+        if not why:
+            return None
+        return Update(price, document, old, new, f"{pair} {why}", policy.is_large(old, new.price))
+    return None
 
 
 def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
@@ -180,48 +195,69 @@ def _check_epochs(lineage: Lineage, now_s: float, status: Status) -> None:
         )
 
 
+def _check_pair_names(selected: Sequence[str], active: Document, status: Status) -> None:
+    """Report the pairs that the user selected but that the active epoch does not list."""
+    listed = set(active.listed_pairs)
+    unknown = [pair for pair in selected if pair not in listed]
+    if not unknown:
+        return
+    edges = [pair for pair in unknown if pair in active.pair_set]
+    names = list_names([ascii(pair[:40]) for pair in edges or unknown])
+    if edges:
+        cause = f"the edge of a band is not pushed: {names}"
+    else:
+        cause = f"epoch {active.epoch} has no pair {names}"
+    status.add("unknown_pair", f"{cause}; give --pairs one of {list_names(active.listed_pairs)}")
+
+
 def _check_prices(situation: Situation, active: Document, status: Status) -> None:
     """Report the pairs of the active epoch that have no usable price."""
-    state = situation.state
-    wall_s = situation.wall_s
-    known = set(active.listed_pairs)
-    if unknown := [pair for pair in situation.pairs if pair not in known]:
-        edges = [pair for pair in unknown if pair in active.pair_set]
-        names = list_names([ascii(pair[:40]) for pair in edges or unknown])
-        cause = (
-            f"the edge of a band is not pushed: {names}"
-            if edges
-            else f"epoch {active.epoch} has no pair {names}"
-        )
-        status.add(
-            "unknown_pair", f"{cause}; give --pairs one of {list_names(active.listed_pairs)}"
-        )
     trusted = situation.lineage.documents[situation.lineage.position]
-    if active.epoch < trusted.epoch and not state.ends.get(hash_terms(active)):
+    if active.epoch < trusted.epoch and not situation.state.ends.get(hash_terms(active)):
         detail = f"the contract's first epoch is later than the active epoch {active.epoch}"
         status.add("no_prices", f"{detail}; wait for it to start")
         return
-    age_max = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
-    start = active.start if situation.version > 1 else 0
+    listed = set(active.listed_pairs)
+    pairs = [pair for pair in situation.wanted.pairs if pair in listed]
+    _check_node_prices(situation, active, pairs, status)
+    _check_contract_dates(situation, active, pairs, status)
+
+
+def _check_node_prices(
+    situation: Situation, active: Document, pairs: Sequence[str], status: Status
+) -> None:
+    """Report the pairs for which the nodes have no price, or only an old one."""
+    age_max_s = 2 * active.interval + active.settle_cap + _STALE_MARGIN_S
+    is_new_epoch = abs(situation.wall_s - active.start) <= age_max_s
     missing = []
-    future = []
-    ages = {}
-    for pair in (pair for pair in situation.wanted.pairs if pair in known):
+    stale_ages_s = {}
+    for pair in pairs:
         price = situation.prices.get((active.hash, pair))
-        old = state.answers[pair]
-        if price is not None:
-            if wall_s - price.report.round > age_max:
-                ages[pair] = int(wall_s - price.report.round)
-        elif not (old.round and abs(wall_s - active.start) <= age_max):
-            missing.append(pair)  # a new epoch gets some time for its first price
-        if old.round > situation.now_s + AHEAD_MAX_S and old.epoch_start >= start:
-            future.append(pair)
+        if price is None:
+            # A new epoch gets some time to replace the price of an earlier one.
+            if not (is_new_epoch and situation.state.answers[pair].round):
+                missing.append(pair)
+        elif (age_s := situation.wall_s - price.report.round) > age_max_s:
+            stale_ages_s[pair] = int(age_s)
     fix = "check the network with `gossip-price status`"
     if missing:
         status.add("no_prices", f"no node has a proven price of {list_names(missing)}; {fix}")
-    if ages:
-        age = format_duration(max(ages.values()))
-        status.add("stale_prices", f"the nodes' prices of {list_names(ages)} are {age} old; {fix}")
+    if stale_ages_s:
+        names = list_names(stale_ages_s)
+        age = format_duration(max(stale_ages_s.values()))
+        status.add("stale_prices", f"the nodes' prices of {names} are {age} old; {fix}")
+
+
+def _check_contract_dates(
+    situation: Situation, active: Document, pairs: Sequence[str], status: Status
+) -> None:
+    """Report the pairs whose price in the contract outranks any that the nodes can sign now."""
+    start = situation.get_epoch_start(active)
+    future = []
+    for pair in pairs:
+        answer = situation.state.answers[pair]
+        if answer.round > situation.now_s + AHEAD_MAX_S and answer.epoch_start >= start:
+            future.append(pair)
     if future:
         status.add(
             "future_round",

@@ -26,7 +26,7 @@ from gossip_price.cli.network.review import (
 )
 from gossip_price.cli.verify.result import make_printable
 from gossip_price.network.disagreement import format_basis_points
-from gossip_price.network.document import DAY_S, Document, DocumentError, NetworkFile
+from gossip_price.network.document import DAY_S, Document, DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import SPLIT_REMEDY, EpochChain
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.planner import LEAD_S, Plan, plan_next
@@ -107,8 +107,8 @@ def _change(options: argparse.Namespace) -> int:
     change = read_change(options)
     lead_s = read_time("--lead", options.lead)
     network = read_network(options.file)
-    newest = network.epochs[-1]
-    if manifest := getattr(options, "manifest", None):
+    manifest = getattr(options, "manifest", None)
+    if manifest:
         target = find_manifest_target(
             network.epochs, change, manifest, allow_removal=options.allow_removal
         )
@@ -116,24 +116,42 @@ def _change(options: argparse.Namespace) -> int:
         target = find_target(network.epochs, change)
     _require_known_protocol(target)
     _require_protocol_consent(target, options.url)
-    adds_band = _adds_band(target.origin, target.document)
-    if adds_band and options.url is None and not options.all_upgraded:
-        raise DocumentError(
-            f"{manifest or '--add-band'}: the members' versions are unknown, and {_BAND_RISK}; pass"
-            " --url with a member's HTTP address to check them, or --all-upgraded to skip the check"
-        )
+    _require_band_consent(target, options, manifest)
     plan = _make_plan(options, network, target.document, lead_s)
     peers = change_peers(network.peers, options)
 
-    updated = network
-    if plan.document is not None:
-        updated = replace(updated, epochs=EpochChain((*network.epochs, plan.document)).documents)
-    # Like the pairs, the peers change with the last step.
-    if len(plan.steps) == (plan.document is not None):
-        updated = replace(updated, peers=peers)
-    if updated != network and not options.dry_run:
+    updated = _take_first_step(network, plan, peers)
+    if updated is not None and not options.dry_run:
         replace_file(options.file, updated)
 
+    _print_differences(network, target, peers)
+    _print_outcome(plan, updated, options)
+    warn(target.warnings)
+    if not options.all_upgraded:
+        _warn_of_versions(network.epochs[-1], target, plan, options.url)
+    if options.pairs is not None:
+        _warn_of_removed_pairs(target)
+    _warn_of_impact(network, target, peers)
+
+    is_held_back = bool(plan.steps) and plan.document is None
+    return 1 if is_held_back and not options.dry_run else 0
+
+
+def _take_first_step(network: NetworkFile, plan: Plan, peers: Peers) -> NetworkFile | None:
+    """Return the file with the plan's next epoch, or None if nothing can or must change."""
+    updated = network
+    remaining = len(plan.steps)
+    if plan.document is not None:
+        updated = replace(updated, epochs=EpochChain((*network.epochs, plan.document)).documents)
+        remaining -= 1
+    # Like the pairs, the peers change with the last step.
+    if remaining == 0:
+        updated = replace(updated, peers=peers)
+    return None if updated == network else updated
+
+
+def _print_differences(network: NetworkFile, target: Target, peers: Peers) -> None:
+    newest = network.epochs[-1]
     print(f"current    {_describe(newest)}")
     if target.origin != newest:
         print(f"continuing the change from epoch {target.origin.epoch}")
@@ -142,22 +160,29 @@ def _change(options: argparse.Namespace) -> int:
         *list_peer_differences(network.peers, peers),
     ):
         print(f"change     {line}")
-    _print_outcome(plan, None if updated == network else updated, options)
-    warn(target.warnings)
-    if not options.all_upgraded:
-        warn(_list_version_risks(target.origin, target.document))
-        if options.url is None and plan.document and plan.document.protocol > newest.protocol:
-            warn([_PROTOCOL_RISK.format(plan.document.protocol)])
+
+
+def _warn_of_versions(newest: Document, target: Target, plan: Plan, url: str | None) -> None:
+    """Warn of the programs whose support for the change has not been checked."""
+    warn(_list_version_risks(target.origin, target.document))
+    if url is None and plan.document and plan.document.protocol > newest.protocol:
+        warn([_PROTOCOL_RISK.format(plan.document.protocol)])
+
+
+def _warn_of_removed_pairs(target: Target) -> None:
     removed = [pair for pair in target.origin.listed_pairs if pair not in target.document.pair_set]
-    if options.pairs is not None and removed:
+    if removed:
         warn([f"--pairs removes {format_pairs(removed)}; --add-pair keeps the current pairs"])
+
+
+def _warn_of_impact(network: NetworkFile, target: Target, peers: Peers) -> None:
+    """Warn of the change's effects on consumers, and of the risks that it adds."""
     impact = describe_change(target.origin, target.document)
     warn(impact.warnings)
     warn(impact.notes, "note")
     known = set(list_risks(network, target.origin))
     risks = list_risks(replace(network, peers=peers), target.document)
     warn(risk for risk in risks if risk not in known)
-    return 0 if options.dry_run or plan.document is not None or not plan.steps else 1
 
 
 def _make_plan(
@@ -195,6 +220,17 @@ def _list_version_risks(before: Document, after: Document) -> Iterator[str]:
         )
     if after.bands and set(after.members) - set(before.members):
         yield f"{_BAND_RISK}; check a new member's version yourself, because --url cannot see it"
+
+
+def _require_band_consent(
+    target: Target, options: argparse.Namespace, manifest: Path | None
+) -> None:
+    is_unchecked = options.url is None and not options.all_upgraded
+    if is_unchecked and _adds_band(target.origin, target.document):
+        raise DocumentError(
+            f"{manifest or '--add-band'}: the members' versions are unknown, and {_BAND_RISK}; pass"
+            " --url with a member's HTTP address to check them, or --all-upgraded to skip the check"
+        )
 
 
 def _require_known_protocol(target: Target) -> None:

@@ -56,43 +56,60 @@ def get_app_secret(cluster: str) -> str:
 def read_cluster(live: Manifest) -> Cluster:
     """Summarise a Cluster, with CloudNativePG's defaults for the fields that it omits."""
     metadata = live["metadata"]
-    spec = live.get("spec") or {}
     name = metadata["name"]
-    methods = spec.get("bootstrap") or {}
-    bootstrap = (
-        methods.get("recovery") or methods.get("pg_basebackup") or methods.get("initdb") or {}
-    )
+    spec = live.get("spec") or {}
+    bootstrap = _get_bootstrap(spec)
     database = bootstrap.get("database") or _DEFAULT_DATABASE
     owner = bootstrap.get("owner") or database
-    roles = {
-        role["name"]: role
-        for role in (spec.get("managed") or {}).get("roles") or ()
-        if role.get("ensure") != "absent"
-        and role.get("login")
-        and _get_name(role, "passwordSecret")
-    }
-    writer_role = f"{database}_writer"
-    members = (
-        role
-        for role in roles.values()
-        if writer_role in (role.get("inRoles") or ()) and role.get("inherit") is not False
+    roles = _read_login_roles(spec)
+    owner_secret = (
+        _get_name(roles.get(owner, {}), "passwordSecret")
+        or _get_name(bootstrap, "secret")
+        or get_app_secret(name)
     )
-    writer: Manifest = roles.get(writer_role) or next(members, {})
-    states = ((live.get("status") or {}).get("managedRolesStatus") or {}).get("byStatus") or {}
     return Cluster(
         uid=metadata["uid"],
         # The read-write Service cannot be disabled, and generated certificates have this name.
         host=f"{name}-rw.{metadata['namespace']}.svc",
         database=database,
         owner=owner,
-        owner_secret=_get_name(roles.get(owner, {}), "passwordSecret")
-        or _get_name(bootstrap, "secret")
-        or get_app_secret(name),
-        writer_secret=_get_name(writer, "passwordSecret"),
+        owner_secret=owner_secret,
+        writer_secret=_get_name(_find_writer(roles, f"{database}_writer"), "passwordSecret"),
         reader_secret=_get_name(roles.get(f"{database}_reader", {}), "passwordSecret"),
         ca_secret=(spec.get("certificates") or {}).get("serverCASecret") or f"{name}-ca",
-        created_roles=frozenset((*states.get("reconciled", ()), *states.get("not-managed", ()))),
+        created_roles=_read_created_roles(live.get("status") or {}),
     )
+
+
+def _get_bootstrap(spec: Manifest) -> Manifest:
+    """Return the settings of the method by which the Cluster was created."""
+    methods = spec.get("bootstrap") or {}
+    return methods.get("recovery") or methods.get("pg_basebackup") or methods.get("initdb") or {}
+
+
+def _read_login_roles(spec: Manifest) -> dict[str, Manifest]:
+    """Return the managed roles that can log in with a password from a Secret, by name."""
+    roles = {}
+    for role in (spec.get("managed") or {}).get("roles") or ():
+        can_log_in = role.get("ensure") != "absent" and role.get("login")
+        if can_log_in and _get_name(role, "passwordSecret"):
+            roles[role["name"]] = role
+    return roles
+
+
+def _find_writer(roles: Mapping[str, Manifest], writer_role: str) -> Manifest:
+    """Return `writer_role` itself, or else the first role that inherits from it, or nothing."""
+    if writer_role in roles:
+        return roles[writer_role]
+    for role in roles.values():
+        if writer_role in (role.get("inRoles") or ()) and role.get("inherit") is not False:
+            return role
+    return {}
+
+
+def _read_created_roles(status: Manifest) -> frozenset[str]:
+    by_state = (status.get("managedRolesStatus") or {}).get("byStatus") or {}
+    return frozenset((*by_state.get("reconciled", ()), *by_state.get("not-managed", ())))
 
 
 def _get_name(parent: Mapping[str, Any], reference: str) -> str | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -150,47 +150,73 @@ def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int
 def _choose_next(rollout: _Rollout, up: Sequence[int]) -> tuple[int | None, Wait]:
     """Choose the next of the ready but outdated nodes in `up` to update, or None to wait."""
     desired, observed, file, trial, now = rollout
-    gate = _find_migration_wait(desired, observed, up)
-    if gate is not None:
-        return None, gate
+    if migrating := _find_migration_wait(desired, observed, up):
+        return None, migrating
     chain = EpochChain(file.epochs)
     live = chain.list_ahead(now)
     members = list_member_nodes(desired.inputs, live)
-    others = [] if trial.lagging else [number for number in up if number not in members]
+
+    # Restarting a node that is not a member costs no signature, but lagging members come first.
+    non_members = [number for number in up if number not in members]
+    if non_members and not trial.lagging:
+        return non_members[0], _make_turn_wait(up, non_members[0])
+
+    unavailable = _list_unavailable(rollout, members)
+    retired_keys = count_retired(desired.inputs, live)
+    has_spare = chain.count_spare(now) > len(unavailable) + retired_keys
+    rotating = {number for number in up if desired.inputs.nodes[number].replaces}
+    candidates = up
+    if retired_keys:
+        # A replaced key is offline for minutes, so a second one must wait even if there is a spare.
+        candidates = [number for number in up if number not in rotating]
+        if not (candidates and has_spare):
+            message = f"{format_nodes(up)}: will be updated once the current key rotation is done"
+            return None, Wait("RotationWaiting", message)
+
+    first = candidates[0]
+    costs_no_price = first in trial.priceless and first not in rotating
+    if has_spare or costs_no_price:
+        return first, _make_turn_wait(up, first)
+    wait = _make_no_spare_wait(desired, live[-1], up, first, unavailable)
+    return (first if _is_just_settled(observed, live[0], now) else None), wait
+
+
+def _list_unavailable(rollout: _Rollout, members: Collection[int]) -> list[int]:
+    """Return the members that are down and that the rollout does not wait for."""
+    desired, observed, file, _, now = rollout
     gone = _find_gone(desired, observed, file, now)
-    unavailable = [
-        number
-        for number in {*observed.nodes, *gone}
-        if (number not in desired.numbers or number in gone)
-        and number in members
-        and not observed.is_up(number)
-    ]
-    retired = count_retired(desired.inputs, live)
-    has_spare = chain.count_spare(now) > len(unavailable) + retired
-    # A replaced key is offline for minutes, so a second one must wait even if there is a spare.
-    allowed = others or [n for n in up if not (retired and desired.inputs.nodes[n].replaces)]
-    if not others and retired and not (allowed and has_spare):
-        message = f"{format_nodes(up)}: will be updated once the current key rotation is done"
-        return None, Wait("RotationWaiting", message)
-    first = allowed[0]
-    message = f"{format_nodes(up)}: updating one at a time, currently node {first}"
-    is_free = first in trial.priceless and not desired.inputs.nodes[first].replaces
-    if others or has_spare or is_free:
-        return first, Wait("RollingOut", message)
-    effect = "each is updated right after a round settles and a round may be lost"
+    unavailable = []
+    for number in {*observed.nodes, *gone}:
+        is_awaited = number in desired.numbers and number not in gone
+        if number in members and not is_awaited and not observed.is_up(number):
+            unavailable.append(number)
+    return unavailable
+
+
+def _make_turn_wait(up: Sequence[int], current: int) -> Wait:
+    message = f"{format_nodes(up)}: updating one at a time, currently node {current}"
+    return Wait("RollingOut", message)
+
+
+def _make_no_spare_wait(
+    desired: Desired, newest: Document, up: Sequence[int], first: int, unavailable: Sequence[int]
+) -> Wait:
+    """Describe what updating the node `first` costs while the quorum needs every member."""
     if desired.inputs.nodes[first].replaces:
         effect = f"prices stop until an epoch with the new key of node {first} starts"
-    remedy = "increase spec.nodes.count by one"
+    else:
+        effect = "each is updated right after a round settles and a round may be lost"
     if unavailable:
         remedy = f"restore {format_nodes(unavailable)}"
-    elif desired.spec.document_ref is not None or len(live[-1].members) == 1:
+    elif desired.spec.document_ref is not None or len(newest.members) == 1:
         remedy = "add members until they outnumber the quorum"
+    else:
+        remedy = "increase spec.nodes.count by one"
     message = (
-        f"{format_nodes(up)}: the quorum needs all {live[-1].minimum_signers} available members, so"
+        f"{format_nodes(up)}: the quorum needs all {newest.minimum_signers} available members, so"
         f" {effect}; {remedy} to avoid this"
     )
-    wait = Wait("RollingWithoutSpare", message)
-    return (first if _is_just_settled(observed, live[0], now) else None), wait
+    return Wait("RollingWithoutSpare", message)
 
 
 def _is_just_settled(observed: Observed, document: Document, now: int) -> bool:

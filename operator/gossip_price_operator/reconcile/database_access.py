@@ -61,46 +61,38 @@ class Storage:
 
 async def ensure_database(kube: Kube, ctx: Context) -> Storage:
     """Resolve the network's database, generating a managed database's passwords if needed."""
-    writer = ctx.writer
+    managed = ctx.inputs.spec.postgres.managed
+    if managed is not None:
+        return await _ensure_managed(kube, ctx, managed)
+    external = ExternalDatabase(kube, ctx.writer, ctx.gathered, ctx.inputs, ctx.may_write)
+    return await _resolve_external(external)
+
+
+async def _ensure_managed(kube: Kube, ctx: Context, managed: Managed) -> Storage:
     gathered = ctx.gathered
     inputs = ctx.inputs
-    may_create = ctx.may_write
-    managed = inputs.spec.postgres.managed
-    if managed is None:
-        return await _resolve_external(ExternalDatabase(kube, writer, gathered, inputs, may_create))
     name = names.postgres(inputs.name)
     await gather_named(kube, gathered, ((k.SECRET, name), (k.VOLUME_CLAIM, name)))
     volume = gathered.get(k.VOLUME_CLAIM, name)
     server = gathered.get(k.STATEFUL_SET, name)
     secret = gathered.get(k.SECRET, name)
-    held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
+
     is_irreplaceable = volume is not None and server is not None and is_format1_server(server)
-    is_terminating = any(claim.name == name for claim in ctx.terminating)
-    if secret is None and may_create and not (is_irreplaceable or is_terminating):
-        passwords = {role: secrets.token_urlsafe(24) for role in ROLES}
-        made = make_postgres_secret(inputs, passwords)
-        secret = await writer.create_unowned(made, "the database has no passwords yet")
-    workload = None if server is None else read_workload(server)
-    running = workload.image if workload and workload.ready and workload.is_ready else None
-    database = make_managed_database(inputs.name, secret, volume, running)
-    database = _choose_template(database, inputs, managed, gathered)
-    if secret is None and is_irreplaceable:
-        message = (
-            f"Secret {name} does not exist, and a database created in format 1 cannot adopt new"
-            " passwords; remedy: restore it from a backup, or create it with the keys username,"
-            " password, database and url; the running pod has /etc/postgres/password"
-        )
-        wait = Wait("DatabaseSecretMissing", message, is_stalled=True)
-        return Storage(replace(database, is_format1=True, owner_key=None), held, (wait,))
-    if secret is None and may_create and is_terminating:
-        message = (
-            f"Secret {name} is missing and is not recreated, because new passwords would restart"
-            f" Postgres and so complete the deletion of claim {name}; remedy: see the steps in"
-            " the ClaimsIntact condition"
-        )
-        return Storage(database, held, (Wait("ClaimTerminating", message, is_stalled=True),))
+    obstacle = None
     if secret is None:
-        return Storage(database, held)  # Postgres must not start before its passwords exist
+        obstacle = _find_password_obstacle(ctx, name, is_irreplaceable=is_irreplaceable)
+        if ctx.may_write and obstacle is None:
+            secret = await _generate_passwords(ctx)
+
+    database = make_managed_database(inputs.name, secret, volume, _find_running_image(server))
+    database = _choose_template(database, inputs, managed, gathered)
+    held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
+    if secret is None:
+        # Postgres must not start before its passwords exist.
+        if is_irreplaceable:
+            database = replace(database, is_format1=True, owner_key=None)
+        return Storage(database, held, () if obstacle is None else (obstacle,))
+
     url = decode((secret.get("data") or {}).get(database.key, ""))
     database = replace(database, target=DatabaseTarget.parse(url))
     database = await _add_reader(kube, inputs, database, secret)
@@ -109,6 +101,38 @@ async def ensure_database(kube: Kube, ctx: Context) -> Storage:
     if problem is None:
         return Storage(database)
     return Storage(database, held, (Wait(problem.reason, problem.message, is_stalled=True),))
+
+
+def _find_password_obstacle(ctx: Context, name: str, *, is_irreplaceable: bool) -> Wait | None:
+    """Return why the missing Secret `name` must not be created with new passwords, if so."""
+    if is_irreplaceable:
+        message = (
+            f"Secret {name} does not exist, and a database created in format 1 cannot adopt new"
+            " passwords; remedy: restore it from a backup, or create it with the keys username,"
+            " password, database and url; the running pod has /etc/postgres/password"
+        )
+        return Wait("DatabaseSecretMissing", message, is_stalled=True)
+    if ctx.may_write and any(claim.name == name for claim in ctx.terminating):
+        message = (
+            f"Secret {name} is missing and is not recreated, because new passwords would restart"
+            f" Postgres and so complete the deletion of claim {name}; remedy: see the steps in"
+            " the ClaimsIntact condition"
+        )
+        return Wait("ClaimTerminating", message, is_stalled=True)
+    return None
+
+
+async def _generate_passwords(ctx: Context) -> Manifest | None:
+    passwords = {role: secrets.token_urlsafe(24) for role in ROLES}
+    secret = make_postgres_secret(ctx.inputs, passwords)
+    return await ctx.writer.create_unowned(secret, "the database has no passwords yet")
+
+
+def _find_running_image(server: Manifest | None) -> str | None:
+    if server is None:
+        return None
+    workload = read_workload(server)
+    return workload.image if workload.ready and workload.is_ready else None
 
 
 async def _add_reader(kube: Kube, inputs: Inputs, database: Database, secret: Manifest) -> Database:

@@ -16,15 +16,25 @@ from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Writer
 from gossip_price_operator.cluster.gather import Gathered, gather_named
 from gossip_price_operator.cluster.kube import Kube
-from gossip_price_operator.cluster.workloads import get_number, is_owned
+from gossip_price_operator.cluster.workloads import is_owned
 from gossip_price_operator.model import names
 from gossip_price_operator.model.rotation import RECENT_EPOCHS, list_addresses
 from gossip_price_operator.model.values import Identity, Inputs, Manifest, Wait
+from gossip_price_operator.reconcile.identity_waits import (
+    make_lost_bootstrap_wait,
+    make_lost_entry_wait,
+    make_lost_keys_wait,
+    make_missing_secret_wait,
+    make_wrong_keys_wait,
+)
+from gossip_price_operator.reconcile.lost_keys import (
+    find_deployed_identities,
+    find_lost,
+    get_records,
+)
 from gossip_price_operator.reconcile.signer_status import find_signer_waits
-from gossip_price_operator.resources.journal import follow_key, list_recorded_keys
+from gossip_price_operator.resources.journal import follow_key
 from gossip_price_operator.resources.keys import (
-    IDENTITY_KEY,
-    SIGNING_KEY,
     IdentityError,
     get_node_secret,
     list_key_secrets,
@@ -32,11 +42,9 @@ from gossip_price_operator.resources.keys import (
     make_node_identity,
     make_secret_metadata,
     read_identity,
-    read_identity_annotations,
     read_node_identity,
 )
 from gossip_price_operator.resources.metadata import is_unclaimed
-from gossip_price_operator.resources.node import KEYS_PATH
 
 
 @dataclass(frozen=True)
@@ -68,18 +76,10 @@ async def ensure_identities(
 
     Raises KubeError.
     """
-    spec = inputs.spec
-    network = inputs.name
-    deployed = _find_deployed_identities(gathered)
-    # A node that is being removed keeps its keys, even if its entry was removed in the same edit.
-    leaving = {
-        number: known
-        for number, known in deployed.items()
-        if number >= spec.nodes.count
-        and known is not None
-        and known.secret_name != get_node_secret(inputs.network, number)
-    }
-    numbers = sorted({*range(spec.nodes.count), *deployed} - leaving.keys())
+    keys = inputs.spec.keys
+    deployed = find_deployed_identities(gathered)
+    leaving = _find_leaving(inputs, deployed)
+    numbers = sorted({*range(inputs.spec.nodes.count), *deployed} - leaving.keys())
     wanted = {number: get_node_secret(inputs.network, number) for number in numbers}
     secret_names = list(dict.fromkeys([*list_key_secrets(inputs.network), *wanted.values()]))
     await gather_named(kube, gathered, ((k.SECRET, name) for name in secret_names))
@@ -88,57 +88,81 @@ async def ensure_identities(
 
     waits: list[Wait] = []
     nodes = _read_all(
-        gathered, wanted, waits, lambda live, n: read_node_identity(live, spec.keys.get(n))
+        gathered, wanted, waits, lambda live, number: read_node_identity(live, keys.get(number))
     )
     _drop_duplicates(nodes, deployed, waits)
-    lost = _find_lost(gathered, inputs, file, nodes | leaving, wanted)
+    lost = find_lost(gathered, inputs, file, nodes | leaving, wanted)
     for number, name in wanted.items():
-        is_given = spec.keys.get(number) is not None
-        if (live := gathered.get(k.SECRET, name)) is not None:
-            if number in lost and number in nodes:
-                mounted = (deployed.get(number) or lost[number]).secret_name
-                waits.append(
-                    _make_wrong_keys_wait(number, nodes[number], lost[number])
-                    if is_given or mounted == name
-                    else _make_lost_entry_wait(number, mounted, name)
-                )
-            elif may_create and is_given and number in nodes and is_owned(live, inputs.uid):
-                # The Secret was generated, and is now the user's. This removes its owner.
-                await writer.apply(make_secret_metadata(inputs, nodes[number], number))
-            elif may_create and is_given and number in nodes:
-                # Backups by label must find a rotated key. A refused write stalls nothing.
-                labelled = make_secret_metadata(inputs, nodes[number], number, is_generated=False)
-                if is_unclaimed(live, labelled):
-                    await writer.fork().apply(labelled)
+        live = gathered.get(k.SECRET, name)
+        is_given = keys.get(number) is not None
+        if live is None and number in lost:
+            waits.append(make_lost_keys_wait(gathered, inputs, number, name))
+        elif live is None and is_given:
+            waits.append(make_missing_secret_wait(name, number))
+        elif live is None:
+            if may_create and (made := await _generate(writer, inputs, number, id_text)):
+                nodes[number] = made
+        elif number not in nodes:
+            continue  # Its Secret is unreadable or a duplicate, which has been reported.
         elif number in lost:
-            waits.append(_make_lost_keys_wait(gathered, inputs, number, name))
-        elif is_given:
-            waits.append(
-                _make_missing_secret_wait(
-                    name, f"spec.keys.existing references it for node {number}"
-                )
-            )
-        elif may_create:
-            manifest = make_node_identity(
-                inputs,
-                number,
-                signing=generate_secret(),
-                identity=generate_secret(),
-                network_id=id_text,
-            )
-            if (made := await writer.create_unowned(manifest, f"node {number} is new")) is not None:
-                nodes[number] = read_identity(made)
+            mounted = (deployed.get(number) or lost[number]).secret_name
+            if is_given or mounted == name:
+                waits.append(make_wrong_keys_wait(number, nodes[number], lost[number]))
+            else:
+                waits.append(make_lost_entry_wait(number, mounted, name))
+        elif may_create and is_given:
+            await _label_given_secret(writer, inputs, live, nodes[number], number)
 
     bootstraps = await _ensure_bootstraps(
         writer, gathered, inputs, file, waits, network_id=id_text if may_create else None
     )
     lost |= leaving
     nodes = {
-        number: _follow(gathered, names.node(network, number), one, deployed.get(number), file)
+        number: _follow(gathered, names.node(inputs.name, number), one, deployed.get(number), file)
         for number, one in (nodes | lost).items()
     }
     waits += find_signer_waits(inputs, gathered.pods)
     return Identities(nodes, bootstraps, network_id, frozenset(lost), tuple(waits))
+
+
+def _find_leaving(inputs: Inputs, deployed: Mapping[int, Identity | None]) -> dict[int, Identity]:
+    """Return the nodes that were removed together with their entries. They keep their keys."""
+    leaving = {}
+    for number, known in deployed.items():
+        if known is None or number < inputs.spec.nodes.count:
+            continue
+        if known.secret_name != get_node_secret(inputs.network, number):
+            leaving[number] = known
+    return leaving
+
+
+async def _generate(
+    writer: Writer, inputs: Inputs, number: int, network_id: str
+) -> Identity | None:
+    """Create a new node's Secret, and return its identity unless the write was refused."""
+    manifest = make_node_identity(
+        inputs,
+        number,
+        signing=generate_secret(),
+        identity=generate_secret(),
+        network_id=network_id,
+    )
+    made = await writer.create_unowned(manifest, f"node {number} is new")
+    return None if made is None else read_identity(made)
+
+
+async def _label_given_secret(
+    writer: Writer, inputs: Inputs, live: Manifest, identity: Identity, number: int
+) -> None:
+    """Update the metadata of a Secret that `spec.keys.existing` references."""
+    if is_owned(live, inputs.uid):
+        # The Secret was generated, and is now the user's. This removes its owner.
+        await writer.apply(make_secret_metadata(inputs, identity, number))
+        return
+    # Backups by label must find a rotated key. A refused write stalls nothing.
+    labelled = make_secret_metadata(inputs, identity, number, is_generated=False)
+    if is_unclaimed(live, labelled):
+        await writer.fork().apply(labelled)
 
 
 async def _ensure_bootstraps(
@@ -163,7 +187,7 @@ async def _ensure_bootstraps(
             continue
         if (peer_id := _find_known_bootstrap(file, name)) is not None:
             bootstraps[ordinal] = Identity(name, peer_id)
-            waits.append(_make_lost_bootstrap_wait(name))
+            waits.append(make_lost_bootstrap_wait(name))
         elif network_id is not None:
             manifest = make_bootstrap_identity(
                 inputs, ordinal, identity=generate_secret(), network_id=network_id
@@ -184,23 +208,10 @@ def _follow(
 ) -> Identity:
     """Add the journal's name and the earlier keys of a node whose Deployment has `known`."""
     recent = () if file is None else file.epochs[-RECENT_EPOCHS:]
-    identity = follow_key(identity, list_addresses(recent), *_get_records(gathered, name))
+    identity = follow_key(identity, list_addresses(recent), *get_records(gathered, name))
     if known is None or known.member == identity.member:
         return identity
     return replace(identity, replaces=known.member)
-
-
-def _get_records(gathered: Gathered, name: str) -> list[Manifest | None]:
-    return [gathered.get(kind, name) for kind in (k.DEPLOYMENT, k.VOLUME_CLAIM)]
-
-
-def _find_deployed_identities(gathered: Gathered) -> dict[int, Identity | None]:
-    """Return the public identity recorded on each node's Deployment, or None if it has none."""
-    return {
-        number: read_identity_annotations(live)
-        for live in gathered.find(k.DEPLOYMENT)
-        if (number := get_number(live)) is not None
-    }
 
 
 def _find_network_id(
@@ -268,138 +279,9 @@ def _drop_duplicates(
         waits.append(Wait("IdentityTwice", detail, is_stalled=True))
 
 
-def _find_lost(
-    gathered: Gathered,
-    inputs: Inputs,
-    file: NetworkFile | None,
-    nodes: Mapping[int, Identity],
-    wanted: Mapping[int, str],
-) -> dict[int, Identity]:
-    """Return the last known public identity of each node whose keys are lost.
-
-    Keys are lost if a Deployment records an identity whose Secret is unusable, or if that Secret
-    now holds a non-member's keys in place of a member's. So are they if a member's identity key is
-    paired with another address, because no transitional epoch could list both, and if a rotated
-    member's entry is removed, which would bring back the key that it replaced.
-
-    A node without a Deployment is matched to a member of the newest epoch that no Secret accounts
-    for. That match is skipped for a supplied document, whose members may run elsewhere.
-    """
-    deployed = _find_deployed_identities(gathered)
-    members = set() if file is None else {member.address for member in file.epochs[-1].members}
-    lost = {}
-    for number, known in deployed.items():
-        found = nodes.get(number)
-        if known is None or found == known:
-            continue
-        is_replaced = (
-            found is not None
-            and (found.secret_name == known.secret_name or inputs.spec.keys.get(number) is None)
-            and known.address in members
-            and found.address not in members
-        )
-        if found is None or is_replaced:
-            lost[number] = replace(known, secret_name=wanted[number])
-    by_peer = {} if file is None else {one.peer_id: one for one in file.epochs[-1].members}
-    for number in (nodes.keys() & wanted.keys()) - lost.keys():
-        if (member := by_peer.get(nodes[number].peer_id)) and nodes[number].address not in members:
-            lost[number] = replace(nodes[number], address=member.address)
-    if file is None or inputs.spec.document_ref is not None or inputs.has_supplied:
-        return lost
-    ours = {identity.address for identity in (*nodes.values(), *lost.values())}
-    # A replaced key stays a member for a while, but is not lost.
-    for number in nodes.keys() | deployed.keys():
-        for live in _get_records(gathered, names.node(inputs.name, number)):
-            ours.update(list_recorded_keys(live))
-    others = [member for member in file.epochs[-1].members if member.address not in ours]
-    missing = [number for number in wanted if number not in nodes and number not in lost]
-    for number, member in zip(missing, others, strict=False):
-        lost[number] = Identity(wanted[number], member.peer_id, member.address)
-    return lost
-
-
 def _find_known_bootstrap(file: NetworkFile | None, name: str) -> str | None:
     """Return the peer ID that the network file lists for the named bootstrap, if any."""
     for known in () if file is None else file.peers.bootstrap:
         if f"/dns/{name}." in known:
             return known.rpartition("/p2p/")[2]
     return None
-
-
-def _make_wrong_keys_wait(number: int, found: Identity, known: Identity) -> Wait:
-    detail = (
-        f"node {number} is member {known.address}, but Secret {found.secret_name} and the spec give"
-        f" it the address {found.address}; remedy: restore the original key or address; to rotate"
-        " the key, reference another Secret with a new identity.key in spec.keys.existing"
-    )
-    return Wait("IdentityDiffers", detail, is_stalled=True)
-
-
-def _make_lost_entry_wait(number: int, mounted: str, default: str) -> Wait:
-    detail = (
-        f"spec.keys.existing has no entry for node {number}, which keeps running with Secret"
-        f" {mounted}, because Secret {default} has a key that is not a member; remedy: restore the"
-        f" entry or, to rotate to that key, add an entry that names {default}"
-    )
-    return Wait("IdentityDiffers", detail, is_stalled=True)
-
-
-def _make_lost_keys_wait(gathered: Gathered, inputs: Inputs, number: int, name: str) -> Wait:
-    """Report a member's missing Secret, with a recovery command if its pod is still running."""
-    namespace = inputs.namespace
-    detail = f"Secret {name} with the keys of member node {number} does not exist"
-    if _has_running_pod(gathered, number) and not _has_running_pod(gathered, number, name):
-        detail = (
-            f"Secret {name} does not exist, so node {number} keeps running with its previous"
-            " Secret; remedy: create it, or correct the node's entry in spec.keys.existing"
-        )
-        return Wait("IdentityMissing", detail, is_stalled=True)
-    if not _has_running_pod(gathered, number, name):
-        detail += (
-            "; remedy: restore it from a backup, or reference a Secret with new keys in"
-            " spec.keys.existing"
-        )
-        return Wait("IdentityMissing", detail, is_stalled=True)
-    if (entry := inputs.spec.keys.get(number)) is not None and entry.signer is not None:
-        detail += '; remedy: follow "Recover keys" in docs/keys.md while its pod is running'
-        return Wait("IdentityMissing", detail, is_stalled=True)
-    read = f"kubectl exec -n {namespace} deploy/{names.node(inputs.name, number)} -c node -- cat"
-    # `echo` is a shell builtin, so no process has a key in its arguments. A failed read creates
-    # no Secret. There are no quotes or backslashes, which kubectl's JSON and YAML would escape.
-    detail += (
-        "; the keys can be recovered while its pod is running; remedy:"
-        f" (s=$({read} {KEYS_PATH}/{SIGNING_KEY}) && i=$({read} {KEYS_PATH}/{IDENTITY_KEY})"
-        f" && (echo {SIGNING_KEY}=$s; echo {IDENTITY_KEY}=$i)"
-        f" | kubectl create secret generic -n {namespace} {name} --from-env-file=/dev/stdin)"
-    )
-    return Wait("IdentityMissing", detail, is_stalled=True)
-
-
-def _make_lost_bootstrap_wait(name: str) -> Wait:
-    detail = (
-        f"Secret {name} does not exist, so its bootstrap node cannot restart, and new nodes need it"
-        " to find peers; remedy: restore it from a backup, or replace the key as"
-        ' described under "Rotate a bootstrap key" in docs/keys.md'
-    )
-    return Wait("IdentityMissing", detail, is_stalled=True)
-
-
-def _has_running_pod(gathered: Gathered, number: int, secret_name: str | None = None) -> bool:
-    return any(
-        get_number(pod) == number
-        and (pod.get("status") or {}).get("phase") == "Running"
-        and not pod["metadata"].get("deletionTimestamp")
-        and any(
-            secret_name in (None, (volume.get("secret") or {}).get("secretName"))
-            for volume in pod["spec"].get("volumes") or ()
-        )
-        for pod in gathered.pods
-    )
-
-
-def _make_missing_secret_wait(name: str, why: str) -> Wait:
-    return Wait(
-        "IdentityMissing",
-        f"Secret {name} does not exist ({why}); remedy: create it, or restore it from a backup",
-        is_stalled=True,
-    )

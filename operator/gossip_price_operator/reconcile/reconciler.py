@@ -391,32 +391,14 @@ class Reconciler:
             wanted = keep_old_egress(ctx.inputs, wanted, ctx.gathered.find(k.NETWORK_POLICY))
         await gather_named(self._kube, ctx.gathered, map(get_key, wanted))
         record = (k.CONFIG_MAP, names.epochs_record(ctx.inputs.name))
-        published = (k.CONFIG_MAP, names.network_file(ctx.inputs.name))
         for manifest in wanted:
-            key = get_key(manifest)
-            number = get_number(manifest)
-            # Record an epoch before publishing it, and record the first epoch before creating
-            # nodes.
-            is_early = (key == published and ctx.file != file) or (
-                key[0] == k.DEPLOYMENT
-                and number is not None
-                and (number not in plan.apply or ctx.file is None)
-            )
-            if is_early or key in ctx.held:
+            if _must_wait(ctx, manifest, file, plan):
                 ctx.writer.skip(manifest)
-            elif (
-                await ctx.writer.apply(keep_larger_volume(manifest, ctx.gathered)) and key == record
-            ):
+                continue
+            is_applied = await ctx.writer.apply(keep_larger_volume(manifest, ctx.gathered))
+            if is_applied and get_key(manifest) == record:
                 ctx.file = file
-        keys = set(map(get_key, wanted))
-        for key, live in list(ctx.gathered.objects.items()):
-            # Node Deployments are deleted by `_delete`, Jobs by `_migrate` and
-            # `ensure_image_checks`, and the objects of pushers and replicas by their modules.
-            is_node = key[0] == k.DEPLOYMENT and get_number(live) is not None
-            is_separate = is_pusher_object(live) or is_replica_object(live)
-            is_kept = is_node or is_separate or key[0] in (*_KEPT_KINDS, k.JOB)
-            if key not in keys and not is_kept and is_owned(live, ctx.inputs.uid):
-                await ctx.writer.delete(live, "the spec no longer requires it")
+        await _delete_obsolete(ctx, wanted)
 
     async def _remind(self, ctx: Context, plan: Plan, mounted: Manifest | None) -> None:
         """Annotate pods so that their kubelets sync the network file immediately.
@@ -580,3 +562,30 @@ def _make_failure_blocker(error: Exception) -> Blocker:
     detail = f"{type(error).__name__}: {error}"
     remedy = "remedy: check the operator's log and report a bug"
     return Blocker("LookFailed", f"internal operator error: {detail}; {remedy}")
+
+
+def _must_wait(ctx: Context, manifest: Manifest, file: NetworkFile, plan: Plan) -> bool:
+    """Return whether an object may not be applied yet. `ctx.file` is what has been recorded."""
+    key = get_key(manifest)
+    if key in ctx.held:
+        return True
+    if key == (k.CONFIG_MAP, names.network_file(ctx.inputs.name)):
+        return ctx.file != file  # An epoch is recorded before it is published.
+    number = get_number(manifest)
+    if key[0] == k.DEPLOYMENT and number is not None:
+        # The first epoch is recorded before any node is created.
+        return ctx.file is None or number not in plan.apply
+    return False
+
+
+async def _delete_obsolete(ctx: Context, wanted: Iterable[Manifest]) -> None:
+    """Delete the network's objects that are not `wanted`, unless another step manages them."""
+    wanted_keys = set(map(get_key, wanted))
+    for key, live in list(ctx.gathered.objects.items()):
+        # Node Deployments are deleted by `_delete`, Jobs by `_migrate` and `ensure_image_checks`,
+        # and the objects of pushers and replicas by their modules.
+        is_node = key[0] == k.DEPLOYMENT and get_number(live) is not None
+        is_separate = is_pusher_object(live) or is_replica_object(live)
+        is_kept = is_node or is_separate or key[0] in (*_KEPT_KINDS, k.JOB)
+        if key not in wanted_keys and not is_kept and is_owned(live, ctx.inputs.uid):
+            await ctx.writer.delete(live, "the spec no longer requires it")

@@ -27,7 +27,7 @@ from gossip_price_operator.cluster.kube import (
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Cause
 from gossip_price_operator.model.values import NodeHealth
-from gossip_price_operator.reconcile import identities
+from gossip_price_operator.reconcile import identity_waits
 from gossip_price_operator.resources import metadata, node
 from gossip_price_operator.resources.keys import read_identity
 from gossip_price_operator.resources.metadata import get_template_hash
@@ -421,7 +421,7 @@ async def test_recovery_command_fits_in_a_message_with_long_names() -> None:
         "status": {"phase": "Running"},
     }
     assert secret["data"]
-    wait = identities._make_lost_keys_wait(Gathered("s" * 63, {}, [pod]), inputs, 3, "n" * 57)
+    wait = identity_waits.make_lost_keys_wait(Gathered("s" * 63, {}, [pod]), inputs, 3, "n" * 57)
     assert "kubectl create secret" in wait.message
     assert len(wait.message) < MESSAGE_LENGTH_MAX
 

@@ -5,7 +5,7 @@ Each seed enables only a few kinds of fault (swarm testing), because faults can 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 from gossip_price.core.limits import JOURNAL_AGE_S
@@ -91,6 +91,11 @@ class Options(NamedTuple):
     pairs: int | None = None
     banded: bool = False
 
+    @property
+    def is_free(self) -> bool:
+        """Whether the seed chooses the faults, the behaviours, the epochs and the length."""
+        return self.faults is None and not (self.behaviours or self.epochs or self.rounds)
+
 
 class ByzantinePlan(NamedTuple):
     """A Byzantine node's index and behaviours."""
@@ -140,82 +145,150 @@ class Plan(NamedTuple):
         return START_MS + self.rounds * self.interval * 1000
 
 
+class _Shape(NamedTuple):
+    """The size of a scenario. Only `is_long` ones exercise catch-up, as after a long absence."""
+
+    members: int
+    pairs: int
+    interval: int
+    rounds: int
+    is_long: bool
+
+
 def make_plan(seed: int, options: Options = Options()) -> Plan:  # noqa: B008  # immutable default
-    """Generate the scenario for a seed."""
+    """Generate the scenario for a seed. Recorded seeds depend on the order of the draws."""
     for kind in SCRIPTED:
         if kind in (options.faults or ()):
             return _make_scripted_plan(seed, kind, options)
     rng = Rng(seed, "plan")
+    shape = _draw_shape(seed, options, rng)
+    kinds = _list_fault_kinds(options, shape)
+    has_faults = bool(kinds)
+    changes = _draw_epochs(seed, options, shape, rng, has_faults=has_faults)
+    nodes = max((shape.members, *(max(change.roster) + 1 for change in changes)))
+    has_outdated = any(change.protocol > 1 for change in changes) and rng.chance(500)
+    outdated = tuple(rng.sample(range(nodes), 1)) if has_outdated else ()
+    byzantine_count = _draw_byzantine_count(seed, options, shape, rng, has_faults=has_faults)
+    byzantine = _draw_byzantine(
+        seed, options, shape, rng.sample(range(nodes), byzantine_count), rng
+    )
+    plan = Plan(
+        seed=seed,
+        members=shape.members,
+        nodes=nodes,
+        changes=changes,
+        outdated=outdated,
+        interval=shape.interval,
+        rounds=shape.rounds,
+        clocks=_draw_clocks(shape, nodes, rng, has_faults=has_faults),
+        latency_ms=rng.pick((2, 20, 80)),
+        jitter_ms=rng.pick((0, 20, 60)),
+        fetch_ms=rng.pick((30, 80, 300)),
+        byzantine=byzantine,
+        faults=(),
+        pairs=shape.pairs,
+        is_banded=_draw_band(seed, options),
+    )
+    plan = plan._replace(faults=_draw_faults(plan, kinds, rng))
+    if options.is_free:
+        plan = _add_storage_faults(plan)
+    plan = _add_signing_faults(plan, kinds, is_free=options.is_free)
+    cap_rng = Rng(seed, "cap")
+    if options.capped or (options.is_free and cap_rng.chance(_CAPPED_PERMILLE)):
+        return _shorten_cap(plan, cap_rng)
+    return plan
+
+
+def _draw_shape(seed: int, options: Options, rng: Rng) -> _Shape:
     members = options.members or rng.pick((4, 4, 4, 4, 5, 7))
     pairs = options.pairs or rng.pick((1, 1, 1, 3))
-    # Only long scenarios exercise catch-up: closed rounds, long absences and false day hashes.
-    is_fixed = bool(options.behaviours or options.epochs or options.rounds)
-    is_free = options.faults is None and not is_fixed
-    is_long = options.long or (is_free and Rng(seed, "long").chance(_LONG_PERMILLE))
+    is_long = options.long or (options.is_free and Rng(seed, "long").chance(_LONG_PERMILLE))
     interval = options.interval or rng.pick((300, 600) if is_long else (15, 15, 15, 15, 30, 60))
     rounds = options.rounds or rng.between(8, 16)
-    if is_free and not (is_long or options.interval) and seed % 10 == _SHORT_DIGIT:
+    may_be_short = options.is_free and not (is_long or options.interval)
+    if may_be_short and seed % 10 == _SHORT_DIGIT:
         short_rng = Rng(seed, "short rounds")
         members = options.members or short_rng.pick((members, members, 7, 10))
         interval = short_rng.pick(_SHORT_INTERVALS)
     if not options.rounds:
         rounds = max(rounds, rounds * _ROUND_SPAN_S // interval)
-    special = (*_STORAGE, *SCRIPTED, *_JUMPS, *_SIGNERS, *(() if is_long else ("away",)))
-    any_fault = tuple(one for one in KINDS if one not in special)
-    names = any_fault if options.faults is None else options.faults
-    may_change = bool(names) and options.members is None and members == 4
-    changes = options.epochs or (may_change and rng.chance(250))
-    wanted = draw_changes(members, interval, rng) if changes else ()
+    return _Shape(members, pairs, interval, rounds, is_long)
+
+
+def _list_fault_kinds(options: Options, shape: _Shape) -> tuple[str, ...]:
+    """Return the kinds that were selected, or else all that have no draw of their own."""
+    if options.faults is not None:
+        return options.faults
+    omitted = {*_STORAGE, *SCRIPTED, *_JUMPS, *_SIGNERS}
+    if not shape.is_long:
+        omitted.add("away")
+    return tuple(kind for kind in KINDS if kind not in omitted)
+
+
+def _draw_epochs(
+    seed: int, options: Options, shape: _Shape, rng: Rng, *, has_faults: bool
+) -> tuple[Change, ...]:
+    may_change = has_faults and options.members is None and shape.members == 4
+    has_changes = options.epochs or (may_change and rng.chance(250))
+    changes = draw_changes(shape.members, shape.interval, rng) if has_changes else ()
     terms_rng = Rng(seed, "terms")
     if terms_rng.chance(_TERMS_PERMILLE):
-        wanted = draw_terms(wanted, terms_rng)
-    nodes = max((members, *(max(change.roster) + 1 for change in wanted)))
-    is_outdated = any(change.protocol > 1 for change in wanted) and rng.chance(500)
-    outdated = tuple(rng.sample(range(nodes), 1)) if is_outdated else ()
-    faulty = compute_faulty_default(members)
-    byzantine_count = (
-        rng.between(0, faulty) if options.byzantine and names and rng.chance(600) else 0
+        return draw_terms(changes, terms_rng)
+    return changes
+
+
+def _draw_byzantine_count(
+    seed: int, options: Options, shape: _Shape, rng: Rng, *, has_faults: bool
+) -> int:
+    faulty = compute_faulty_default(shape.members)
+    count = 0
+    if options.byzantine and has_faults and rng.chance(600):
+        count = rng.between(0, faulty)
+    if options.is_free and options.byzantine and Rng(seed, "many").chance(_MANY_PERMILLE):
+        count = compute_minimum_signers(shape.members, faulty) - 1
+    return faulty if options.behaviours else count
+
+
+def _draw_byzantine(
+    seed: int, options: Options, shape: _Shape, nodes: Iterable[int], rng: Rng
+) -> tuple[ByzantinePlan, ...]:
+    """Draw the behaviours of each of the Byzantine `nodes`."""
+    omitted = {"overstate", "babble", "resign"}
+    if not shape.is_long:
+        omitted.add("days")
+    choices = options.behaviours or tuple(name for name in BEHAVIOURS if name not in omitted)
+    all_overstate = options.is_free and Rng(seed, "habits").chance(_OVERSTATING_PERMILLE)
+    shared = ("overstate",) if all_overstate else ()
+    return tuple(
+        ByzantinePlan(node, (*rng.sample(choices, rng.between(1, 4)), *shared)) for node in nodes
     )
-    if is_free and options.byzantine and Rng(seed, "many").chance(_MANY_PERMILLE):
-        byzantine_count = compute_minimum_signers(members, faulty) - 1
-    omitted = ("overstate", "babble", "resign", *(() if is_long else ("days",)))
-    default_behaviours = tuple(behaviour for behaviour in BEHAVIOURS if behaviour not in omitted)
-    behaviours, byzantine_count = (
-        (options.behaviours, faulty)
-        if options.behaviours
-        else (default_behaviours, byzantine_count)
-    )
-    byzantine = tuple(
-        ByzantinePlan(node, tuple(rng.sample(behaviours, rng.between(1, 4))))
-        for node in rng.sample(range(nodes), byzantine_count)
-    )
-    if is_free and Rng(seed, "habits").chance(_OVERSTATING_PERMILLE):
-        byzantine = tuple(
-            ByzantinePlan(attacker.node, (*attacker.behaviours, "overstate"))
-            for attacker in byzantine
-        )
+
+
+def _draw_clocks(
+    shape: _Shape, nodes: int, rng: Rng, *, has_faults: bool
+) -> tuple[tuple[int, int], ...]:
     # Drift is simulated for at most a day. Over longer periods, time servers would correct it.
-    drift_ppm = _PPM if rounds * interval <= 86_400 and names else 0
-    clocks = tuple(
-        (rng.between(-400, 400) if names else 0, rng.between(-drift_ppm, drift_ppm))
-        for _ in range(nodes)
+    has_drift = has_faults and shape.rounds * shape.interval <= 86_400
+    drift_ppm = _PPM if has_drift else 0
+    clocks = []
+    for _ in range(nodes):
+        offset_ms = rng.between(-400, 400) if has_faults else 0
+        clocks.append((offset_ms, rng.between(-drift_ppm, drift_ppm)))
+    return tuple(clocks)
+
+
+def _draw_band(seed: int, options: Options) -> bool:
+    may_have_band = options.is_free and options.pairs is None
+    return options.banded or (
+        may_have_band and Rng(seed, "pair with a band").chance(_BANDED_PERMILLE)
     )
-    plan = Plan(
-        seed, members, nodes, wanted, outdated, interval, rounds, clocks,
-        latency_ms=rng.pick((2, 20, 80)), jitter_ms=rng.pick((0, 20, 60)),
-        fetch_ms=rng.pick((30, 80, 300)), byzantine=byzantine, faults=(), pairs=pairs,
-    )  # fmt: skip
-    plan = plan._replace(faults=_draw_faults(plan, names, rng))
-    storage_rng = Rng(seed, "storage")
-    if is_free and storage_rng.chance(_STORAGE_PERMILLE):
-        plan = plan._replace(faults=(*plan.faults, *_draw_faults(plan, _STORAGE, storage_rng)))
-    plan = _add_signing_faults(plan, names, is_free=is_free)
-    has_band = is_free and Rng(seed, "pair with a band").chance(_BANDED_PERMILLE)
-    plan = plan._replace(is_banded=options.banded or (has_band and options.pairs is None))
-    cap_rng = Rng(seed, "cap")
-    if options.capped or (is_free and cap_rng.chance(_CAPPED_PERMILLE)):
-        return _shorten_cap(plan, cap_rng)
-    return plan
+
+
+def _add_storage_faults(plan: Plan) -> Plan:
+    rng = Rng(plan.seed, "storage")
+    if not rng.chance(_STORAGE_PERMILLE):
+        return plan
+    return plan._replace(faults=(*plan.faults, *_draw_faults(plan, _STORAGE, rng)))
 
 
 def _add_signing_faults(plan: Plan, names: tuple[str, ...], *, is_free: bool) -> Plan:
@@ -235,40 +308,32 @@ def _is_conflict(new: Fault, old: Fault) -> bool:
     return is_same_process or {new.kind, old.kind} in _NEVER_TOGETHER
 
 
+class _Script(NamedTuple):
+    """The rounds of a scripted scenario, and when its fault starts and ends."""
+
+    interval: int
+    rounds: int
+    start_s: int
+    end_s: int
+
+
+_SCRIPTS: Final = {
+    "pages": _Script(interval=15, rounds=6, start_s=0, end_s=90),
+    "crawl": _Script(interval=15, rounds=24, start_s=0, end_s=270),
+    # The nodes store two rounds, and return 5 s before the first one is 7 days old.
+    "expire": _Script(120, rounds=JOURNAL_AGE_S // 120, start_s=230, end_s=JOURNAL_AGE_S - 5),
+    "rewind": _Script(interval=15, rounds=24, start_s=0, end_s=305),
+    "relive": _Script(interval=15, rounds=48, start_s=0, end_s=660),
+    "amnesia": _Script(interval=15, rounds=20, start_s=0, end_s=230),
+    "fork": _Script(interval=15, rounds=6, start_s=0, end_s=90),
+}
+
+
 def _make_scripted_plan(seed: int, kind: str, options: Options) -> Plan:
     """Return a scenario with one scripted fault, which also sets the interval and the rounds."""
     if kind == "outage":
         return _make_outage_plan(seed, options)
-    if kind == "expire":
-        # The nodes store two rounds, and return 5 s before the first one is 7 days old.
-        interval = 120
-        rounds = JOURNAL_AGE_S // 120
-        start_s, end_s = 230, JOURNAL_AGE_S - 5
-    elif kind == "rewind":
-        interval = 15
-        rounds = 24
-        start_s = 0
-        end_s = 305
-    elif kind == "relive":
-        interval = 15
-        rounds = 48
-        start_s = 0
-        end_s = 660
-    elif kind == "amnesia":
-        interval = 15
-        rounds = 20
-        start_s = 0
-        end_s = 230
-    elif kind == "crawl":
-        interval = 15
-        rounds = 24
-        start_s = 0
-        end_s = 270
-    else:
-        interval = 15
-        rounds = 6
-        start_s = 0
-        end_s = 90
+    interval, rounds, start_s, end_s = _SCRIPTS[kind]
     calm = Options(options.members or 4, interval, rounds, faults=(), pairs=options.pairs or 1)
     fault = Fault(kind, START_MS + start_s * 1000, START_MS + end_s * 1000)
     return make_plan(seed, calm)._replace(faults=(fault,))
@@ -293,8 +358,8 @@ def _make_outage_plan(seed: int, options: Options) -> Plan:
 
 def _shorten_cap(plan: Plan, rng: Rng) -> Plan:
     """Return the plan with a short settle cap and f slow signers, so that the cap takes effect."""
-    byzantine_count = {attacker.node for attacker in plan.byzantine}
-    honest = [node for node in range(plan.members) if node not in byzantine_count]
+    attackers = {attacker.node for attacker in plan.byzantine}
+    honest = [node for node in range(plan.members) if node not in attackers]
     slow = rng.sample(honest, compute_faulty_default(plan.members))
     trickle = tuple(
         Fault("far", plan.begin_ms, plan.faults_end_ms, node, rng.pick(_TRICKLE_MS))

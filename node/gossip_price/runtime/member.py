@@ -10,9 +10,11 @@ import asyncio
 import logging
 import os
 import random
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from prometheus_client import CollectorRegistry
 
 from gossip_price import __version__
 from gossip_price.adapters.clock import SystemClock
@@ -28,22 +30,24 @@ from gossip_price.adapters.postgres.store import PostgresStore
 from gossip_price.adapters.signer import LocalSigner
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.adapters.sources.schedule import Timing
+from gossip_price.api import HttpServer
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import Settings, SettingsError, find_unused_proxies
-from gossip_price.core.events import Diagnostic, DiagnosticKind, NetworkChanged
+from gossip_price.core.events import Diagnostic, DiagnosticKind, NetworkChanged, RestoredState
 from gossip_price.core.machine import Machine
 from gossip_price.core.wire import is_well_formed
 from gossip_price.engine import Engine, Stepper, watch_store
 from gossip_price.legacy.documents import find_price_bounds, list_format1
 from gossip_price.legacy.journal import resume
 from gossip_price.network.admission import find_roles
-from gossip_price.network.document import NetworkFile
+from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.protocols import advertise_protocol
 from gossip_price.parsing.problems import Problem
 from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 from gossip_price.ports import JournalError, Observer, RemoteSigner, StoreUnavailableError
+from gossip_price.proofs.types import Now
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.app import (
     close_all,
@@ -116,217 +120,379 @@ async def run_member(settings: Settings, manifest: ManifestWatch | None = None) 
         await wait_for_journal(settings.journal_file, stop)
         if key is not None and not stop.is_set():
             signer = LocalSigner(key) if isinstance(key, bytes) else key
-            await _run(
-                settings,
-                network,
-                chain,
-                identity=identity,
-                signer=signer,
-                stop=stop,
-                manifest=manifest,
+            node = _Node(
+                settings, network, chain, identity=identity, signer=signer, manifest=manifest
             )
+            await node.run(stop)
 
 
-async def _run(  # noqa: PLR0915  # the one place that wires a node's components
-    settings: Settings,
-    network: NetworkFile,
-    chain: EpochChain,
-    *,
-    identity: bytes,
-    signer: LocalSigner | RemoteSigner,
-    stop: asyncio.Event,
-    manifest: ManifestWatch | None,
-) -> None:
-    peer_id = compute_peer_id(identity)
-    is_keyless = settings.get_signer() is None
-    address = None if is_keyless else signer.address
-    now = (clock := SystemClock()).now()
-    role = find_roles(chain, address, peer_id, now.wall_ms // 1000)[0]
-    journal = _open_journal(settings, chain, signer.address, now.wall_ms)
-    format1 = list_format1(network)
-    restored = resume(journal.load(), format1)
-    machine = Machine(
-        chain=chain,
-        me=signer.address,
-        boot_ms=now.wall_ms,
-        version=advertise_protocol(__version__),
-        restored=restored,
-        now=now,
-    )
-    has_database = bool(settings.database_url or settings.database_url_file)
-    if has_database:
-        machine.use_database(settings.force_handover)
+class _Telemetry(NamedTuple):
+    """The registry of metrics, and the parts that turn diagnostics into metrics and log lines."""
 
-    def make_source(given: Settings, epochs: EpochChain) -> HttpPriceSource:
-        return _make_source(given, network, epochs, lambda: Timing.of(watch.get_current()))
+    registry: CollectorRegistry
+    metrics: NodeMetrics
+    backlog: BacklogCollector
+    price_age: PriceAgeCollector
+    logger: DiagnosticLogger
 
-    # Without a signing key, the node has no sources and may have only read access to the database.
-    source = None if is_keyless else SourceSwitch(make_source(settings, chain), _read_wall_s)
-    is_simulated = any(one.simulated for one in settings.sources)
-    database_url = _make_database_url(settings)
-    store = _make_store(database_url, chain, is_writer=not is_keyless)
-    maintenance = Maintenance(database_url, Policy(settings.compact_after_s, settings.retention_s))
-    transport = load_transport(settings.transport)(
-        configure_transport(settings, network, chain, identity, journal.load_peers()),
-        admit_message=lambda author, data: _admit(engine, author, data),
-        learned=_make_peer_saver(journal),
-    )
-    registry = make_registry()
-    live = chain.list_live(now.wall_ms // 1000)
-    metrics = NodeMetrics(registry, live, me=signer.address, is_simulated=is_simulated)
-    notes = DiagnosticLogger(
-        signer.address,
-        find_epoch=lambda epoch: watch.chain.find(epoch),  # noqa: PLW0108  # `watch` comes later
-    )
 
-    def take(changed: EpochChain) -> None:
-        find_roles(changed, address, peer_id, clock.now().wall_ms // 1000)
-        _apply_epochs(changed, store, metrics, engine)
+class _Node:
+    """The parts of a member or listener, and the connections between them.
 
-    def poll_manifest() -> None:
-        if manifest:
-            manifest.poll(watch.chain, _read_wall_s(), source, make_source)
-        if source:
-            source.poll()
+        sources --prices--> engine <--gossip--> transport
+                            | | `--diagnostics--> site, metrics and log --> HTTP
+                            | `--settled prices--> store
+                            `--votes--> journal
 
-    def find_own_problems() -> Iterator[OwnProblem]:
-        yield from find_file_problems(watch, restart)
-        if manifest and source:
-            yield from manifest.find_problems(watch.chain, _read_wall_s())
-        yield from find_epoch_problems(watch)
-        yield from storage_problems.find()
+    `watch` follows the network file, and passes new epochs to the others.
+    """
 
-    watch = NetworkWatch(
-        settings.network_file,
-        network,
-        chain,
-        clock=clock,
-        take=take,
-        admit=transport.admit,
-        announce=transport.announce,
-    )
-    restart = RestartCheck(settings, watch, manifest, None if is_keyless else _try_source)
-    is_writer = has_database and not is_keyless
-    storage_problems = StorageProblems(journal, machine, clock.now, is_writer=is_writer)
-    journal_file = _require(settings.journal_file, "GP_JOURNAL_FILE")
-    recorder = EvidenceRecorder(
-        EvidenceFile(journal_file, 0 if is_keyless else settings.evidence_max_bytes),
-        signer.address,
-        get_chain=lambda: watch.chain,
-        find_proven=machine.find_proven,
-        clock=clock,
-    )
-    evidence = EvidenceSite(recorder, lambda: source.outcomes if source else ())
-    site = NodeSite(
-        NodeContext(
-            Self(
-                False,
-                peer_id,
-                None if address is None else format_address(address),
-                __version__,
-                settings.transport,
+    def __init__(
+        self,
+        settings: Settings,
+        network: NetworkFile,
+        chain: EpochChain,
+        *,
+        identity: bytes,
+        signer: LocalSigner | RemoteSigner,
+        manifest: ManifestWatch | None,
+    ) -> None:
+        self.settings = settings
+        self.network = network
+        self.signer = signer
+        self.manifest = manifest
+        self.clock = SystemClock()
+        self.peer_id = compute_peer_id(identity)
+        #: Without a signing key, the node has no sources and may only be able to read the database.
+        self.is_keyless = settings.get_signer() is None
+        self.address = None if self.is_keyless else signer.address
+        self.is_simulated = any(source.simulated for source in settings.sources)
+        self.has_database = bool(settings.database_url or settings.database_url_file)
+        self.format1 = list_format1(network)
+        now = self.clock.now()
+        self.role = find_roles(chain, self.address, self.peer_id, now.wall_ms // 1000)[0]
+
+        self.journal_file = _require(settings.journal_file, "GP_JOURNAL_FILE")
+        self.journal = self._open_journal(chain, now)
+        # This is not kept, because it holds a week of ids and the backlog.
+        restored = resume(self.journal.load(), self.format1)
+        self.machine = self._make_machine(chain, restored, now)
+        self.source = self._make_source_switch(chain)
+        self.database_url = _make_database_url(settings)
+        self.store = self._make_store(chain)
+        self.maintenance = self._make_maintenance()
+        self.transport = self._make_transport(chain, identity)
+        self.watch = self._make_watch(chain)
+        self.restart_check = self._make_restart_check()
+        self.storage_problems = self._make_storage_problems()
+        self.evidence = self._make_evidence()
+        self.site = self._make_site(restored)
+        self.telemetry = self._make_telemetry(now)
+        self.engine = self._make_engine()
+        self.reception = self._make_reception()
+        self.health = NodeHealth(self.transport, self.machine, self.engine, self.reception)
+        self.http = self._make_http()
+        self._register_collectors()
+
+    async def run(self, stop: asyncio.Event) -> None:
+        """Start the parts, and close them when `stop` is set or one of them fails."""
+        engine = self.engine
+        transport = self.transport
+        deliver = self.reception.watch(engine.deliver) if self.reception else engine.deliver
+        transport.on_connection = engine.wake
+        await transport.start(deliver, engine.respond)
+        loops = self._start_loops()
+        chores = self._start_chores()
+        try:
+            await self.http.start()
+            self._log_listening()
+            await self.store.start(*watch_store(engine))
+            await _wait_until_stopped(stop, self.machine, transport, self.store, *loops)
+            log.info("leaving", extra={"unstored": self.machine.unstored})
+            await engine.close(DRAIN_S)
+        finally:
+            for task in (*loops, *chores):
+                task.cancel()
+            parts = (
+                transport,
+                self.store,
+                self.site,
+                self.http,
+                self.source,
+                self.evidence.recorder,
+            )
+            await close_all(*(part.aclose() for part in parts if part))
+            self.telemetry.logger.flush()
+            self.journal.close()
+
+    def _start_loops(self) -> list[asyncio.Task[None]]:
+        """Start the tasks that run until shutdown."""
+        polling = self.watch.run(
+            self._poll_manifest,
+            self.restart_check.poll,
+            self.storage_problems.poll,
+            self.site.poll,
+            self.telemetry.logger.poll,
+        )
+        loops = [self.engine.run(), polling]
+        if not self.is_keyless:
+            loops += [self.maintenance.run(random.random), self.evidence.recorder.run()]
+        return [asyncio.create_task(loop) for loop in loops]
+
+    def _start_chores(self) -> list[asyncio.Task[None]]:
+        """Start the tasks that run once."""
+        if self.source is None:
+            return [asyncio.create_task(self.site.restore_latest())]
+        me = self.signer.address
+        check = _check_sources(self.source.current, self.watch.chain, me)
+        on_result = self.storage_problems.take_format1_result
+        backlog = store_format1_backlog(
+            self.journal, self.format1, self.database_url, me, on_result
+        )
+        return [asyncio.create_task(check), asyncio.create_task(backlog)]
+
+    def _log_listening(self) -> None:
+        fields = {
+            "address": format_address(self.signer.address),
+            "transport": self.settings.transport.value,
+        }
+        log_listening(self.role.value, self.transport, self.http, **fields)
+
+    # --- The parts, in the order of their construction ------------------------------------------
+
+    def _open_journal(self, chain: EpochChain, now: Now) -> SqliteJournal:
+        return SqliteJournal(
+            self.journal_file,
+            address=self.signer.address,
+            network_id=chain.network_id,
+            now_ms=now.wall_ms,
+            max_bytes=self.settings.journal_max_bytes or compute_journal_limit(chain.newest),
+        )
+
+    def _make_machine(self, chain: EpochChain, restored: RestoredState, now: Now) -> Machine:
+        machine = Machine(
+            chain=chain,
+            me=self.signer.address,
+            boot_ms=now.wall_ms,
+            version=advertise_protocol(__version__),
+            restored=restored,
+            now=now,
+        )
+        if self.has_database:
+            machine.use_database(self.settings.force_handover)
+        return machine
+
+    def _make_source_switch(self, chain: EpochChain) -> SourceSwitch | None:
+        if self.is_keyless:
+            return None
+        return SourceSwitch(self._make_source(self.settings, chain), _read_wall_s)
+
+    def _make_source(self, settings: Settings, chain: EpochChain) -> HttpPriceSource:
+        """Return the sources of `settings`. An edited manifest brings other settings."""
+        bounds = find_price_bounds(self.network)
+        source = make_price_source(settings, chain.newest.pairs, bounds, self._get_timing)
+        has_proxy = settings.read_source_proxy() is not None
+        if not has_proxy and not source.simulated and (unused := find_unused_proxies(os.environ)):
+            log.warning("proxy_not_used", extra={"detail": unused})
+        if source.simulated:
+            detail = "prices are simulated, not market data"
+            log.warning("simulated_prices", extra={"detail": detail})
+        return source
+
+    def _make_store(self, chain: EpochChain) -> PostgresStore:
+        store = PostgresStore(
+            self.database_url, jitter=random.random, is_writer=not self.is_keyless
+        )
+        store.set_epochs(chain.documents)
+        return store
+
+    def _make_maintenance(self) -> Maintenance:
+        policy = Policy(self.settings.compact_after_s, self.settings.retention_s)
+        return Maintenance(self.database_url, policy)
+
+    def _make_transport(self, chain: EpochChain, identity: bytes) -> LibP2pTransport:
+        make = load_transport(self.settings.transport)
+        peers = self.journal.load_peers()
+        config = configure_transport(self.settings, self.network, chain, identity, peers)
+        return make(
+            config,
+            admit_message=lambda author, data: _admit(self.engine, author, data),
+            learned=self._save_peers,
+        )
+
+    def _make_watch(self, chain: EpochChain) -> NetworkWatch:
+        return NetworkWatch(
+            self.settings.network_file,
+            self.network,
+            chain,
+            clock=self.clock,
+            take=self._apply_epochs,
+            admit=self.transport.admit,
+            announce=self.transport.announce,
+        )
+
+    def _make_restart_check(self) -> RestartCheck:
+        try_source = None if self.is_keyless else _try_source
+        return RestartCheck(self.settings, self.watch, self.manifest, try_source)
+
+    def _make_storage_problems(self) -> StorageProblems:
+        is_writer = self.has_database and not self.is_keyless
+        return StorageProblems(self.journal, self.machine, self.clock.now, is_writer=is_writer)
+
+    def _make_evidence(self) -> EvidenceSite:
+        max_bytes = 0 if self.is_keyless else self.settings.evidence_max_bytes
+        recorder = EvidenceRecorder(
+            EvidenceFile(self.journal_file, max_bytes),
+            self.signer.address,
+            get_chain=self._get_chain,
+            find_proven=self.machine.find_proven,
+            clock=self.clock,
+        )
+        return EvidenceSite(recorder, lambda: self.source.outcomes if self.source else ())
+
+    def _make_site(self, restored: RestoredState) -> NodeSite:
+        settings = self.settings
+        source = self.source
+        address = None if self.address is None else format_address(self.address)
+        context = NodeContext(
+            Self(False, self.peer_id, address, __version__, settings.transport),
+            get_chain=self._get_chain,
+            transport=self.transport,
+            find_problems=self._find_ready_problems,
+            find_own_problems=self._find_own_problems,
+            get_database_location=self.store.get_location,
+        )
+        return NodeSite(
+            context,
+            machine=self.machine,
+            journal=self.journal,
+            restored=restored,
+            database_url=self.database_url,
+            has_database=self.has_database,
+            get_sources=(lambda: source.used) if source else None,
+            is_simulated=self.is_simulated or None,
+            first_epoch=self.format1[-1].successor.epoch if self.format1 else 1,
+            streams_max=settings.max_streams,
+            pyth_feeds=parse_pyth_feeds(settings.pyth_feeds),
+            pyth_grid_s=settings.pyth_grid_s,
+            evidence=None if self.is_keyless else self.evidence,
+        )
+
+    def _make_telemetry(self, now: Now) -> _Telemetry:
+        me = self.signer.address
+        registry = make_registry()
+        live = self.watch.chain.list_live(now.wall_ms // 1000)
+        return _Telemetry(
+            registry=registry,
+            metrics=NodeMetrics(registry, live, me=me, is_simulated=self.is_simulated),
+            backlog=BacklogCollector(lambda: self.machine.describe_backlog(self.clock.now())),
+            price_age=PriceAgeCollector(self._get_chain, self.site.restored_prices),
+            logger=DiagnosticLogger(me, find_epoch=self._find_epoch),
+        )
+
+    def _make_engine(self) -> Engine:
+        signer = self.signer
+        telemetry = self.telemetry
+        return Engine(
+            Stepper(
+                self.machine, self.journal, signer if isinstance(signer, LocalSigner) else None
             ),
-            get_chain=lambda: watch.chain,
-            transport=transport,
-            # `health` is assigned later
-            find_problems=lambda: health.find_ready_problems(),  # noqa: PLW0108
-            find_own_problems=find_own_problems,
-            get_database_location=store.get_location,
-        ),
-        machine=machine,
-        journal=journal,
-        restored=restored,
-        database_url=database_url,
-        has_database=has_database,
-        get_sources=(lambda: source.used) if source else None,
-        is_simulated=is_simulated or None,
-        first_epoch=format1[-1].successor.epoch if format1 else 1,
-        streams_max=settings.max_streams,
-        pyth_feeds=parse_pyth_feeds(settings.pyth_feeds),
-        pyth_grid_s=settings.pyth_grid_s,
-        evidence=None if is_keyless else evidence,
-    )
-    del restored  # would otherwise keep a week of ids and the backlog in memory
-    backlog = BacklogCollector(lambda: machine.describe_backlog(clock.now()))
-    price_age = PriceAgeCollector(lambda: watch.chain, site.restored_prices)
-    engine = Engine(
-        Stepper(machine, journal, signer if isinstance(signer, LocalSigner) else None),
-        remote_signer=None if isinstance(signer, LocalSigner) else signer,
-        transport=transport,
-        source=source or NoSources(),
-        store=store,
-        clock=clock,
-        on_fetched=evidence.take_fetch,
-        observers=(
-            metrics.observe,
-            backlog.observe,
-            price_age.observe,
-            notes.observe,
-            _make_duplicate_observer(transport),
-            *site.observers,
-        ),
-    )
-    reception = Reception(lambda: watch.chain, transport.get_peers, clock.now)
-    health = NodeHealth(transport, machine, engine, reception if is_keyless else None)
-    http = make_http(settings, health, registry, site.routes, is_agreeing=site.is_agreeing)
-
-    register(
-        registry,
-        _make_source_collector(source, watch.get_current().pairs),
-        TransportCollector(transport.get_counters, transport.get_peers),
-        EpochCollector(lambda: watch.chain, signer.address, _read_wall_s, site.describe_file),
-        backlog,
-        price_age,
-        EvidenceCollector(
-            lambda: source.get_failing_since() if source else (),
-            evidence.watch,
-            recorder.describe,
-        ),
-        JournalCollector(journal_file, journal.get_usage),
-        StorageCollector(lambda: maintenance.status),
-        MembersCollector(
-            clock.now,
-            watch.get_current,
-            machine.describe_presence,
-            transport.get_connections,
-            site.get_deviations,
-        ),
-        JumpCollector(site.get_jumps),
-        HealthCollector(health.find_ready_problems, lambda: engine.dropped),
-    )
-    transport.on_connection = engine.wake
-    await transport.start(
-        reception.watch(engine.deliver) if is_keyless else engine.deliver, engine.respond
-    )
-    jobs = () if is_keyless else (maintenance.run(random.random), recorder.run())
-    polling = watch.run(poll_manifest, restart.poll, storage_problems.poll, site.poll, notes.poll)
-    loops = [asyncio.create_task(run) for run in (engine.run(), polling, *jobs)]
-    chores = (
-        (site.restore_latest(),)
-        if source is None
-        else (
-            _check_sources(source.current, chain, signer.address),
-            store_format1_backlog(
-                journal, format1, database_url, signer.address, storage_problems.take_format1_result
+            remote_signer=None if isinstance(signer, LocalSigner) else signer,
+            transport=self.transport,
+            source=self.source or NoSources(),
+            store=self.store,
+            clock=self.clock,
+            on_fetched=self.evidence.take_fetch,
+            observers=(
+                telemetry.metrics.observe,
+                telemetry.backlog.observe,
+                telemetry.price_age.observe,
+                telemetry.logger.observe,
+                _make_duplicate_observer(self.transport),
+                *self.site.observers,
             ),
         )
-    )
-    startup = [asyncio.create_task(chore) for chore in chores]
-    try:
-        await http.start()
-        fields = {"address": format_address(signer.address), "transport": settings.transport.value}
-        log_listening(role.value, transport, http, **fields)
-        await store.start(*watch_store(engine))
-        await _wait_until_stopped(stop, machine, transport, store, *loops)
-        log.info("leaving", extra={"unstored": machine.unstored})
-        await engine.close(DRAIN_S)
-    finally:
-        for task in (*loops, *startup):
-            task.cancel()
-        parts = (transport, store, site, http, source, recorder)
-        await close_all(*(part.aclose() for part in parts if part))
-        notes.flush()
-        journal.close()
+
+    def _make_reception(self) -> Reception | None:
+        if not self.is_keyless:
+            return None
+        return Reception(self._get_chain, self.transport.get_peers, self.clock.now)
+
+    def _make_http(self) -> HttpServer:
+        site = self.site
+        registry = self.telemetry.registry
+        return make_http(
+            self.settings, self.health, registry, site.routes, is_agreeing=site.is_agreeing
+        )
+
+    def _register_collectors(self) -> None:
+        site = self.site
+        source = self.source
+        register(
+            self.telemetry.registry,
+            _make_source_collector(source, self.watch.get_current().pairs),
+            TransportCollector(self.transport.get_counters, self.transport.get_peers),
+            EpochCollector(self._get_chain, self.signer.address, _read_wall_s, site.describe_file),
+            self.telemetry.backlog,
+            self.telemetry.price_age,
+            EvidenceCollector(
+                lambda: source.get_failing_since() if source else (),
+                self.evidence.watch,
+                self.evidence.recorder.describe,
+            ),
+            JournalCollector(self.journal_file, self.journal.get_usage),
+            StorageCollector(lambda: self.maintenance.status),
+            MembersCollector(
+                self.clock.now,
+                self.watch.get_current,
+                self.machine.describe_presence,
+                self.transport.get_connections,
+                site.get_deviations,
+            ),
+            JumpCollector(site.get_jumps),
+            HealthCollector(self.health.find_ready_problems, lambda: self.engine.dropped),
+        )
+
+    # --- What the parts call while the node runs ------------------------------------------------
+
+    def _get_chain(self) -> EpochChain:
+        return self.watch.chain
+
+    def _find_epoch(self, epoch: bytes) -> Document | None:
+        return self.watch.chain.find(epoch)
+
+    def _get_timing(self) -> Timing:
+        return Timing.of(self.watch.get_current())
+
+    def _apply_epochs(self, chain: EpochChain) -> None:
+        """Pass new epochs to each part. The store is first, as an epoch must precede its rows."""
+        # This raises RoleError if an epoch conflicts with the node's keys.
+        find_roles(chain, self.address, self.peer_id, self.clock.now().wall_ms // 1000)
+        self.store.set_epochs(chain.documents)
+        self.telemetry.metrics.add_epoch(chain.newest)
+        self.engine.offer(NetworkChanged(chain))
+
+    def _poll_manifest(self) -> None:
+        if self.manifest:
+            self.manifest.poll(self.watch.chain, _read_wall_s(), self.source, self._make_source)
+        if self.source:
+            self.source.poll()
+
+    def _save_peers(self, book: dict[str, tuple[str, ...]]) -> None:
+        try:
+            self.journal.write_peers(book)
+        except JournalError as error:
+            log.warning("peerstore_not_kept", extra={"reason": str(error)})
+
+    def _find_ready_problems(self) -> Mapping[str, str]:
+        return self.health.find_ready_problems()
+
+    def _find_own_problems(self) -> Iterator[OwnProblem]:
+        yield from find_file_problems(self.watch, self.restart_check)
+        if self.manifest and self.source:
+            yield from self.manifest.find_problems(self.watch.chain, _read_wall_s())
+        yield from find_epoch_problems(self.watch)
+        yield from self.storage_problems.find()
 
 
 def _admit(engine: Engine, author: str, data: bytes) -> bool:
@@ -379,38 +545,8 @@ async def _log_duplicates(transport: LibP2pTransport) -> None:
     log.warning("key_elsewhere", extra={"addresses": await transport.find_duplicates()})
 
 
-def _open_journal(
-    settings: Settings, chain: EpochChain, address: bytes, now_ms: int
-) -> SqliteJournal:
-    return SqliteJournal(
-        _require(settings.journal_file, "GP_JOURNAL_FILE"),
-        address=address,
-        network_id=chain.network_id,
-        now_ms=now_ms,
-        max_bytes=settings.journal_max_bytes or compute_journal_limit(chain.newest),
-    )
-
-
-def _make_store(url: Callable[[], str], chain: EpochChain, *, is_writer: bool) -> PostgresStore:
-    store = PostgresStore(url, jitter=random.random, is_writer=is_writer)
-    store.set_epochs(chain.documents)
-    return store
-
-
-def _make_source(
-    settings: Settings, network: NetworkFile, chain: EpochChain, get_timing: Callable[[], Timing]
-) -> HttpPriceSource:
-    source = make_price_source(settings, chain.newest.pairs, find_price_bounds(network), get_timing)
-    has_proxy = settings.read_source_proxy() is not None
-    if not has_proxy and not source.simulated and (unused := find_unused_proxies(os.environ)):
-        log.warning("proxy_not_used", extra={"detail": unused})
-    if source.simulated:
-        log.warning("simulated_prices", extra={"detail": "prices are simulated, not market data"})
-    return source
-
-
 def _try_source(settings: Settings, network: NetworkFile) -> None:
-    """Raise the error that `_make_source` would. An unused source opens no connection."""
+    """Raise the error that `_Node._make_source` would. An unused source opens no connection."""
     make_price_source(settings, network.epochs[-1].pairs, find_price_bounds(network))
 
 
@@ -424,25 +560,6 @@ async def _check_sources(source: HttpPriceSource, chain: EpochChain, me: bytes) 
     left_s = document.get_round(now_s) + document.interval - now_s
     if me in document.index_by_address and left_s > 2 * SOURCE_CHECK_TIMEOUT_S:
         await source.probe(document.pairs, SOURCE_CHECK_TIMEOUT_S)
-
-
-def _make_peer_saver(journal: SqliteJournal) -> Callable[[dict[str, tuple[str, ...]]], None]:
-    def save(book: dict[str, tuple[str, ...]]) -> None:
-        try:
-            journal.write_peers(book)
-        except JournalError as error:
-            log.warning("peerstore_not_kept", extra={"reason": str(error)})
-
-    return save
-
-
-def _apply_epochs(
-    chain: EpochChain, store: PostgresStore, metrics: NodeMetrics, engine: Engine
-) -> None:
-    """Pass new epochs to each component. The store is first, as an epoch must precede its rows."""
-    store.set_epochs(chain.documents)
-    metrics.add_epoch(chain.newest)
-    engine.offer(NetworkChanged(chain))
 
 
 def _make_source_collector(source: SourceSwitch | None, pairs: Sequence[str]) -> SourceCollector:

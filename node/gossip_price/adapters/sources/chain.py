@@ -17,9 +17,9 @@ import httpx
 
 from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
 from gossip_price.adapters.sources import multicall
-from gossip_price.adapters.sources.client import REQUESTS_MAX
 from gossip_price.adapters.sources.contract_prices import Call, ContractPrices
 from gossip_price.adapters.sources.multicall import Batching, is_answer
+from gossip_price.adapters.sources.query_context import REQUESTS_MAX
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.retries import TRANSIENT
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint

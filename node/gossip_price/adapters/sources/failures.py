@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
 
-from gossip_price.adapters.sources.client import GOOD
+from gossip_price.adapters.sources.sender import GOOD
 from gossip_price.network.pairs import take_omitted
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate

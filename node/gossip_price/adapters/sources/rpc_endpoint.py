@@ -11,11 +11,12 @@ from typing import Final
 import httpx
 
 from gossip_price.adapters.rpc_errors import NOT_REPEATED, Cause, classify
-from gossip_price.adapters.sources.client import GOOD, REQUESTS_MAX
 from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
 from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.late_requests import LateRequests
+from gossip_price.adapters.sources.query_context import REQUESTS_MAX
 from gossip_price.adapters.sources.response import ParsedResponse, show
+from gossip_price.adapters.sources.sender import GOOD
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.markets.sources import Source
 from gossip_price.ports import Clock

@@ -28,6 +28,8 @@ class Unlisted:
         self.errors: dict[str, SourceError] = {}
         #: The earliest time for the next search.
         self.search_from_ms = 0.0
+        #: Whether a search is waiting for the rate limit. It gets the next turn.
+        self.is_search_due = False
         self._until_ms: dict[str, float] = {}
         #: For each pair that the source has quoted, since when it is missing, or None.
         self._missing_ms: dict[str, int | None] = {}

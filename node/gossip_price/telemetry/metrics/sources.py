@@ -9,7 +9,7 @@ from typing import Final
 from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
-from gossip_price.adapters.sources.client import GOOD
+from gossip_price.adapters.sources.sender import GOOD
 from gossip_price.network.bands import omit_edges
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.telemetry.families import Family

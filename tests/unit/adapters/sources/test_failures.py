@@ -5,9 +5,8 @@ from decimal import Decimal
 
 import pytest
 
-from gossip_price.adapters.sources.client import QuoteResult
 from gossip_price.adapters.sources.failures import LOG_BURST, LOG_INTERVAL_MS, Failures
-from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 from support.sources.canned_server import ManualClock
 
 ROUND_MS = 15_000

@@ -8,7 +8,7 @@ from itertools import pairwise
 import msgspec
 import pytest
 
-from gossip_price.adapters.sources.client import SourceClient
+from gossip_price.adapters.sources.sender import RequestSender
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.pricing.trace import trace
 from support.sources.preset_world import Member, World, make_ticker, now_s
@@ -262,7 +262,7 @@ def test_rejected_quote_with_an_absurd_value_costs_no_evidence(wrong):
 
 def test_bug_in_reading_one_source_is_its_failure_alone(monkeypatch):
     monkeypatch.setattr(
-        SourceClient, "_find_frozen", lambda self, *_: {"gemini": {}}[self.source.name]
+        RequestSender, "_find_frozen", lambda self, *_: {"gemini": {}}[self.source.name]
     )
     seen = run(World(list_tickers, 5), ["kraken", "gemini"], 1, 6).rounds[5]
     assert seen.prices[ETH]

@@ -14,8 +14,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gossip_price.adapters.http_body import BODY_BYTES_MAX
-from gossip_price.adapters.sources.client import REQUESTS_MAX
 from gossip_price.adapters.sources.fetch import fetch, make_client
+from gossip_price.adapters.sources.query_context import REQUESTS_MAX
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.unlisted import UNLISTED_MS
 from gossip_price.markets import sources

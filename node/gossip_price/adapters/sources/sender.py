@@ -1,0 +1,265 @@
+"""Send a request to a price source within its rate limit, retry it, and read the response.
+
+Which requests a round needs is decided by `client`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from itertools import count
+from typing import Final, NamedTuple
+
+import httpx
+
+from gossip_price.adapters.sources.fetch import fetch
+from gossip_price.adapters.sources.late_requests import LateRequests
+from gossip_price.adapters.sources.query_context import QueryContext
+from gossip_price.adapters.sources.recent_results import RecentResults
+from gossip_price.adapters.sources.response import ParsedResponse, show
+from gossip_price.adapters.sources.retries import TRANSIENT
+from gossip_price.adapters.sources.table import Table, find_table
+from gossip_price.adapters.sources.throttle import Throttle
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.sources import Request, Source
+from gossip_price.ports import Clock
+from gossip_price.pricing.dead_markets import Freshness
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
+
+#: An error body with status 200 may also be a wrong path, which must not use up the rate limit in
+#: short rounds. It is not retried if the previous observation ended with one this recently.
+BUSY_MS: Final = 30_000
+#: Number of bytes at the start of a body that are searched for a known error.
+_ERROR_BYTES: Final = 512
+
+GOOD: Final = "ok"
+_BUSY: Final = "busy"
+
+
+class _Attempt(NamedTuple):
+    """Each pair's result from one request, and the outcome that decides whether to retry."""
+
+    results: dict[str, QuoteResult]
+    outcome: str
+
+
+class RequestSender:
+    """Sends one source's requests. `requests` counts them by outcome.
+
+    Each attempt takes at most `timeout_s`, and `sleep` waits for the rate limit.
+    """
+
+    def __init__(
+        self,
+        source: Source,
+        client: httpx.AsyncClient,
+        *,
+        throttle: Throttle,
+        freshness: Freshness,
+        recent: RecentResults,
+        bounds: Mapping[str, PriceBounds],
+        timeout_s: float,
+        clock: Clock,
+        sleep: Callable[[float], Awaitable[None]],
+    ) -> None:
+        self.source = source
+        self.requests: Counter[str] = Counter()
+        #: Latency of the most recent successful request.
+        self.latency_ms = 0
+        self._client = client
+        self._throttle = throttle
+        self._freshness = freshness
+        self._recent = recent
+        self._bounds = bounds
+        self._timeout_s = timeout_s
+        self._clock = clock
+        self._sleep = sleep
+        self._late = LateRequests()
+        #: When each URL's last attempt (monotonic) returned an error body with status 200.
+        self._busy_ms: dict[str, int] = {}
+        #: The pairs of the current query, and the table of each request for them, by URL.
+        self._pairs: Sequence[str] = ()
+        self._tables: dict[str, tuple[Request, Table | None]] = {}
+
+    async def aclose(self) -> None:
+        """Cancel late requests and close the HTTP client."""
+        await self._late.aclose()
+        await self._client.aclose()
+
+    def start_query(self, pairs: tuple[str, ...], now_ms: int) -> None:
+        """Forget what earlier queries have left that does not apply to one for `pairs`."""
+        self._busy_ms = {url: ms for url, ms in self._busy_ms.items() if now_ms - ms < BUSY_MS}
+        if pairs != self._pairs:
+            self._pairs = pairs
+            self._tables.clear()
+
+    async def send(self, request: Request, context: QueryContext, *, is_extra: bool) -> None:
+        """Send a request and retry transient failures for as long as that is useful."""
+        pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
+        was_busy = request.url in self._busy_ms
+        throttle = self._throttle
+        for attempt in count(1):
+            # A request that waits for its retry holds no slot, so it delays no other pair.
+            async with context.slots:
+                # For a retry, `Retries` has already weighed the deadline.
+                in_time_s = context.retries.get_left_s() - throttle.get_latency_s()
+                limit_s = in_time_s if attempt == 1 else self._timeout_s
+                if refusal := await self._await_budget(limit_s, is_extra=is_extra or attempt > 1):
+                    if attempt == 1:  # otherwise the previous attempt's error is the cause
+                        reused = self._recent.reuse(request, context.reuse_ms)
+                        context.record(dict.fromkeys(pairs, refusal) | reused)
+                    return
+                sent_ms = self._clock.now().mono_ms
+                self._recent.unlisted.is_search_due = False
+                results, outcome = await self._late.run(self._send_once(request, context))
+            context.record(results)
+            if outcome == _BUSY:
+                self._busy_ms[request.url] = sent_ms
+                is_transient = not was_busy
+            else:
+                self._busy_ms.pop(request.url, None)
+                is_transient = outcome in TRANSIENT
+            listed = [pair for pair in pairs if pair not in context.unlisted]
+            pause_s = max(throttle.get_pause_s(), throttle.get_delay_s(is_extra=True))
+            if not (is_transient and await context.retries.wait(listed, attempt, sent_ms, pause_s)):
+                return
+
+    async def _await_budget(self, limit_s: float, *, is_extra: bool) -> SourceError | None:
+        """Wait less than `limit_s` until a request may be sent, or return why none may be."""
+        if not self._throttle.get_pause_s():
+            delay_s = self._throttle.get_delay_s(is_extra=is_extra)
+            if delay_s and delay_s >= limit_s:
+                detail = (
+                    f"this node's share of the source's rate limit allows no request for"
+                    f" {delay_s:.0f} s; use longer rounds or take fewer pairs from this source"
+                )
+                return SourceError("rate_limit", detail)
+            self._throttle.reserve(delay_s, is_extra=is_extra)
+            if delay_s:
+                await self._sleep(delay_s)
+        return self._throttle.pause_error if self._throttle.get_pause_s() else None
+
+    async def _send_once(self, request: Request, context: QueryContext) -> _Attempt:
+        """Send a request once. It may outlast the observation, so it must not change `context`."""
+        start_ms = self._clock.now().mono_ms
+        outcome = "timeout"
+        try:
+            body, age_s = await fetch(
+                self._client,
+                request.url,
+                self._timeout_s,
+                headers=context.headers,
+                query=context.query,
+            )
+            excerpt = body[:_ERROR_BYTES].decode(errors="replace")
+            if self._throttle.is_signal(excerpt):
+                raise SourceError("throttled", show(body))
+            parsed = ParsedResponse(body)
+            outcome = GOOD
+        except SourceError as error:
+            outcome = self._classify(error, request)
+            detail = context.hide(error.detail)
+            failure = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
+            shown = self._throttle.record_failure(failure)
+            refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
+            if outcome == "unlisted":
+                self._remember(refused, start_ms, context)
+            return _Attempt(refused, _BUSY if outcome == "invalid_json" else outcome)
+        finally:
+            self.requests[outcome] += 1
+        self._throttle.record_success()
+        self.latency_ms = self._clock.now().mono_ms - start_ms
+        self._throttle.latencies_ms.append(self.latency_ms)
+
+        results = self._read(parsed, request, age_s * 1_000, context)
+        has_quote = any(isinstance(result, Quote) for result in results.values())
+        if not (parsed.lists_many or has_quote):
+            # An error object with several fields looks like a market list that lacks these pairs,
+            # so do not conclude that they are unlisted.
+            results = {pair: _downgrade_unlisted(result) for pair, result in results.items()}
+        if all(map(_is_missing, results.values())):
+            # An overloaded server may return an error body with status 200.
+            return _Attempt(results, GOOD if self._is_unknown_market(excerpt) else _BUSY)
+        results |= self._find_frozen(parsed, request, results)
+        self._remember(results, start_ms - age_s * 1_000, context)
+        return _Attempt(results, GOOD)
+
+    def _remember(
+        self, results: Mapping[str, QuoteResult], origin_ms: int, context: QueryContext
+    ) -> None:
+        requested = {pair: one for pair, one in results.items() if pair not in context.streamed}
+        self._recent.remember(requested, origin_ms)
+
+    def _classify(self, error: SourceError, request: Request) -> str:
+        """Return a failed request's reason, refined by the source's known errors."""
+        if error.reason != "http_429" and self._throttle.is_signal(error.detail):
+            return "throttled"
+        is_one_market = len({reading.path for reading in request.readings}) == 1
+        if error.reason == "http_4xx" and is_one_market and self._is_unknown_market(error.detail):
+            return "unlisted"
+        return error.reason
+
+    def _is_unknown_market(self, text: str) -> bool:
+        pattern = self.source.listing.unknown
+        return bool(pattern and re.search(pattern, text))
+
+    def _read(
+        self,
+        parsed: ParsedResponse,
+        request: Request,
+        cached_ms: int,
+        context: QueryContext,
+    ) -> dict[str, QuoteResult]:
+        now = self._clock.now()
+        time_unit = self.source.time_unit
+        readings = request.readings
+        table = self._find_table(request)
+        results: dict[str, QuoteResult] = {}
+        if table is not None and cached_ms <= self._freshness.max_age_ms:
+            results.update(parsed.read_table(table))
+        if len(results) == len(readings):
+            return results
+        for reading in readings:
+            if (pair := reading.pair) in results:
+                continue
+            bounds = self._bounds.get(pair, UNBOUNDED)
+            try:
+                quote = parsed.read_quote(reading, time_unit, bounds)
+                results[pair] = quote = self._freshness.date(pair, quote, cached_ms, now)
+                self._freshness.check(pair, quote, cached_ms, now)
+            except SourceError as error:
+                results[pair] = self._freshness.recheck(
+                    pair, context.hide_quoted(error), cached_ms, now
+                )
+        return results
+
+    def _find_frozen(
+        self, parsed: ParsedResponse, request: Request, results: Mapping[str, QuoteResult]
+    ) -> dict[str, QuoteResult]:
+        """Return an error for each quote if no price in the response has changed for too long."""
+        limit_s = self.source.get_stale_after_s(request)
+        first = request.readings[0]
+        if limit_s is None or (prices := parsed.hash_prices(first)) is None:
+            return {}
+        mono_ms = self._clock.now().mono_ms
+        return self._freshness.find_frozen(first.pair, prices, results, limit_s, mono_ms)
+
+    def _find_table(self, request: Request) -> Table | None:
+        if self.source.is_narrowed(self._pairs):
+            return None  # the URLs change with the unlisted pairs, so they cannot all be kept
+        known = self._tables.get(request.url)
+        if known is None or known[0] is not request:
+            known = self._tables[request.url] = request, find_table(request.readings)
+        return known[1]
+
+
+def _downgrade_unlisted(result: QuoteResult) -> QuoteResult:
+    """Change the reason `unlisted` to `missing_path`; return other results unchanged."""
+    if isinstance(result, SourceError) and result.reason == "unlisted":
+        return SourceError("missing_path", result.detail)
+    return result
+
+
+def _is_missing(result: QuoteResult) -> bool:
+    return isinstance(result, SourceError) and result.reason == "missing_path"

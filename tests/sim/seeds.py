@@ -22,6 +22,9 @@ FAILED: Final[dict[str, str]] = {
     "--seed 542": "a clock that jumps ahead and back within a round repeats it (checker bug)",
     "--seed 1359": "a stand-in's clock steps back between two observations (checker bug)",
     "--seed 1006": "unsigned rows that name a retired epoch are quarantined",
+    "--seed 50597": "a node reconnects only after it has lost its connection (simulator bug)",
+    "--seed 50104": "a row with a genuine ID and a false round is replaced later (checker bug)",
+    "--seed 78018": "the same holds if the row has been there for minutes (checker bug)",
     "--seed 1 --members 4 --interval 1s --faults jumpvolume": (
         "a new journal forbids votes in several short rounds (simulator bug)"
     ),
@@ -78,6 +81,7 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "end a scan at a flood": 4,
     "trust a packed row because it exists": 4,
     "ignore the packed tier": 2,
+    "never replace a row that had a false round": 26,
     "quarantine rows of unknown epochs": 35,
     "leave an hour's reports unsorted": 31,
     "list only an hour's closed rounds": 13,

@@ -6,6 +6,7 @@ code with the core, so this module does not use the core's types.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import ClassVar, Final, NamedTuple
 
 import msgspec
@@ -241,6 +242,9 @@ class Watcher:
 
     def queues_shrunk(self, at: Moment) -> None:
         """Called when the write queues become so small that they may evict a new report."""
+
+    def correcting(self, at: Moment, claimed_rounds: Mapping[bytes, int | None]) -> None:
+        """Called just before `corrected`, with the round that each of its invalid rows claims."""
 
     def corrected(
         self, at: Moment, node: int, moved: tuple[bytes, ...], put: tuple[Row, ...]

@@ -239,6 +239,8 @@ MUTANTS: Final = (
            _only("compact", byzantine=False)),
     Mutant("quarantine without restoring the row", "keeping", audits.quarantine_alone,
            _only("tamper")),
+    Mutant("never replace a row that had a false round", "keeping", audits.bar_misdated_ids,
+           _only("squat", "backlog", members=4, interval=15, byzantine=False)),
     Mutant("search only the expected round range", "keeping", audits.trust_range,
            _only("tamper", "squat")),
     Mutant("quarantine rows of unknown epochs", "keeping", audits.quarantine_unknown_epochs,

@@ -3,9 +3,14 @@
 Whatever happens to the table, once the database has been available for long enough it holds exactly
 one valid row for each price of such a report, and all invalid rows are in quarantine. No valid row
 is ever quarantined. After 7 days, a report that was stored once is never written again (AUDIT-6).
+
+A node that has a settled report replaces its invalid rows in the transaction that quarantines them.
+If such a row claims another round, the valid row may come later, but it must come (AUDIT-3).
 """
 
 from __future__ import annotations
+
+from collections.abc import Mapping
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
 from gossip_price.simulator.checkers.derivation import list_row_ids
@@ -39,6 +44,10 @@ class DurabilityChecker(Checker):
         self._reports: dict[bytes, tuple[Claim, tuple[bytes, ...]]] = {}
         #: By node: the rounds of the reports that it has written or confirmed.
         self._finished: dict[int, set[int]] = {}
+        #: The round that each invalid row of the current correction claims.
+        self._claimed_rounds: Mapping[bytes, int | None] = {}
+        #: By node: the rows that it has quarantined for a false round, with their reports.
+        self._misdated: dict[int, dict[bytes, bytes]] = {}
         self._failing: set[int] = set()
         self._running: set[int] = set()
         self._faults_ended = False
@@ -56,6 +65,10 @@ class DurabilityChecker(Checker):
         self._proven[node] = {id_: True for id_ in kept if kept[id_] and id_ not in expired}
         self._failing.discard(node)
         self._settled[node] = set()
+        misdated = self._misdated.get(node, {})
+        self._misdated[node] = {
+            id_: report for id_, report in misdated.items() if report in self._proven[node]
+        }
 
     def ended(self, at: Moment, node: int) -> None:
         self._running.discard(node)
@@ -112,29 +125,43 @@ class DurabilityChecker(Checker):
         self._stored.discard(id_)
         self._false.add(id_)
 
+    def correcting(self, at: Moment, claimed_rounds: Mapping[bytes, int | None]) -> None:
+        self._claimed_rounds = claimed_rounds
+
     def corrected(
         self, at: Moment, node: int, moved: tuple[bytes, ...], put: tuple[Row, ...]
     ) -> None:
-        own = {id_ for report in self._settled.get(node, ()) for id_ in self._list_rows(report)}
-        places = {row.id for row in put}
+        settled = self._settled.get(node, ())
+        report_by_row = {id_: report for report in settled for id_ in self._list_rows(report)}
+        replaced = {row.id for row in put}
         for id_ in moved:
             if id_ in self._stored:
                 self.add_violation(at, node, f"quarantined valid row {id_.hex()[:8]}")
-            if id_ in own and id_ not in places:
-                self.add_violation(
-                    at, node, f"quarantined {id_.hex()[:8]} without inserting the valid row"
-                )
+            if id_ in report_by_row and id_ not in replaced:
+                self._expect_repair(at, node, id_, report_by_row[id_])
             self._stored.discard(id_)
             self._false.discard(id_)
 
+    def _expect_repair(self, at: Moment, node: int, id_: bytes, report: bytes) -> None:
+        """Judge a row of a settled report that a node has quarantined without a replacement."""
+        claim, _ = self._reports[report]
+        if self._claimed_rounds.get(id_, claim.round) == claim.round:
+            text = f"quarantined {id_.hex()[:8]} without inserting the valid row"
+            self.add_violation(at, node, text)
+        else:
+            self._misdated[node][id_] = report
+
     def is_satisfied(self) -> bool:
-        return not self._find_missing() and not self._find_false()
+        return not (self._find_missing() or self._find_false() or self._find_unrepaired())
 
     def close(self, at: Moment) -> None:
         for id_, node in self._find_missing().items():
             round_ = self._reports[id_][0].round if id_ in self._reports else 0
             text = f"proved report {id_.hex()[:8]}, but not all of its rows are stored"
             self.add_violation(at, node, text, round_)
+        for id_, node in self._find_unrepaired().items():
+            text = f"quarantined {id_.hex()[:8]} for its round, and the valid row never came"
+            self.add_violation(at, node, text)
         for id_ in sorted(self._find_false()):
             self.add_violation(at, -1, f"invalid row {id_.hex()[:8]} is still in the table")
 
@@ -145,6 +172,15 @@ class DurabilityChecker(Checker):
     def _find_false(self) -> set[bytes]:
         """Return the remaining invalid rows, provided an honest node is running to find them."""
         return self._false if self._running - self.byzantine else set()
+
+    def _find_unrepaired(self) -> dict[bytes, int]:
+        """Return the rows that a running node has quarantined for their round, and not replaced."""
+        return {
+            id_: node
+            for node in sorted(self._running - self.byzantine)
+            for id_, report in self._misdated[node].items()
+            if id_ not in self._stored and self._may_write(node, report)
+        }
 
     def _find_missing(self) -> dict[bytes, int]:
         """Return the reports with missing rows, each mapped to a node that proved it."""

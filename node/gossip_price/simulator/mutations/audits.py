@@ -18,7 +18,7 @@ from gossip_price.core.storage.audit.scan import Scan
 from gossip_price.core.storage.audit.scheduler import Audit
 from gossip_price.core.storage.storing import Storing
 from gossip_price.core.storage.write_queue import WriteQueue
-from gossip_price.proofs.types import Now
+from gossip_price.proofs.types import ClaimedRow, Now
 from gossip_price.simulator.database import Table
 from gossip_price.simulator.mutations.patching import change_all, changed
 
@@ -151,6 +151,20 @@ def quarantine_alone() -> AbstractContextManager[None]:
         return original(self, bare, wall_ms)
 
     return changed(Table, "correct", correct)
+
+
+def bar_misdated_ids() -> AbstractContextManager[None]:
+    """Never store a row whose ID was quarantined with another round."""
+    original = Table.insert
+
+    def insert(self: Any, rows: Any, wall_ms: int) -> Any:
+        claims = {id_: claim for id_, claim, _ in self.quarantine if isinstance(claim, ClaimedRow)}
+        barred = {
+            row.id for row in rows if row.id in claims and claims[row.id].round != row.report.round
+        }
+        return original(self, [row for row in rows if row.id not in barred], wall_ms)
+
+    return changed(Table, "insert", insert)
 
 
 def correct_unsettled() -> AbstractContextManager[None]:

@@ -93,10 +93,17 @@ async def test_operator_learns_why_a_pair_that_the_network_prices_fails(has_coun
     board.observe(Diagnostic(DiagnosticKind.SETTLED, round=ROUND, **AGREED | {"prices": (0, 1)}))
     status = board.describe()
     if not has_counts:
-        del status["sources"]["counted"]
+        del status["sources"]["counted"], status["sources"]["problemPair"]
     health = parse_health(json.dumps(status).encode())
     assert health.source_problem == "ETH-USD: timeout (and 1 more pairs)"
     assert health.unpriced == ({"BTC-USD", "ETH-USD"} if has_counts else {"ETH-USD"})
+    assert health.source_problem_pair == "ETH-USD"
+
+
+def test_operator_does_not_depend_on_the_wording_of_a_source_problem() -> None:
+    status = make_board(get_seen=lambda: [SourcePrice("ETH-USD", 0, detail="timeout")]).describe()
+    status["sources"]["problem"] = "no price: timeout"
+    assert parse_health(json.dumps(status).encode()).source_problem_pair == "ETH-USD"
 
 
 async def test_operator_reads_observations_and_failing_sources_if_the_node_has_them() -> None:

@@ -4429,6 +4429,24 @@ spec:
                 type: string
                 description: A hash of the image and the pricing rules that all nodes last had in common.
                   The operator uses it to recognise the revert of an unfinished rollout.
+              priceStop:
+                type: object
+                description: Present while spec.price.maxRolloutChange stops a rollout. The operator uses
+                  it to keep the stop while the members report no price.
+                required:
+                - rollout
+                - pair
+                - message
+                properties:
+                  rollout:
+                    type: string
+                    description: The ID that the force-rollout annotation must have.
+                  pair:
+                    type: string
+                    description: The first pair whose price has moved too far.
+                  message:
+                    type: string
+                    description: The prices that differ, and the remedy.
               conditions:
                 type: array
                 description: Ready, Reconciling and Stalled follow the kstatus convention. PostgresReady,

@@ -141,6 +141,9 @@ class StatusSources(ResponseBody):
         dict[str, str] | None,
         Meta(description="For each source that failed for all pairs, one of its errors."),
     ] = None
+    problem_pair: Annotated[Pair | None, Meta(description="The pair that `problem` explains.")] = (
+        None
+    )
 
 
 class StatusOutlier(ResponseBody):

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from gossip_price.core.adoption import Adoption, Stance
-from gossip_price.formats.explanation import name_members
+from gossip_price.formats.explanation import join_indices, name_members
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import RUNBOOK
 from gossip_price.network.keys import format_address, shorten
@@ -59,7 +59,7 @@ def _summarise(adoption: Adoption, active: Document, now_s: int) -> str | None:
     parts = []
     if is_pending or stances & {Stance.MISSING, Stance.DIFFERENT}:
         groups = [
-            f"{phrase} {_name(members).partition(' ')[2]}"
+            f"{phrase} {_number(members)}"
             for stance, phrase in _PHRASES.items()
             if (members := _select(adoption, active, stance))
         ]
@@ -88,8 +88,16 @@ def _select(adoption: Adoption, active: Document, stance: Stance | None) -> list
 
 
 def _name(indices: Sequence[int]) -> str:
-    more = f" (and {len(indices) - _NAMED_MAX} more)" if indices[_NAMED_MAX:] else ""
-    return name_members(indices[:_NAMED_MAX]) + more
+    return name_members(indices[:_NAMED_MAX]) + _count_unnamed(indices)
+
+
+def _number(indices: Sequence[int]) -> str:
+    return join_indices(indices[:_NAMED_MAX]) + _count_unnamed(indices)
+
+
+def _count_unnamed(indices: Sequence[int]) -> str:
+    unnamed = len(indices) - _NAMED_MAX
+    return f" (and {unnamed} more)" if unnamed > 0 else ""
 
 
 def _name_joining(addresses: Iterable[bytes]) -> str:

@@ -248,15 +248,16 @@ class StatusBoard:
 
         seen = self._get_seen()
         lacking = [one for one in seen if not one.price]
+        shown = max(lacking, key=rank, default=None)
         problem = None
-        if lacking:
+        if shown is not None:
             more = f" (and {len(lacking) - 1} more pairs)" if len(lacking) > 1 else ""
-            shown = max(lacking, key=rank)
             message = f"{shown.pair}: {shown.detail or shown.reason}"
             problem = message[: PROBLEM_CHARS_MAX - len(more)] + more
         return StatusSources(
             priced=len(seen) - len(lacking) if seen else None,
             problem=problem,
+            problem_pair=None if shown is None else shown.pair,
             counted={one.pair: len(one.sources) for one in seen},
             available=self._me.address is not None,
             observations={one.pair: format_price(one.price) for one in seen if one.price},

@@ -60,6 +60,7 @@ _DECODER: Final = make_status_decoder(
         "settledRound",
         "sources.priced",
         "sources.problem",
+        "sources.problemPair",
         "sources.counted",
         "sources.observations",
         "sources.failing",
@@ -132,6 +133,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         priced=status.sources.priced,
         unpriced=_read_unpriced(status.sources),
         source_problem=status.sources.problem,
+        source_problem_pair=_read_problem_pair(status.sources),
         source_cause=classify(shorten(status.sources.problem or "")),
         degraded=tuple(read_member_problem(one.member, one.problem) for one in status.degraded),
         superseded=None if file is None else file.superseded,
@@ -141,11 +143,19 @@ def parse_health(raw: bytes) -> NodeHealth:
     )
 
 
+def _read_problem_pair(sources: StatusSources) -> str | None:
+    if sources.problem_pair is None and sources.problem is not None:
+        # Releases up to 0.4.0 name the pair only at the start of the problem.
+        return sources.problem.partition(":")[0]
+    return sources.problem_pair
+
+
 def _read_unpriced(sources: StatusSources) -> frozenset[str]:
-    if sources.problem is None:
+    explained = _read_problem_pair(sources)
+    if explained is None:
         return frozenset()
-    # The first releases have no counts, and name one pair at the start of the problem.
-    counted = sources.counted or {sources.problem.partition(":")[0]: 0}
+    # The first releases have no counts, so only one unpriced pair is known.
+    counted = sources.counted or {explained: 0}
     return frozenset(pair for pair, count in counted.items() if not count)
 
 

@@ -48,6 +48,17 @@ def make_status_schema() -> Schema:
                 "A hash of the image and the pricing rules that all nodes last had in common. The"
                 " operator uses it to recognise the revert of an unfinished rollout."
             ),
+            "priceStop": {
+                "type": "object",
+                "description": "Present while spec.price.maxRolloutChange stops a rollout. The"
+                " operator uses it to keep the stop while the members report no price.",
+                "required": ["rollout", "pair", "message"],
+                "properties": {
+                    "rollout": _text("The ID that the force-rollout annotation must have."),
+                    "pair": _text("The first pair whose price has moved too far."),
+                    "message": _text("The prices that differ, and the remedy."),
+                },
+            },
             "conditions": {
                 "type": "array",
                 "description": "Ready, Reconciling and Stalled follow the kstatus convention."

@@ -381,6 +381,8 @@ class NodeHealth:
     failing_sources: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
     #: The location of the URL with which the node is connected. Older images report none.
     store_location: str | None = None
+    #: The pair that `source_problem` explains.
+    source_problem_pair: str | None = None
 
 
 def find_newest_prices(responses: Iterable[NodeHealth]) -> dict[str, LastPrice]:
@@ -449,8 +451,8 @@ class Observed:
     image_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
     #: The last revision that all nodes had at the same time, if it is known.
     completed_revision: str = ""
-    #: The message of the Stalled condition that the previous reconciliation wrote.
-    stall_message: str = ""
+    #: The stop that the previous reconciliation recorded in the status.
+    price_stop: PriceStop | None = None
     #: The database that the spec names for the nodes, if it is known.
     database_target: DatabaseTarget | None = None
 
@@ -489,6 +491,19 @@ class Wait:
     message: str
     is_stalled: bool = False
     cause: Cause = Cause.NONE
+
+
+@dataclass(frozen=True, kw_only=True)
+class PriceStop(Wait):
+    """The wait of a rollout that has moved the price of `pair` too far.
+
+    The status records it, so that it outlasts a restart of the operator or of the nodes.
+    """
+
+    rollout_id: str
+    pair: str
+    reason: str = "RolloutStopped"
+    is_stalled: bool = True
 
 
 @dataclass(frozen=True)

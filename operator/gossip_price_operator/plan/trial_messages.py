@@ -2,26 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Mapping, Sequence
 from decimal import Context, Decimal
-from typing import Final, NamedTuple
+from typing import Final
 
 from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import format_nodes, make_printable
-from gossip_price_operator.model.values import PRICE_MOVED, NodeHealth, Wait
+from gossip_price_operator.model.values import PRICE_MOVED, NodeHealth, PriceStop, Wait
 from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.price_check import Gap
 
 _SHOWN_DIGITS: Final = Context(prec=8)
-
-
-class PriceStop(NamedTuple):
-    """The wait of a rollout that has moved the price of `pair` too far."""
-
-    pair: str
-    wait: Wait
 
 
 def make_report_wait(desired: Desired, silent: Sequence[int], outdated: Sequence[int]) -> Wait:
@@ -38,8 +30,9 @@ def make_loss_stop(
 ) -> Wait:
     """Describe the first member that has lost pairs, whose status is `health`."""
     first, *others = lost
-    error = make_printable(health.source_problem or "")
-    if error.partition(":")[0] not in lost[first]:
+    if health.source_problem and health.source_problem_pair in lost[first]:
+        error = make_printable(health.source_problem)
+    else:
         error = "run gossip-price sources in its pod for the cause"
     message = (
         f"node {first} cannot price {format_pairs(sorted(lost[first]))} ({error})"
@@ -50,24 +43,15 @@ def make_loss_stop(
     return Wait("RolloutStopped", message, is_stalled=True, cause=health.source_cause)
 
 
-def make_price_stop(desired: Desired, gaps: Sequence[Gap], outdated: Collection[int]) -> Wait:
-    """Describe the gaps that exceed the spec's limit. `read_price_stop` parses the message."""
+def make_price_stop(desired: Desired, gaps: Sequence[Gap], outdated: Collection[int]) -> PriceStop:
+    """Describe the gaps that exceed the spec's limit."""
     message = (
         f"{_format_gaps(gaps)}; this exceeds spec.price.maxRolloutChange, so the rollout has"
         f" stopped before {format_nodes(outdated)}; remedy: revert or correct the edit, or wait a"
         " round if the market has moved; if the edit corrects a wrong price, commit the following"
         f" annotation if you deploy from Git, or else continue with {_format_override(desired)}"
     )
-    return Wait("RolloutStopped", message, is_stalled=True)
-
-
-def read_price_stop(desired: Desired, message: str) -> PriceStop | None:
-    """Return the stop that `make_price_stop` described in `message`, if it was of this rollout."""
-    override = re.escape(_format_override(desired))
-    match = re.match(rf"node \d+ observes (\S+) at .*{override}", message)
-    if match is None:
-        return None
-    return PriceStop(match[1], Wait("RolloutStopped", match[0], is_stalled=True))
+    return PriceStop(message=message, rollout_id=desired.rollout_id, pair=gaps[0].pair)
 
 
 def make_price_warning(gaps: Sequence[Gap]) -> Wait:

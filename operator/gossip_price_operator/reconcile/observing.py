@@ -33,6 +33,7 @@ from gossip_price_operator.model.values import (
     JobState,
     Manifest,
     Observed,
+    PriceStop,
     Pricing,
     Workload,
 )
@@ -104,9 +105,11 @@ def _find_completed_revision(ctx: Context, nodes: Mapping[int, Workload]) -> str
     return str((ctx.resource.get("status") or {}).get("nodeRevision", ""))
 
 
-def _read_stall_message(resource: Manifest) -> str:
-    conditions = (resource.get("status") or {}).get("conditions") or ()
-    return next((item["message"] for item in conditions if item["type"] == "Stalled"), "")
+def _read_price_stop(resource: Manifest) -> PriceStop | None:
+    stop = (resource.get("status") or {}).get("priceStop")
+    if stop is None:
+        return None
+    return PriceStop(message=stop["message"], rollout_id=stop["rollout"], pair=stop["pair"])
 
 
 def find_outdated_image(
@@ -149,7 +152,7 @@ def observe(ctx: Context) -> Observed:
     return Observed(
         nodes=nodes,
         completed_revision=_find_completed_revision(ctx, nodes),
-        stall_message=_read_stall_message(ctx.resource),
+        price_stop=_read_price_stop(ctx.resource),
         bootstrap=_read_stateful_set(ctx, names.bootstrap(name), names.BOOTSTRAP),
         postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
         migration=read_job(job),

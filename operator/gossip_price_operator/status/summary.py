@@ -26,6 +26,7 @@ from gossip_price_operator.model.conditions import (
 from gossip_price_operator.model.values import (
     Observed,
     Plan,
+    PriceStop,
     Wait,
 )
 from gossip_price_operator.status.backup import (
@@ -137,6 +138,12 @@ def compute_status(
         status["networkId"] = previous["networkId"]  # what a lost or foreign record must match
     if observed.completed_revision:
         status["nodeRevision"] = observed.completed_revision
+    if stop := next((wait for wait in plan.waits if isinstance(wait, PriceStop)), None):
+        status["priceStop"] = {
+            "rollout": stop.rollout_id,
+            "pair": stop.pair,
+            "message": stop.message,
+        }
     if price is not None:
         status["lastPrice"] = price
     if pushers:

@@ -131,6 +131,7 @@ class PricingCluster(KeyCluster):
                 priced=len(outcomes) - len(errors),
                 unpriced=frozenset(errors),
                 source_problem=next((f"{pair}: {why}" for pair, why in errors.items()), None),
+                source_problem_pair=next(iter(errors), None),
             )
         return {n: one for n, one in found.items() if n not in self.silent}
 

@@ -30,15 +30,15 @@ def make_board(now: list[int], **more: Any) -> StatusBoard:
 @pytest.mark.parametrize(
     ("seen", "sources"),
     [
-        ([], {"priced": None, "problem": None, "counted": {}}),
+        ([], {"priced": None, "problem": None, "problemPair": None, "counted": {}}),
         (
             [SourcePrice("A-USD", 7, sources=("kraken", "okx"))],
-            {"priced": 1, "problem": None, "counted": {"A-USD": 2}},
+            {"priced": 1, "problem": None, "problemPair": None, "counted": {"A-USD": 2}},
         ),
         (
             [SourcePrice("A-USD", 0, reason="timeout", detail="kraken: no answer"),
              SourcePrice("B-USD", 7, sources=("okx",))],
-            {"priced": 1, "problem": "A-USD: kraken: no answer",
+            {"priced": 1, "problem": "A-USD: kraken: no answer", "problemPair": "A-USD",
              "counted": {"A-USD": 0, "B-USD": 1}},
         ),
     ],

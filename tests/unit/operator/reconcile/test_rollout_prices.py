@@ -163,6 +163,22 @@ async def test_stop_outlasts_a_loss_of_the_observations(trouble, nodes):
     assert cluster.restarts == []
 
 
+async def test_stop_is_remembered_by_its_record_and_not_by_the_wording_of_a_condition():
+    cluster = await stop()
+    status = cluster.server.objects[k.NETWORK, "eth"]["status"]
+    assert status["priceStop"]["pair"] in status["priceStop"]["message"]
+    for condition in status["conditions"]:
+        condition["message"] = "reworded"
+    cluster.faults |= {number: set(PAIRS) for number in range(4)}
+    assert (await cluster.run(3)).is_stalled
+    assert cluster.restarts == []
+
+    cluster.faults.clear()
+    cluster.edit(GOOD)
+    assert (await cluster.run(4)).is_ready
+    assert "priceStop" not in cluster.server.objects[k.NETWORK, "eth"]["status"]
+
+
 @pytest.mark.parametrize(("level", "count"), [("0.97", 4), ("0.7", 1)])
 async def test_only_a_crash_pauses_a_healthy_rollout_and_only_for_a_round(level, count):
     cluster = await start()

@@ -20,8 +20,8 @@ from gossip_price.evm.contracts import (
     make_pull_feed_code,
 )
 from gossip_price.evm.provider import BoundedProvider
-from gossip_price.formats.price_json import make_epochs
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
+from support.api.response_json import make_epochs
 from support.evm.evm_chain import use_release
 from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network

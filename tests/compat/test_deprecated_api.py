@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec import to_builtins
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.verifier import verify
@@ -87,5 +88,5 @@ def test_resuming_after_any_event_misses_none(node: ApiNode) -> None:
 
 def test_member_observations_list_only_priced_pairs(node: ApiNode) -> None:
     observed, silent = map(node.board.describe_observations, DOCUMENT.addresses[:2])
-    assert observed == [{"pair": "ETH-USD", "round": DOCUMENT.start, "price": "2500"}]
+    assert to_builtins(observed) == [{"pair": "ETH-USD", "round": DOCUMENT.start, "price": "2500"}]
     assert silent == []

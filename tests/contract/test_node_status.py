@@ -16,7 +16,7 @@ from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next
-from gossip_price.network.status_response import Disagreement, make_status_decoder
+from gossip_price.network.status_response import Disagreement, StatusDegraded, make_status_decoder
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price_operator.cluster.health import HealthError, parse_health
@@ -136,7 +136,7 @@ async def test_operator_reads_source_results_and_member_problems() -> None:
         await read(
             make_board(
                 get_seen=lambda: [SourcePrice("ETH-USD", 0, detail="kraken: timeout")],
-                find_degraded=lambda: [wrong],
+                find_degraded=lambda: [StatusDegraded(**wrong)],
             )
         )
     )

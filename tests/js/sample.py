@@ -7,8 +7,9 @@ from dataclasses import replace
 
 import msgspec
 
-from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.formats.price_json import make_price
 from support.api.reserialised import CASES, TRUST
+from support.api.response_json import make_epochs
 from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network
 

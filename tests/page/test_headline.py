@@ -7,12 +7,12 @@ from playwright.async_api import Page, expect
 from starlette.responses import JSONResponse
 
 from gossip_price import crypto
-from gossip_price.formats.price_json import make_epochs
 from gossip_price.proofs.handover import Handover, compute_handover_digest
 from page.checks import MARKUP, expect_no_overflow, expect_text
 from page.chromium import OpenPage
 from support.api.fake_history import make_problem
 from support.api.fake_node import INTERVAL_S, FakeNode, Json
+from support.api.response_json import make_epochs
 from support.protocol.networks import SampleNetwork
 
 pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]

@@ -15,6 +15,7 @@ from collections import Counter
 
 import msgspec
 import pytest
+from msgspec import to_builtins
 
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.network.bands import add_edges, name_edges
@@ -147,7 +148,7 @@ class LendingCase(Case):
 
 def check_evidence(node):
     msgspec.msgpack.encode(trace(node.outcome))
-    assert "internal error" not in json.dumps(describe_sources(node))
+    assert "internal error" not in json.dumps(to_builtins(describe_sources(node)))
 
 
 def check_quote(case, member, round_, name, pair):

@@ -8,7 +8,8 @@ from msgspec.structs import replace
 
 from gossip_price.core.reachability import MemberPresence, Obstacle
 from gossip_price.proofs.types import Now
-from gossip_price.readmodel.network_view import NetworkFacts, describe_network, find_degraded
+from gossip_price.readmodel.network_view import NetworkFacts
+from support.api.response_json import describe_network, find_degraded
 from support.protocol.networks import START, make_network
 
 NOW = Now(START * 1000, 1_000_000)

@@ -15,10 +15,11 @@ import msgspec
 import pytest
 
 from gossip_price.crypto import sign
-from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.formats.price_json import make_price
 from gossip_price.network.keys import format_address
 from gossip_price.proofs.handover import compute_handover_digest
 from gossip_price.verifier import PriceFormatError, UndecidedError, UnprovenError, verify
+from support.api.response_json import make_epochs
 from support.protocol.networks import PAIR, SampleNetwork, make_network
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -15,6 +15,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+import msgspec
+
 from gossip_price.adapters.network_file import read_network
 from gossip_price.adapters.sources import SourceAnswer
 from gossip_price.adapters.sources.cross_check import (
@@ -237,7 +239,7 @@ async def _query_sources(query: _Query) -> _Results:
         deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S + sending_s
         prices = await source.probe(query.pairs, deadline_s, query.max_deviation_bp)
         responses = source.describe()
-        described = dict(describe_sources(source))
+        described = msgspec.to_builtins(describe_sources(source))
         by_source = source.outcome.by_source if source.outcome else {}
         misfits = {}
         if timing is not None:

@@ -204,20 +204,6 @@ def make_brief_price(row: StoredRow, document: Document) -> dict[str, Any]:
     }
 
 
-def make_epochs(epochs: Mapping[Document, Handover | None]) -> dict[str, Any]:
-    """Return the JSON for epochs, oldest first, each with the handover signatures for the next."""
-    return {
-        "epochs": [
-            {
-                "hash": _hex(document.hash),
-                "document": document.to_mapping(),
-                "handover": _make_signatures(epochs[document] or ()),
-            }
-            for document in sorted(epochs, key=lambda one: (one.epoch, one.hash))
-        ]
-    }
-
-
 def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
     """Parse one price without verifying it. Raises PriceFormatError naming the invalid field."""
     read = _decode(raw, _PriceJson)
@@ -252,7 +238,7 @@ def read_price(raw: bytes | str | Mapping[str, Any]) -> GivenPrice:
 
 
 def read_epochs(raw: bytes | str | Mapping[str, Any]) -> dict[Document, Handover | None]:
-    """Parse the JSON written by `make_epochs`. Raises PriceFormatError naming the invalid field."""
+    """Parse the response of `/api/v1/epochs`. Raises PriceFormatError naming the invalid field."""
     epochs: dict[Document, Handover | None] = {}
     for position, one in enumerate(_decode(raw, _EpochsJson).epochs):
         place = f"epochs[{position}]"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, datetime
-from typing import Final
+from typing import Final, cast
 
 #: The last millisecond of the year 9999. RFC 3339 cannot represent later times.
 _MS_MAX: Final = 253_402_300_799_999
@@ -31,6 +31,16 @@ def format_s(unix_s: int) -> str | None:
     if not 0 <= unix_s * 1_000 <= _MS_MAX:
         return None
     return f"{datetime.fromtimestamp(unix_s, UTC):%Y-%m-%dT%H:%M:%S}Z"
+
+
+def format_own_ms(unix_ms: int) -> str:
+    """Format a time from this node's clock, which is within the range of RFC 3339."""
+    return cast(str, format_ms(unix_ms))
+
+
+def format_own_s(unix_s: int) -> str:
+    """Format the start of a round, period or epoch that is not far ahead of this node's clock."""
+    return cast(str, format_s(unix_s))
 
 
 def parse(text: str) -> datetime:

@@ -39,6 +39,14 @@ Address = Annotated[
 Decimal = Annotated[
     str, Meta(pattern=r"^[0-9]+(\.[0-9]+)?$", description="A decimal number as a string.")
 ]
+Time = Annotated[
+    str,
+    Meta(
+        pattern=r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{3})?Z$",
+        description="An RFC 3339 time in UTC.",
+        extra_json_schema={"format": "date-time"},
+    ),
+]
 Count = Annotated[int, Meta(ge=0)]
 Round = Annotated[int, Meta(ge=0, description="A round, identified by its start in Unix seconds.")]
 Pair = Annotated[str, Meta(pattern=f"^{PAIR_PATTERN.pattern}$")]

@@ -9,9 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field
-from typing import Any, Final
-
-import msgspec
+from typing import Final
 
 from gossip_price.core.adoption import Adoption, Stance
 from gossip_price.core.limits import HEARTBEAT_MISSED
@@ -26,12 +24,13 @@ from gossip_price.core.reachability import (
     is_present,
     make_matrix,
 )
-from gossip_price.formats.rfc3339 import format_ms, format_s
+from gossip_price.formats.responses import network as responses
+from gossip_price.formats.rfc3339 import format_ms, format_own_ms, format_own_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import RUNBOOK
 from gossip_price.network.keys import format_address
 from gossip_price.network.protocols import LEVEL_BANDS, parse_advertised_protocol
-from gossip_price.network.status_response import NOT_SEEN, Disagreement
+from gossip_price.network.status_response import NOT_SEEN, Disagreement, Role, StatusDegraded
 from gossip_price.ports import Connection
 from gossip_price.proofs.types import Now
 from gossip_price.readmodel.adoption import describe_adoption
@@ -79,15 +78,15 @@ class NetworkFacts:
     deviations: Mapping[bytes, Deviation] = field(default_factory=dict)
     connections: Collection[Connection] = ()
     problems: Mapping[str, str] = field(default_factory=dict)
-    describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: []
+    describe_observations: Callable[[bytes], list[responses.MemberSeen]] = lambda _member: []
     disagreement: Disagreement | None = None
     adoption: Adoption | None = None
     store: bytes | None = None
     catching_up_from: int | None = None
 
 
-def describe_network(facts: NetworkFacts) -> dict[str, Any]:
-    """Return the `/api/v1/network` response as JSON-compatible values."""
+def describe_network(facts: NetworkFacts) -> responses.Network:
+    """Return the `/api/v1/network` response."""
     document = facts.document
     presences = facts.presences
     obstacles = find_obstacles(presences, document)
@@ -95,37 +94,37 @@ def describe_network(facts: NetworkFacts) -> dict[str, Any]:
     able = {one.member for one in online} - obstacles.keys()
     relays = find_relays(online, able, document.minimum_signers)
     file = facts.adoption and describe_adoption(facts.adoption, document, facts.now.wall_ms // 1000)
-    return {
-        "now": format_ms(facts.now.wall_ms),
-        "networkId": document.network_id,
-        "me": None if facts.me is None else format_address(facts.me),
-        "role": _find_role(facts),
-        "simulated": facts.is_simulated,
-        "epoch": {
-            "number": document.epoch,
-            "hash": "0x" + document.hash.hex(),
-            "start": format_s(document.start),
-        },
-        "mode": "Rounds",
-        "interval": document.interval,
-        "minimumSigners": document.minimum_signers,
-        "settle": document.settle,
-        "skew": document.skew,
-        "maxDeviation": document.max_deviation,
-        "jumpRatio": float(JUMP_SHARE),
-        "pairs": list(document.listed_pairs),
-        "bands": list(document.bands),
-        "members": _describe_members(facts, obstacles),
-        "matrix": _describe_matrix(presences),
-        "isolated": [format_address(member) for member in find_isolated(presences)],
-        "deaf": [format_address(member) for member in find_deaf(presences)],
-        "relays": [format_address(member) for member in relays],
-        "connections": _describe_connections(facts),
-        "quorum": _describe_quorum(facts, online, able),
-        "problems": {name: text[:PROBLEM_CHARS_MAX] for name, text in facts.problems.items()},
-        "disagreement": msgspec.to_builtins(facts.disagreement),
-        "networkFile": msgspec.to_builtins(file),
-    }
+    return responses.Network(
+        now=format_own_ms(facts.now.wall_ms),
+        network_id=document.network_id,
+        me=None if facts.me is None else format_address(facts.me),
+        role=_find_role(facts),
+        simulated=facts.is_simulated,
+        epoch=responses.EpochStart(
+            number=document.epoch,
+            hash="0x" + document.hash.hex(),
+            start=format_own_s(document.start),
+        ),
+        mode="Rounds",
+        interval=document.interval,
+        minimum_signers=document.minimum_signers,
+        settle=document.settle,
+        skew=document.skew,
+        max_deviation=document.max_deviation,
+        jump_ratio=float(JUMP_SHARE),
+        pairs=list(document.listed_pairs),
+        bands=list(document.bands),
+        members=_describe_members(facts, obstacles),
+        matrix=_describe_matrix(presences),
+        isolated=[format_address(member) for member in find_isolated(presences)],
+        deaf=[format_address(member) for member in find_deaf(presences)],
+        relays=[format_address(member) for member in relays],
+        connections=_describe_connections(facts),
+        quorum=_describe_quorum(facts, online, able),
+        problems={name: text[:PROBLEM_CHARS_MAX] for name, text in facts.problems.items()},
+        disagreement=facts.disagreement,
+        network_file=file,
+    )
 
 
 def find_catching_up_from(facts: NetworkFacts) -> int | None:
@@ -136,7 +135,7 @@ def find_catching_up_from(facts: NetworkFacts) -> int | None:
     return None if is_shared else facts.catching_up_from
 
 
-def find_degraded(network: Mapping[str, Any]) -> list[dict[str, str]]:
+def find_degraded(network: responses.Network) -> list[StatusDegraded]:
     """Return the members' problems, given a `/api/v1/network` response.
 
     `problem` is a phrase that stays constant while the problem lasts, and `detail` has the changing
@@ -144,52 +143,50 @@ def find_degraded(network: Mapping[str, Any]) -> list[dict[str, str]]:
     wording needs an entry in the operator's `health._REWORDED`.
     """
     return [
-        {"member": member["address"], "problem": problem, "detail": detail}
-        for member in network["members"]
+        StatusDegraded(member=member.address, problem=problem, detail=detail)
+        for member in network.members
         for problem, detail in _find_member_problems(member, network)
     ]
 
 
 def _find_member_problems(
-    member: Mapping[str, Any], network: Mapping[str, Any]
+    member: responses.NetworkMember, network: responses.Network
 ) -> Iterator[tuple[str, str]]:
-    if member["inOtherEpoch"] or member["adoption"] == Stance.DIFFERENT.value:
-        yield _STANCE_PROBLEMS[member["adoption"]], f"(see {RUNBOOK})"
-    if member["inOtherEpoch"]:
+    if member.adoption and (member.in_other_epoch or member.adoption == Stance.DIFFERENT.value):
+        yield _STANCE_PROBLEMS[member.adoption], f"(see {RUNBOOK})"
+    if member.in_other_epoch:
         return  # This node ignores its heartbeats, which explains everything below.
-    if member["state"] == "silent":
-        yield "is silent", f"for {(member['silentMs'] or 0) // 1000} s"
-    elif member["state"] == "never":
+    if member.state == "silent":
+        yield "is silent", f"for {(member.silent_ms or 0) // 1000} s"
+    elif member.state == "never":
         yield NOT_SEEN, "since this node started"
-    elif member["address"] in network["isolated"]:
+    elif member.address in network.isolated:
         yield "is isolated", "(most other members receive nothing from it)"
-    if member["address"] in network["deaf"]:
+    if member.address in network.deaf:
         yield "is not receiving messages", "that other members receive"
-    if member["address"] in network.get("relays", ()):
+    if member.address in network.relays:
         yield (
             "is the only link between other members",
             "(prices stop without it; see dial_failed in their logs)",
         )
-    if obstacle := member.get("cannotSign"):
+    if obstacle := member.cannot_sign:
         yield "cannot sign", f"({_OBSTACLE_DETAILS.get(obstacle, obstacle)})"
-    version = member["version"]
-    if version and network.get("bands") and parse_advertised_protocol(version) < LEVEL_BANDS:
+    version = member.version
+    if version and network.bands and parse_advertised_protocol(version) < LEVEL_BANDS:
         yield (
             "does not support bands",
             "(it treats a band's low and high as ordinary pairs; upgrade it)",
         )
-    offset_s = (member["clockOffsetMs"] or 0) / 1000
-    if abs(offset_s) > network["skew"]:
-        yield "has a skewed clock", f"({offset_s:+.1f} s; limit: {network['skew']} s)"
-    deviation = member["deviation"]
-    if deviation is not None and deviation["roundsOff"] >= DEVIATING_ROUNDS:
-        detail = (
-            f"{deviation['pair']} by {deviation['ratio']:+.1%}, for {deviation['roundsOff']} rounds"
-        )
+    offset_s = (member.clock_offset_ms or 0) / 1000
+    if abs(offset_s) > network.skew:
+        yield "has a skewed clock", f"({offset_s:+.1f} s; limit: {network.skew} s)"
+    deviation = member.deviation
+    if deviation is not None and deviation.rounds_off >= DEVIATING_ROUNDS:
+        detail = f"{deviation.pair} by {deviation.ratio:+.1%}, for {deviation.rounds_off} rounds"
         yield "observes deviating prices that are excluded", f"({detail})"
 
 
-def _find_role(facts: NetworkFacts) -> str:
+def _find_role(facts: NetworkFacts) -> Role:
     if facts.is_bootstrap:
         return "bootstrap"
     return "member" if facts.me in facts.document.index_by_address else "listener"
@@ -197,112 +194,115 @@ def _find_role(facts: NetworkFacts) -> str:
 
 def _describe_members(
     facts: NetworkFacts, obstacles: Mapping[bytes, Obstacle]
-) -> list[dict[str, Any]]:
-    by_member = {presence.member: presence for presence in facts.presences}
+) -> list[responses.NetworkMember]:
+    presences = {presence.member: presence for presence in facts.presences}
     offsets = compute_clock_offsets_ms(facts.presences)
     connected = {connection.peer for connection in facts.connections}
     adoption = facts.adoption or Adoption(facts.document, {})
-    described = []
+    members = []
     for index, address in enumerate(facts.document.addresses):
         peer_id = facts.document.members[index].peer_id
-        reported = _describe_heartbeat(by_member.get(address), facts)
-        described.append(
-            {
-                "index": index,
-                "address": format_address(address),
-                "peerId": peer_id,
-                "me": address == facts.me,
-                "connected": peer_id in connected,
-                **reported,
-                "cannotSign": obstacles[address].value if address in obstacles else None,
-                "adoption": stance.value if (stance := adoption.stances.get(address)) else None,
-                "inOtherEpoch": address in adoption.elsewhere,
-                "clockOffsetMs": offsets.get(address),
-                "deviation": _describe_deviation(facts.deviations.get(address)),
-                "observations": facts.describe_observations(address),
-            }
+        presence = presences.get(address)
+        stance = adoption.stances.get(address)
+        member = responses.NetworkMember(
+            index=index,
+            address=format_address(address),
+            peer_id=peer_id,
+            me=address == facts.me,
+            connected=peer_id in connected,
+            version=None,
+            boot=None,
+            last_seen=None,
+            silent_ms=None,
+            peers=None,
+            database=None,
+            state=None if presence is None else compute_state(presence).value,
+            cannot_sign=obstacles[address].value if address in obstacles else None,
+            adoption=None if stance is None else stance.value,
+            in_other_epoch=address in adoption.elsewhere,
+            clock_offset_ms=offsets.get(address),
+            deviation=_describe_deviation(facts.deviations.get(address)),
+            observations=facts.describe_observations(address),
         )
-    return described
+        if presence is not None:
+            _add_heartbeat(member, presence, facts)
+        members.append(member)
+    return members
 
 
-def _describe_heartbeat(presence: MemberPresence | None, facts: NetworkFacts) -> dict[str, Any]:
-    """Return the fields from a member's latest heartbeat, with None for unknown values."""
-    heard = presence is not None and presence.received is not None
-    reported: dict[str, Any] = dict.fromkeys(
-        ("version", "boot", "lastSeen", "silentMs", "peers", "database")
-    )
-    reported["state"] = None if presence is None else compute_state(presence).value
-    if presence is None or presence.received is None or not heard:
-        return reported
+def _add_heartbeat(
+    member: responses.NetworkMember, presence: MemberPresence, facts: NetworkFacts
+) -> None:
+    """Fill in what the member's latest heartbeat says, if there was one."""
+    if presence.received is None:
+        return
     index = facts.document.index_by_address
-    return reported | {
-        "version": presence.version,
-        "boot": format_ms(presence.boot),
-        "lastSeen": format_ms(presence.received.wall_ms),
-        "silentMs": max(0, facts.now.mono_ms - presence.received.mono_ms),
-        "peers": sorted(index[member] for member in presence.connected if member in index),
-        "database": presence.store is not None,
-    }
+    member.version = presence.version
+    member.boot = format_ms(presence.boot)
+    member.last_seen = format_ms(presence.received.wall_ms)
+    member.silent_ms = max(0, facts.now.mono_ms - presence.received.mono_ms)
+    member.peers = sorted(index[peer] for peer in presence.connected if peer in index)
+    member.database = presence.store is not None
 
 
-def _describe_deviation(deviation: Deviation | None) -> dict[str, Any] | None:
+def _describe_deviation(deviation: Deviation | None) -> responses.Deviation | None:
     if deviation is None:
         return None
-    return {
-        "pair": deviation.pair,
-        "ratio": round(deviation.ratio, 6),
-        "roundsOff": deviation.rounds_off,
-    }
+    return responses.Deviation(
+        pair=deviation.pair,
+        ratio=round(deviation.ratio, 6),
+        rounds_off=deviation.rounds_off,
+    )
 
 
-def _describe_matrix(presences: Sequence[MemberPresence]) -> dict[str, Any]:
+def _describe_matrix(presences: Sequence[MemberPresence]) -> responses.Matrix:
     """Build the connectivity matrix from each member's self-reported receive counts."""
     rows = [
-        {
-            "member": format_address(one.member),
-            "heard": counts,
-            "hears": [
+        responses.MatrixRow(
+            member=format_address(one.member),
+            heard=counts,
+            hears=[
                 None if (age := one.unheard.get(other.member)) is None else age <= HEARTBEAT_MISSED
                 for other in presences
             ],
-        }
+        )
         for one, counts in zip(presences, make_matrix(presences), strict=True)
     ]
-    return {"members": [row["member"] for row in rows], "rows": rows}
+    return responses.Matrix(members=[row.member for row in rows], rows=rows)
 
 
-def _describe_connections(facts: NetworkFacts) -> dict[str, Any]:
+def _describe_connections(facts: NetworkFacts) -> responses.Connections:
     index_by_peer = facts.document.index_by_peer
     # Sort members first, so that truncating the list drops only non-members.
     ordered = sorted(
         facts.connections,
         key=lambda one: (index_by_peer.get(one.peer, len(index_by_peer)), one.peer),
     )
-    return {
-        "peers": len(ordered),
-        "members": sum(one.peer in index_by_peer for one in ordered),
-        "inbound": sum(one.is_inbound for one in ordered),
-        "outbound": sum(not one.is_inbound for one in ordered),
-        "list": [
-            {
-                "peerId": one.peer,
-                "member": index_by_peer.get(one.peer),
-                "direction": "inbound" if one.is_inbound else "outbound",
-                "since": format_ms(one.since_ms),
-                "pingMs": None if one.ping_ms is None else round(one.ping_ms, 1),
-            }
+    return responses.Connections(
+        peers=len(ordered),
+        members=sum(one.peer in index_by_peer for one in ordered),
+        inbound=sum(one.is_inbound for one in ordered),
+        outbound=sum(not one.is_inbound for one in ordered),
+        listed=[
+            responses.Connection(
+                peer_id=one.peer,
+                member=index_by_peer.get(one.peer),
+                direction="inbound" if one.is_inbound else "outbound",
+                since=format_ms(one.since_ms),
+                ping_ms=None if one.ping_ms is None else round(one.ping_ms, 1),
+            )
             for one in ordered[:CONNECTIONS_MAX]
         ],
-    }
+    )
 
 
 def _describe_quorum(
     facts: NetworkFacts, online: Sequence[MemberPresence], able: Set[bytes]
-) -> dict[str, Any]:
+) -> responses.Quorum:
     needed = facts.document.minimum_signers
     if not facts.presences:
-        return {"alive": None, "able": None, "needed": needed, "margin": None}
+        return responses.Quorum(alive=None, able=None, needed=needed, margin=None)
     margin = len(able) - needed
     if margin > 0 and not can_spare_any(online, able, needed):
         margin = 0
-    return {"alive": len(online), "able": len(able), "needed": needed, "margin": margin}
+    return responses.Quorum(alive=len(online), able=len(able), needed=needed, margin=margin)

@@ -90,7 +90,7 @@ class StatusBoard:
         settled: Iterable[FoundPrice] = (),
         get_seen: Callable[[], Collection[SourcePrice]] = tuple,
         get_source_errors: Callable[[], Mapping[str, str]] = dict,
-        find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
+        find_degraded: Callable[[], Iterable[StatusDegraded]] = tuple,
         get_disagreement: Callable[[], Disagreement | None] = lambda: None,
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
         get_evidence: Callable[[], StatusEvidence | None] = lambda: None,
@@ -268,7 +268,7 @@ class StatusBoard:
 
     def _describe_degraded(self) -> list[StatusDegraded]:
         # A fork comes first, because no manifest may be edited until it is understood.
-        degraded = [StatusDegraded(**one) for one in self._find_degraded()]
+        degraded = list(self._find_degraded())
         me = self._me.address or NO_ADDRESS
         for problem, detail in (*self._find_own_problems(), *self._find_duplicate()):
             degraded.append(StatusDegraded(member=me, problem=problem, detail=detail))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from types import MappingProxyType
-from typing import Any, Final
+from typing import Final
 
 from starlette.routing import BaseRoute
 
@@ -25,9 +25,10 @@ from gossip_price.api import (
     make_status_routes,
 )
 from gossip_price.core.machine import Machine
+from gossip_price.formats.responses.network import MemberSeen
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
-from gossip_price.network.status_response import Disagreement, StatusNetworkFile
+from gossip_price.network.status_response import Disagreement, StatusDegraded, StatusNetworkFile
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
@@ -67,7 +68,7 @@ def make_status(
     *,
     get_seen: Callable[[], Collection[SourcePrice]] = tuple,
     get_source_errors: Callable[[], Mapping[str, str]] = dict,
-    find_degraded: Callable[[], Iterable[Mapping[str, str]]] = tuple,
+    find_degraded: Callable[[], Iterable[StatusDegraded]] = tuple,
     get_disagreement: Callable[[], Disagreement | None] = lambda: None,
     evidence: EvidenceSite | None = None,
     describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
@@ -100,7 +101,7 @@ def gather(
     deviations: Mapping[bytes, Deviation] = MappingProxyType({}),
     *,
     is_simulated: bool | None,
-    describe_observations: Callable[[bytes], list[dict[str, Any]]] = lambda _member: [],
+    describe_observations: Callable[[bytes], list[MemberSeen]] = lambda _member: [],
     disagreement: Disagreement | None = None,
 ) -> NetworkFacts:
     """Collect this node's current view of the network. `machine` is None on a bootstrap node."""

@@ -24,7 +24,7 @@ from starlette.routing import BaseRoute, Route
 
 from gossip_price.api import AppServer, make_app
 from gossip_price.api.dashboard import make_page_routes
-from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.formats.price_json import make_price
 from gossip_price.network.bands import compute_confidence, find_bands, name_edges, omit_edges
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
@@ -32,6 +32,7 @@ from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SignedReport, StoredRow, pack_prices
 from support.api.fake_history import FakeHistory, make_pairs, make_problem
+from support.api.response_json import make_epochs
 from support.protocol.networks import PAIR, START, SampleNetwork, make_network
 
 Json = dict[str, Any]

@@ -11,11 +11,12 @@ import httpx
 from gossip_price.evm.calldata import encode_update
 from gossip_price.evm.state import Answer
 from gossip_price.evm.wallet import Wallet
-from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.formats.price_json import make_price
 from gossip_price.network.document import Document
 from gossip_price.proofs.handover import Handover
 from gossip_price.pusher.due import UpdatePolicy
 from gossip_price.pusher.poll import Pusher
+from support.api.response_json import make_epochs
 from support.evm.evm_rpc import GWEI
 from support.evm.model_chain import CONTRACT, ModelChain
 from support.evm.model_contract import NO_ANSWER, ModelContract

@@ -26,6 +26,7 @@ from gossip_price.network.document import Document, DocumentError, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_secret
 from gossip_price.network.protocols import advertise_protocol
+from gossip_price.network.status_response import StatusDegraded
 from gossip_price.parsing.database_url import DatabaseUrl
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import Self, StatusBoard
@@ -65,7 +66,7 @@ class FakeNode:
             find_problems=lambda: self.problems,
             wall_s=lambda: int(time.time()),
             get_seen=lambda: self.seen or kubelet.seen,
-            find_degraded=lambda: kubelet.degraded,
+            find_degraded=lambda: [StatusDegraded(**one) for one in kubelet.degraded],
             get_location=lambda: self.location,
         )
         store = kubelet.stores.get(network, bytes(32))

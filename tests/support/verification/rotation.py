@@ -7,8 +7,9 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.formats.price_json import make_price
 from gossip_price.network.planner import plan_next
+from support.api.response_json import make_epochs
 from support.protocol.crafted import hand_over
 from support.protocol.networks import SampleNetwork, make_network
 

@@ -16,7 +16,11 @@ import pytest
 
 from gossip_price.api import make_app
 from gossip_price.api.dashboard import make_page_routes, read_assets
-from gossip_price.api.openapi import history_responses, network_responses, price_responses
+from gossip_price.formats.responses.history import CandleList, PairList
+from gossip_price.formats.responses.network import Network
+from gossip_price.formats.responses.prices import PriceList
+from gossip_price.formats.responses.rounds import Event, RoundList
+from gossip_price.formats.responses.sources import SourceAnswers
 from support.api.fake_node import FakeNode
 
 ROOT = Path(__file__).parents[3]
@@ -164,19 +168,19 @@ def test_fake_node_responses_match_api_schemas() -> None:
     node.store(record)
     node.lose(node.begin_round(node.round_index + 1), "split")
     responses = [
-        (network_responses.Network, node.describe_network()),
+        (Network, node.describe_network()),
         (
-            price_responses.RoundList,
+            RoundList,
             {"now": node.describe_network()["now"], "pair": node.pair, "rounds": node.rounds},
         ),
-        (price_responses.SourceAnswers, node.describe_sources()),
-        (history_responses.PairList, node.history.describe_pairs()),
+        (SourceAnswers, node.describe_sources()),
+        (PairList, node.history.describe_pairs()),
         (
-            history_responses.CandleList,
+            CandleList,
             node.history.describe_candles(node.pair, "1m", node.document.start),
         ),
-        (price_responses.PriceList, {"prices": node.proven + node.prices, "next": None}),
-        *((price_responses.Event, event) for event in node.events),
+        (PriceList, {"prices": node.proven + node.prices, "next": None}),
+        *((Event, event) for event in node.events),
     ]
     for schema, fake in responses:
         read = msgspec.convert(fake, schema)

@@ -16,9 +16,10 @@ from gossip_price.cli.status import DEGRADED, HEALTHY, UNREACHABLE, find_default
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
-from gossip_price.readmodel.network_view import NetworkFacts, describe_network, find_degraded
+from gossip_price.readmodel.network_view import NetworkFacts
 from support.api.canned_node import Node, Responses, run_node
 from support.api.disagreement import DISAGREEMENT, OBSERVATIONS
+from support.api.response_json import describe_network, find_degraded
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World
 

@@ -8,12 +8,7 @@ from gossip_price.cli import run
 from gossip_price.formats import json_stream, json_values
 from gossip_price.formats.json_stream import JsonStreamError, read_values
 from gossip_price.formats.price_file import list_objects, parse_object
-from gossip_price.formats.price_json import (
-    PriceFormatError,
-    make_epochs,
-    read_epochs,
-    read_price,
-)
+from gossip_price.formats.price_json import PriceFormatError, read_epochs, read_price
 from gossip_price.formats.records import open_records
 from gossip_price.verifier import UndecidedError, UnprovenError, verify
 from support.api.reserialised import (
@@ -26,6 +21,7 @@ from support.api.reserialised import (
     rewrite_hex,
     rewrite_integers,
 )
+from support.api.response_json import make_epochs
 from support.protocol.crafted import hand_over
 
 BOTH = [LONG, PRICE]

@@ -9,7 +9,6 @@ import pytest
 
 from gossip_price.formats.price_json import (
     PriceFormatError,
-    make_epochs,
     make_observed,
     make_price,
     read_epochs,
@@ -17,6 +16,7 @@ from gossip_price.formats.price_json import (
     read_price,
 )
 from gossip_price.proofs.proof import verify_price
+from support.api.response_json import make_epochs
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PRICE, make_network
 

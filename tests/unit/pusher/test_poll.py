@@ -10,9 +10,9 @@ import pytest
 from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.evm.calldata import hash_terms
 from gossip_price.evm.state import Answer
-from gossip_price.formats.price_json import make_epochs
 from gossip_price.network.bands import name_edges
 from gossip_price.pusher.due import UpdatePolicy, explain_due
+from support.api.response_json import make_epochs
 from support.evm.evm_chain import RevertedError
 from support.evm.push_world import PushWorld, name_pairs
 from support.protocol.crafted import hand_over

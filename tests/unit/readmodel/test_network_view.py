@@ -13,12 +13,8 @@ from gossip_price.network.document import INTEGER_MAX
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
-from gossip_price.readmodel.network_view import (
-    NetworkFacts,
-    describe_network,
-    find_catching_up_from,
-    find_degraded,
-)
+from gossip_price.readmodel.network_view import NetworkFacts, find_catching_up_from
+from support.api.response_json import describe_network, find_degraded
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World
 

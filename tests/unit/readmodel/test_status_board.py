@@ -8,6 +8,7 @@ import pytest
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
+from gossip_price.network.status_response import StatusDegraded
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.status import DUPLICATE_REPORTED_S, Self, StatusBoard
 from support.protocol.networks import START, make_network
@@ -61,7 +62,7 @@ def test_explains_only_first_of_many_unpriced_pairs() -> None:
 def test_duplicate_instance_is_reported_for_an_hour() -> None:
     now = [START]
     other = {"member": "0x1", "problem": "is silent", "detail": "for 60 s"}
-    board = make_board(now, find_degraded=lambda: [other])
+    board = make_board(now, find_degraded=lambda: [StatusDegraded(**other)])
     assert board.describe()["degraded"] == [other]
     board.observe(Diagnostic(DiagnosticKind.KEY_COPIED))
     (first, copied) = board.describe()["degraded"]

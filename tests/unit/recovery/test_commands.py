@@ -14,7 +14,6 @@ from typing import Any
 import pytest
 
 from gossip_price.cli import run
-from gossip_price.formats.price_json import make_epochs
 from gossip_price.network.document import NetworkFile
 from gossip_price.recovery.archive import read_archive
 from gossip_price.recovery.backup_files import read_backup_files
@@ -26,6 +25,7 @@ from gossip_price.recovery.scheduled import LATEST, choose_dump
 from gossip_price.recovery.waiting import explain_pods
 from gossip_price.spec import object_names as names
 from gossip_price_operator.cluster import kube as k
+from support.api.response_json import make_epochs
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import make_raw
 from support.pipes import open_pipe

@@ -8,6 +8,7 @@ from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
+from msgspec import to_builtins
 
 from gossip_price.adapters.sources.source_json import describe_together
 from gossip_price.config.host_manifest import HostManifest
@@ -274,9 +275,9 @@ async def test_kept_pair_shows_in_the_sources_the_metrics_and_the_evidence(membe
     await member.observe(START + 60)
 
     switch = member.switch
-    assert describe_together(switch.used, None)["counted"] == dict.fromkeys(pairs, 1)
+    assert describe_together(switch.used, None).counted == dict.fromkeys(pairs, 1)
     for pair, source in zip(pairs, ("new", "old"), strict=True):
-        answers = describe_together(switch.used, pair)["answers"]
+        answers = to_builtins(describe_together(switch.used, pair).answers)
         assert [one["source"] for one in answers] == [source]
     assert switch.get_failing_since() == {"old": 0, "new": 0}
     assert [one.pair for one in switch.list_outcomes()] == pairs

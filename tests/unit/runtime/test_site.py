@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from gossip_price.api import NetworkPage, make_app
+from gossip_price.network.status_response import StatusDegraded
 from gossip_price.runtime import node_site
 from gossip_price.runtime import site as common_site
 from support.api.api_node import ApiNode, connect
@@ -64,7 +65,7 @@ async def test_status_reports_a_fork_before_it_advises_an_edit_of_the_manifest(
     tmp_path, monkeypatch
 ):
     fork = {"member": "0x01", "problem": "has a different epoch", "detail": ""}
-    monkeypatch.setattr(NetworkPage, "find_degraded", lambda _page: [fork])
+    monkeypatch.setattr(NetworkPage, "find_degraded", lambda _page: [StatusDegraded(**fork)])
     node = ApiNode(NETWORK, tmp_path)
     site = make_site(node, pytest.fail, own_problems=[("has no rules", "")])
     response = await connect(make_app(site.routes)).get("/api/v1/status")

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from typing import Final
 
+from msgspec import UNSET, to_builtins
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
+
+from gossip_price.formats.responses.prices import MissingPrice
+from gossip_price.formats.responses.problem import Problem
 
 #: Maximum number of characters of client input that an error response echoes.
 ECHO_CHARS_MAX: Final = 200
@@ -22,7 +26,7 @@ _HINTS: Final = {
 class ProblemError(HTTPException):
     """An HTTP error with a message for the client.
 
-    `parameter` names the invalid input, if any. `fields` are further members of the response.
+    `parameter` names the invalid input, if any. `missing` lists pairs without a recent price.
     """
 
     def __init__(
@@ -32,31 +36,32 @@ class ProblemError(HTTPException):
         *,
         parameter: str | None = None,
         headers: Mapping[str, str] | None = None,
-        fields: Mapping[str, object] | None = None,
+        missing: Sequence[MissingPrice] = (),
     ) -> None:
         super().__init__(status, detail, headers)
-        self.fields = dict(fields or {})
-        if parameter is not None:
-            self.fields["parameter"] = parameter
+        self.parameter = parameter
+        self.missing = missing
 
 
 def make_problem(
     status: int,
     detail: str,
     *,
-    fields: Mapping[str, object] | None = None,
+    parameter: str | None = None,
+    missing: Sequence[MissingPrice] = (),
     headers: Mapping[str, str] | None = None,
 ) -> Response:
     """Build an `application/problem+json` response."""
-    problem: dict[str, object] = {
-        "type": "about:blank",
-        "title": HTTPStatus(status).phrase,
-        "status": status,
-        "detail": detail,
-        **(fields or {}),
-    }
+    problem = Problem(
+        type="about:blank",
+        title=HTTPStatus(status).phrase,
+        status=status,
+        detail=detail,
+        parameter=UNSET if parameter is None else parameter,
+        missing=list(missing),
+    )
     return JSONResponse(
-        problem,
+        to_builtins(problem),
         status_code=status,
         headers={"cache-control": "no-store", **(headers or {})},
         media_type="application/problem+json",
@@ -67,7 +72,11 @@ async def handle_http_error(request: Request, error: Exception) -> Response:
     """Convert an exception from a route or the router to a problem response."""
     if isinstance(error, ProblemError):
         return make_problem(
-            error.status_code, error.detail, fields=error.fields, headers=error.headers
+            error.status_code,
+            error.detail,
+            parameter=error.parameter,
+            missing=error.missing,
+            headers=error.headers,
         )
     status = error.status_code if isinstance(error, HTTPException) else 500
     headers = error.headers if isinstance(error, HTTPException) else None

@@ -9,14 +9,20 @@ from __future__ import annotations
 from http import HTTPStatus
 from typing import Any, Final
 
+from msgspec import json
+
 from gossip_price import __version__
 from gossip_price.api.http import rate_limit
-from gossip_price.api.openapi import history_responses, network_responses, price_responses
 from gossip_price.api.openapi.endpoint import Endpoint, Parameter
 from gossip_price.api.openapi.history import HISTORY_ENDPOINTS
 from gossip_price.api.openapi.prices import PAIR, PRICE_ENDPOINTS
 from gossip_price.api.routes import rounds, udf
 from gossip_price.formats import evidence
+from gossip_price.formats.responses.history import UdfError
+from gossip_price.formats.responses.network import Network
+from gossip_price.formats.responses.problem import Problem
+from gossip_price.formats.responses.rounds import AllPairsRoundList, Event, RoundList
+from gossip_price.formats.responses.sources import SourceAnswers
 from gossip_price.network.status_response import Status
 from gossip_price.readmodel.live.board import ALL_PAIRS_MAX
 from gossip_price.readmodel.live.events import EVENTS_MAX, SUBSCRIBERS_MAX
@@ -73,7 +79,7 @@ ENDPOINTS: Final = (
         "The observations, reports, signers and outcome of the latest rounds, from this"
         " process's memory. A round covers all pairs, but each entry shows the prices "
         "of one pair.",
-        price_responses.RoundList,
+        RoundList,
         (
             _ONE_PAIR,
             Parameter(
@@ -88,7 +94,7 @@ ENDPOINTS: Final = (
             ),
         ),
         (400, 404, 429),
-        (price_responses.AllPairsRoundList,),
+        (AllPairsRoundList,),
     ),
     Endpoint(
         "/api/v1/events",
@@ -120,7 +126,7 @@ ENDPOINTS: Final = (
         "Each source's price or error from the latest query, in the current or previous"
         " round. Other members have their own sources. With `pair`, the response also "
         "includes the pairs used to derive or convert it.",
-        price_responses.SourceAnswers,
+        SourceAnswers,
         (PAIR,),
         (400, 404, 429),
     ),
@@ -149,7 +155,7 @@ ENDPOINTS: Final = (
         "The members of the active epoch with the data from their signed heartbeats, which members"
         " receive messages from which, this node's connections, and how many more members can fail"
         " before prices stop.",
-        network_responses.Network,
+        Network,
     ),
     Endpoint(
         "/api/v1/status",
@@ -163,13 +169,19 @@ ENDPOINTS: Final = (
 )
 
 
+def make_components(*types: Any) -> tuple[list[dict[str, Any]], dict[str, Any]]:
+    """Return a JSON Schema reference for each type, and the referenced schemas by name."""
+    references, components = json.schema_components(
+        types, ref_template="#/components/schemas/{name}"
+    )
+    return list(references), components
+
+
 def make_openapi() -> dict[str, Any]:
     """Return the OpenAPI document as JSON-compatible values."""
     types = [one.response for one in ENDPOINTS if not isinstance(one.response, str)]
     types += [variant for one in ENDPOINTS for variant in one.variants]
-    references, schemas = price_responses.make_components(
-        *types, history_responses.UdfError, price_responses.Event, price_responses.Problem
-    )
+    references, schemas = make_components(*types, UdfError, Event, Problem)
     by_type = {id(kind): reference for kind, reference in zip(types, references, strict=False)}
     return {
         "openapi": "3.1.0",

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.api.http.parameters import TIME_FORMAT
-from gossip_price.api.openapi import history_responses
 from gossip_price.api.openapi.endpoint import IF_NONE_MATCH, Endpoint, Parameter
 from gossip_price.api.routes import candles, udf
+from gossip_price.formats.responses import history as responses
 from gossip_price.readmodel.candles import CANDLES_MAX, RESOLUTIONS
 
 _TEXT: Final = {"type": "string"}
@@ -25,7 +25,7 @@ HISTORY_ENDPOINTS: Final = (
         "The newest `limit` candles that start in the range. Each covers its whole period. Periods"
         " are in UTC, and weeks start on Monday. Candles are unsigned aggregates. To get older"
         " ones, pass the first candle's `time` as `to`.",
-        history_responses.CandleList,
+        responses.CandleList,
         (
             Parameter("pair", "One of the network's pairs.", _TEXT, required=True),
             Parameter(
@@ -63,7 +63,7 @@ HISTORY_ENDPOINTS: Final = (
         "List all pairs with their latest price and that of 24 hours ago",
         "Every pair of the current epoch, without proofs. This endpoint also works while the"
         " database is unavailable.",
-        history_responses.PairList,
+        responses.PairList,
         (IF_NONE_MATCH,),
         (400, 404, 429),
     ),
@@ -73,7 +73,7 @@ HISTORY_ENDPOINTS: Final = (
         "Get the TradingView UDF configuration",
         "The endpoints under `/api/v1/udf` are a data feed for TradingView's charting library."
         " They ignore unknown parameters.",
-        history_responses.UdfConfig,
+        responses.UdfConfig,
         (IF_NONE_MATCH,),
         (404, 429),
     ),
@@ -82,7 +82,7 @@ HISTORY_ENDPOINTS: Final = (
         "getUdfSymbol",
         "Describe a pair for TradingView",
         "`pricescale` is chosen to show six significant digits of the latest price.",
-        history_responses.UdfSymbol,
+        responses.UdfSymbol,
         (_SYMBOL, IF_NONE_MATCH),
         (400, 404, 429, 503),
     ),
@@ -91,7 +91,7 @@ HISTORY_ENDPOINTS: Final = (
         "searchUdfSymbols",
         "Search pairs for TradingView",
         "The pairs that contain `query`, ignoring case and separators.",
-        list[history_responses.UdfMatch],
+        list[responses.UdfMatch],
         (
             Parameter("query", "Part of a pair's name. Default: all pairs.", _TEXT),
             Parameter("type", f"Empty or `{udf.SYMBOL_TYPE}`.", _TEXT),
@@ -110,7 +110,7 @@ HISTORY_ENDPOINTS: Final = (
         "getUdfHistory",
         "List a pair's candles for TradingView",
         f"The newest candles of the range, at most {CANDLES_MAX}. They have no volume.",
-        history_responses.UdfBars,
+        responses.UdfBars,
         (
             _SYMBOL,
             Parameter(

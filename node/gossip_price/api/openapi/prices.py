@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price.api.http.parameters import TIME_FORMAT
-from gossip_price.api.openapi import price_responses
 from gossip_price.api.openapi.endpoint import IF_NONE_MATCH, Endpoint, Parameter
 from gossip_price.api.routes import prices
 from gossip_price.api.routes.price_list import CALL_PRICES_MAX
+from gossip_price.formats.responses import prices as responses
 from gossip_price.proofs.epoch_book import AHEAD_MAX_S
 from gossip_price.readmodel.archive import PAGE_MAX
 
@@ -52,7 +52,7 @@ PRICE_ENDPOINTS: Final = (
         "requests cause no duplicates or gaps. While the database is unavailable, the "
         "node still serves recent prices and returns 503 for older ones. Each price "
         "includes its complete proof.",
-        price_responses.PriceList,
+        responses.PriceList,
         (
             PAIR,
             Parameter(
@@ -93,10 +93,10 @@ PRICE_ENDPOINTS: Final = (
         "Each price includes its complete proof. Pairs without a price are listed in `missing`. "
         "The request fails only if no pair has one. `/api/v1/pairs` is far smaller, but has no "
         "proofs.",
-        price_responses.LatestPrices,
+        responses.LatestPrices,
         (*_LATEST, _STATE, IF_NONE_MATCH),
         (400, 404, 429, 502, 503),
-        (price_responses.LatestPrice, price_responses.BriefPrices),
+        (responses.LatestPrice, responses.BriefPrices),
     ),
     Endpoint(
         "/api/v1/prices/stream",
@@ -118,7 +118,7 @@ PRICE_ENDPOINTS: Final = (
         "The newest settled price whose round started at or before `time`, with its complete "
         "proof. The price's own `time` shows how old it was, and `final` whether a later request "
         "can return another price.",
-        price_responses.PriceAt,
+        responses.PriceAt,
         (
             Parameter("pair", "One of the network's pairs.", {"type": "string"}, required=True),
             Parameter("time", f"The time, as {TIME_FORMAT}.", _TIME, required=True),
@@ -133,7 +133,7 @@ PRICE_ENDPOINTS: Final = (
         "The node verifies the price's Merkle proof, checks that each signature is from a member of"
         " the epoch, and checks that the epoch is one of its own network's. To verify the price"
         " without trusting this node, pass it to `gossip-price verify --trust HASH`.",
-        price_responses.CheckedPrice,
+        responses.CheckedPrice,
         (
             Parameter(
                 "id",
@@ -153,7 +153,7 @@ PRICE_ENDPOINTS: Final = (
         "A handover is the signatures by which an epoch's members endorse the next epoch."
         " `gossip-price verify --trust HASH` uses the handovers to extend trust from one epoch to"
         " later ones. A handover is listed as soon as the node has its signatures.",
-        price_responses.EpochList,
+        responses.EpochList,
         (IF_NONE_MATCH,),
         (400, 404, 429),
     ),

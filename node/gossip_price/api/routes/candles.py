@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection
-from typing import Any, Final
+from typing import Final
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -14,7 +14,8 @@ from gossip_price.api.http.cacheable import encode_body, respond
 from gossip_price.api.http.parameters import Parameters
 from gossip_price.api.http.problems import ProblemError
 from gossip_price.api.routes.prices import RETRY_S
-from gossip_price.formats.rfc3339 import format_s
+from gossip_price.formats.responses import history as responses
+from gossip_price.formats.rfc3339 import format_own_s, format_s
 from gossip_price.proofs.proof import format_price
 from gossip_price.readmodel.candles import (
     CANDLES_MAX,
@@ -48,10 +49,10 @@ def make_candle_routes(
         for candle in chart.candles:
             described.append(_describe(candle))
             await asyncio.sleep(0)
-        mapping = {"pair": pair, "resolution": resolution, "candles": described}
-        detail = {} if chart.is_complete else {"detail": explain_partial(chart)}
-        body = await encode_body({**mapping, "complete": chart.is_complete, **detail})
-        return await respond(request, body)
+        response = responses.CandleList(pair, resolution, described, complete=chart.is_complete)
+        if not chart.is_complete:
+            response.detail = explain_partial(chart)
+        return await respond(request, await encode_body(response))
 
     return [Route("/api/v1/candles", candles, methods=["GET"])]
 
@@ -69,12 +70,12 @@ def explain_partial(chart: Chart) -> str:
     )
 
 
-def _describe(candle: Candle) -> dict[str, Any]:
-    return {
-        "time": format_s(candle.start),
-        "open": format_price(candle.open),
-        "high": format_price(candle.high),
-        "low": format_price(candle.low),
-        "close": format_price(candle.close),
-        "count": candle.rounds,
-    }
+def _describe(candle: Candle) -> responses.Candle:
+    return responses.Candle(
+        time=format_own_s(candle.start),
+        open=format_price(candle.open),
+        high=format_price(candle.high),
+        low=format_price(candle.low),
+        close=format_price(candle.close),
+        count=candle.rounds,
+    )

@@ -25,6 +25,7 @@ from gossip_price.api.http.streaming import (
     send_head,
 )
 from gossip_price.api.routes.rounds import select_pair
+from gossip_price.formats.responses.rounds import Event
 from gossip_price.readmodel.live import EventRing, Subscriber, TooManySubscribersError
 
 #: Delay for batching events. It is too short to notice, and cuts the work for 200 subscribers to a
@@ -90,7 +91,7 @@ class EventStream:
             raise ProblemError(400, detail, parameter="Last-Event-ID") from error
         if after is None:
             detail = "some missed events are no longer buffered; reload your data"
-            gap = self._ring.encode("gap", {"detail": detail})
+            gap = self._ring.encode("gap", Event(detail=detail))
             return None, f"{RETRY_FIELD}\n".encode() + gap
         return after, f"{RETRY_FIELD}\n".encode()
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
 import msgspec
@@ -12,7 +12,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.http.parameters import Parameters
-from gossip_price.network.status_response import StatusNetworkFile
+from gossip_price.network.status_response import StatusDegraded, StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
     describe_network,
@@ -34,7 +34,7 @@ class NetworkPage:
         self._gather = gather
         self._mono_s = mono_s
         self._body = b""
-        self._degraded: Sequence[Mapping[str, str]] = ()
+        self._degraded: Sequence[StatusDegraded] = ()
         self._file: StatusNetworkFile | None = None
         self._catching_up_from: int | None = None
         self._fresh_until_s = 0.0
@@ -44,7 +44,7 @@ class NetworkPage:
         self._refresh()
         return self._body
 
-    def find_degraded(self) -> Sequence[Mapping[str, str]]:
+    def find_degraded(self) -> Sequence[StatusDegraded]:
         """Return the members' problems, from the same cached snapshot as the response."""
         self._refresh()
         return self._degraded
@@ -68,7 +68,7 @@ class NetworkPage:
         self._catching_up_from = find_catching_up_from(facts)
         self._body = msgspec.json.encode(described)
         self._degraded = find_degraded(described)
-        self._file = msgspec.convert(described["networkFile"], StatusNetworkFile | None)
+        self._file = described.network_file
         ended_s = self._mono_s()
         self._fresh_until_s = ended_s + CACHE_FACTOR * (ended_s - began_s)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import lru_cache
-from typing import Any, Final
+from typing import Final
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -13,6 +13,7 @@ from starlette.routing import BaseRoute, Route
 from gossip_price.api.http.body_cache import BodyCache, Built
 from gossip_price.api.http.cacheable import encode_body, respond
 from gossip_price.api.http.parameters import Parameters
+from gossip_price.formats.responses import history as responses
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.proofs.proof import format_price
 from gossip_price.readmodel.candles import PairBoard, PairSummary
@@ -35,7 +36,7 @@ def make_pair_routes(board: PairBoard) -> list[BaseRoute]:
         summaries = await board.read()
         if summaries is not newest:
             newest = summaries
-            changes = changes + 1
+            changes += 1
         built = await cache.get(b"", changes, lambda: _build(summaries))
         return await respond(request, built.body)
 
@@ -47,18 +48,18 @@ async def _build(summaries: tuple[PairSummary, ...]) -> Built:
     for summary in summaries:
         described.append(_describe(summary))
         await asyncio.sleep(0)
-    return Built(await encode_body({"pairs": described}))
+    return Built(await encode_body(responses.PairList(described)))
 
 
-def _describe(summary: PairSummary) -> dict[str, Any]:
+def _describe(summary: PairSummary) -> responses.PairSummary:
     latest = summary.latest
     previous = summary.previous
-    return {
-        "pair": summary.pair,
-        "price": None if latest is None else format_price(latest.price),
-        "confidence": None if summary.confidence is None else format_price(summary.confidence),
-        "time": None if latest is None else _format_round(latest.round),
-        "previous": None if previous is None else format_price(previous.price),
-        "previousTime": None if previous is None else _format_round(previous.round),
-        "sources": summary.sources,
-    }
+    return responses.PairSummary(
+        pair=summary.pair,
+        price=None if latest is None else format_price(latest.price),
+        confidence=None if summary.confidence is None else format_price(summary.confidence),
+        time=None if latest is None else _format_round(latest.round),
+        previous=None if previous is None else format_price(previous.price),
+        previous_time=None if previous is None else _format_round(previous.round),
+        sources=summary.sources,
+    )

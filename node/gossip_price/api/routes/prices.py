@@ -27,6 +27,7 @@ from gossip_price.api.routes.price_list import (
     read_price_options,
 )
 from gossip_price.api.routes.price_stream import PriceStream
+from gossip_price.formats.responses.prices import MissingPrice
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive import (
@@ -195,7 +196,7 @@ async def _build_latest(
 
 async def _find_latest(
     archive: Archive, pairs: Sequence[str], options: PriceOptions, *, is_proven: bool
-) -> tuple[list[FoundPrice], list[dict[str, str]]]:
+) -> tuple[list[FoundPrice], list[MissingPrice]]:
     """Return the latest prices and the missing pairs. Raises ProblemError if there is no price."""
     search = (ProvenSearch if is_proven else LatestSearch)(archive, pairs)
     await search.run()
@@ -214,13 +215,13 @@ async def _find_latest(
     for pair in pairs:
         price = search.prices.get(pair)
         if price is not None and options.is_too_old(price.row.report.round, now_ms):
-            missing.append({"pair": pair, "reason": "too_old"})
+            missing.append(MissingPrice(pair, "too_old"))
             continue
         size += 0 if price is None or options.is_brief else len(price.document.canonical)
         if price is not None and size <= DOCUMENT_BYTES_MAX:
             prices.append(price)
         else:
-            missing.append({"pair": pair, "reason": search.missing.get(pair, "limit")})
+            missing.append(MissingPrice(pair, search.missing.get(pair, "limit")))
     if not prices:
         age_s = now_ms / 1000 - max(price.row.report.round for price in search.prices.values())
         fix = "raise maxAge" if is_proven else "raise maxAge, or add state=proven"
@@ -228,7 +229,7 @@ async def _find_latest(
         if active and active.pair_set.isdisjoint(search.prices):
             fix = f"the network no longer prices {format_pairs(list(search.prices))}"
         detail = f"the newest price of {format_pairs(pairs)} is {age_s:.1f} s old; {fix}"
-        raise ProblemError(404, detail, fields={"missing": missing})
+        raise ProblemError(404, detail, missing=missing)
     return prices, missing
 
 

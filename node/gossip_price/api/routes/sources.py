@@ -13,10 +13,11 @@ from starlette.routing import BaseRoute, Route
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.adapters.sources.source_json import describe_together
 from gossip_price.api.http.parameters import Parameters
+from gossip_price.formats.responses.sources import SourceAnswers
 
 #: The response of a node without sources. It has every field that released clients require.
 _NO_SOURCES: Final = msgspec.json.encode(
-    {"askedAt": None, "needed": 1, "answers": [], "counted": {}, "warnings": [], "available": False}
+    SourceAnswers(asked_at=None, needed=1, answers=[], counted={}, warnings=[], available=False)
 )
 
 
@@ -37,7 +38,8 @@ class SourcesPage:
             self._bodies.clear()
         body = self._bodies.get(pair)
         if body is None:
-            described = {**describe_together(sources, pair), "available": True}
+            described = describe_together(sources, pair)
+            described.available = True
             body = self._bodies[pair] = msgspec.json.encode(described)
         return body
 

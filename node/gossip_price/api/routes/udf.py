@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Collection
-from typing import Any, Final
+from typing import Final, cast
 
 import msgspec
 from starlette.requests import Request
@@ -20,6 +20,15 @@ from gossip_price.api.http.cacheable import CURRENT, NO_STORE, encode_body, resp
 from gossip_price.api.http.problems import ECHO_CHARS_MAX, ProblemError
 from gossip_price.api.routes.candles import explain_partial
 from gossip_price.api.routes.prices import RETRY_S
+from gossip_price.formats.responses.history import (
+    UdfBars,
+    UdfConfig,
+    UdfError,
+    UdfExchange,
+    UdfMatch,
+    UdfSymbol,
+    UdfSymbolType,
+)
 from gossip_price.network.bands import omit_edges
 from gossip_price.network.document import INTEGER_MAX
 from gossip_price.proofs.proof import format_price
@@ -54,16 +63,16 @@ _DECIMALS_UNKNOWN: Final = 8
 _NUMBER: Final = re.compile(r"(-?[0-9]{1,16})(\.[0-9]{1,20})?")
 _SEPARATORS: Final = re.compile(r"[-/_\s]")
 
-_CONFIG: Final = {
-    "supported_resolutions": list(_ADVERTISED),
-    "supports_search": True,
-    "supports_group_request": False,
-    "supports_marks": False,
-    "supports_timescale_marks": False,
-    "supports_time": True,
-    "exchanges": [{"value": EXCHANGE, "name": EXCHANGE, "desc": "Prices signed by the network"}],
-    "symbols_types": [{"name": "Crypto", "value": SYMBOL_TYPE}],
-}
+_CONFIG: Final = UdfConfig(
+    supported_resolutions=list(_ADVERTISED),
+    supports_search=True,
+    supports_group_request=False,
+    supports_marks=False,
+    supports_timescale_marks=False,
+    supports_time=True,
+    exchanges=[UdfExchange(value=EXCHANGE, name=EXCHANGE, desc="Prices signed by the network")],
+    symbols_types=[UdfSymbolType(name="Crypto", value=SYMBOL_TYPE)],
+)
 
 
 def make_udf_routes(
@@ -71,24 +80,29 @@ def make_udf_routes(
 ) -> list[BaseRoute]:
     """Return the UDF routes, served from `charts`. `wall_s` is the clock."""
 
-    async def config(_request: Request) -> object:
+    async def config(_request: Request) -> UdfConfig:
         return _CONFIG
 
-    async def time(_request: Request) -> object:
+    async def time(_request: Request) -> int:
         return wall_s()
 
-    async def symbols(request: Request) -> object:
+    async def symbols(request: Request) -> UdfSymbol:
         pair = _get_pair(request, list_pairs())
         return _describe_symbol(pair, await charts.find_last_price(pair))
 
-    async def search(request: Request) -> object:
+    async def search(request: Request) -> list[UdfMatch]:
         return _search(request, omit_edges(list_pairs()))
 
-    async def history(request: Request) -> object:
+    async def history(request: Request) -> UdfBars:
         return await _read_history(request, charts, _get_pair(request, list_pairs()))
 
-    lifetimes = dict.fromkeys((config, symbols, search, history), CURRENT) | {time: NO_STORE}
-    return [_make_route(handler, lifetime) for handler, lifetime in lifetimes.items()]
+    return [
+        _make_route(config, CURRENT),
+        _make_route(symbols, CURRENT),
+        _make_route(search, CURRENT),
+        _make_route(history, CURRENT),
+        _make_route(time, NO_STORE),
+    ]
 
 
 def _make_route(handler: Callable[[Request], Awaitable[object]], lifetime: str) -> Route:
@@ -104,40 +118,40 @@ def _make_route(handler: Callable[[Request], Awaitable[object]], lifetime: str) 
             status = error.status_code
             detail = error.detail
             headers.update(error.headers or {})
-        body = msgspec.json.encode({"s": "error", "errmsg": detail})
+        body = msgspec.json.encode(UdfError(s="error", errmsg=detail))
         return Response(body, status, headers, "application/json")
 
     return Route(PREFIX + handler.__name__, serve, methods=["GET"])
 
 
-def _describe_symbol(pair: str, price: int | None) -> dict[str, Any]:
+def _describe_symbol(pair: str, price: int | None) -> UdfSymbol:
     decimals = _DECIMALS_UNKNOWN if price is None else _DIGITS + PRICE_DECIMALS - len(str(price))
-    return {
-        "name": pair,
-        "ticker": pair,
-        "description": pair.replace("-", " / "),
-        "type": SYMBOL_TYPE,
-        "exchange": EXCHANGE,
-        "listed_exchange": EXCHANGE,
-        "session": "24x7",
-        "timezone": "Etc/UTC",
-        "format": "price",
-        "minmov": 1,
-        "pricescale": 10 ** min(max(decimals, _DECIMALS_MIN), _DECIMALS_MAX),
-        "supported_resolutions": list(_ADVERTISED),
-        "has_intraday": True,
-        "intraday_multipliers": list(_MINUTES),
-        "has_daily": True,
-        "daily_multipliers": ["1"],
-        "has_weekly_and_monthly": True,
-        "weekly_multipliers": ["1"],
-        "monthly_multipliers": ["1"],
-        "visible_plots_set": "ohlc",
-        "data_status": "streaming",
-    }
+    return UdfSymbol(
+        name=pair,
+        ticker=pair,
+        description=pair.replace("-", " / "),
+        type=SYMBOL_TYPE,
+        exchange=EXCHANGE,
+        listed_exchange=EXCHANGE,
+        session="24x7",
+        timezone="Etc/UTC",
+        format="price",
+        minmov=1,
+        pricescale=10 ** min(max(decimals, _DECIMALS_MIN), _DECIMALS_MAX),
+        supported_resolutions=list(_ADVERTISED),
+        has_intraday=True,
+        intraday_multipliers=list(_MINUTES),
+        has_daily=True,
+        daily_multipliers=["1"],
+        has_weekly_and_monthly=True,
+        weekly_multipliers=["1"],
+        monthly_multipliers=["1"],
+        visible_plots_set="ohlc",
+        data_status="streaming",
+    )
 
 
-def _search(request: Request, pairs: Collection[str]) -> list[dict[str, str]]:
+def _search(request: Request, pairs: Collection[str]) -> list[UdfMatch]:
     """Return the pairs that contain the query, ignoring separators. Prefix matches come first."""
     given = request.query_params
     limit = min(_get_count(request, "limit") or SEARCH_DEFAULT, SEARCH_MAX)
@@ -148,19 +162,19 @@ def _search(request: Request, pairs: Collection[str]) -> list[dict[str, str]]:
     places = ((pair.replace("-", "").find(query), pair) for pair in pairs)
     found = sorted((place > 0, pair) for place, pair in places if place >= 0)
     return [
-        {
-            "symbol": pair,
-            "ticker": pair,
-            "full_name": f"{EXCHANGE}:{pair}",
-            "description": pair.replace("-", " / "),
-            "exchange": EXCHANGE,
-            "type": SYMBOL_TYPE,
-        }
+        UdfMatch(
+            symbol=pair,
+            ticker=pair,
+            full_name=f"{EXCHANGE}:{pair}",
+            description=pair.replace("-", " / "),
+            exchange=EXCHANGE,
+            type=SYMBOL_TYPE,
+        )
         for _, pair in found[:limit]
     ]
 
 
-async def _read_history(request: Request, charts: Charts, pair: str) -> dict[str, Any]:
+async def _read_history(request: Request, charts: Charts, pair: str) -> UdfBars:
     resolution = _get_resolution(request)
     countback = _get_count(request, "countback")
     # `countback` takes priority over `from`.
@@ -176,26 +190,37 @@ async def _read_history(request: Request, charts: Charts, pair: str) -> dict[str
         chart = await charts.read(pair, resolution, 0, begin, 1)
     if chart.candles:
         # The library's adapter passes this value on as it is, and bar times are milliseconds there.
-        return {"s": "no_data", "complete": True, "nextTime": chart.candles[0].start * 1000}
+        return UdfBars(s="no_data", complete=True, next_time=chart.candles[0].start * 1000)
     # `no_data` makes the library stop paging. Without a database, that is right only once it has
     # received this node's own prices.
     if chart.is_local and (await charts.read(pair, resolution, end, INTEGER_MAX, 1)).candles:
-        return {"s": "no_data", "complete": False}
+        return UdfBars(s="no_data", complete=False)
     if not chart.is_complete:
         raise ProblemError(503, explain_partial(chart), headers={"retry-after": RETRY_S})
-    return {"s": "no_data", "complete": True}
+    return UdfBars(s="no_data", complete=True)
 
 
-async def _describe_bars(chart: Chart) -> dict[str, Any]:
-    """Return the candles as columns. Prices are JSON numbers with all their digits."""
-    columns: dict[str, list[msgspec.Raw]] = {"o": [], "h": [], "l": [], "c": []}
+async def _describe_bars(chart: Chart) -> UdfBars:
+    """Return the candles as columns."""
+    opens = []
+    highs = []
+    lows = []
+    closes = []
     for candle in chart.candles:
-        prices = (candle.open, candle.high, candle.low, candle.close)
-        for column, price in zip(columns.values(), prices, strict=True):
-            column.append(msgspec.Raw(format_price(price)))
+        opens.append(_make_number(candle.open))
+        highs.append(_make_number(candle.high))
+        lows.append(_make_number(candle.low))
+        closes.append(_make_number(candle.close))
         await asyncio.sleep(0)
     times = [candle.start for candle in chart.candles]
-    return {"s": "ok", "complete": chart.is_complete, "t": times, **columns}
+    return UdfBars(
+        s="ok", complete=chart.is_complete, t=times, o=opens, h=highs, low=lows, c=closes
+    )
+
+
+def _make_number(price: int) -> float:
+    """Return a value that is encoded as a JSON number with all digits, which a float would lose."""
+    return cast(float, msgspec.Raw(format_price(price)))
 
 
 def _strip_exchange(symbol: str) -> str:

@@ -10,7 +10,7 @@ from gossip_price.readmodel.archive.archive import (
 from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow
 from gossip_price.readmodel.archive.gaps import Gaps
-from gossip_price.readmodel.archive.latest import LatestSearch, MissingReason, ProvenSearch
+from gossip_price.readmodel.archive.latest import LatestSearch, ProvenSearch
 from gossip_price.readmodel.archive.proven import (
     Position,
     ProvenPrices,
@@ -30,7 +30,6 @@ __all__ = [
     "InvalidRowError",
     "KnownEpochs",
     "LatestSearch",
-    "MissingReason",
     "OlderUnavailableError",
     "Page",
     "Position",

@@ -9,15 +9,14 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Final, Literal
+from typing import Final
 
+from gossip_price.formats.responses.prices import MissingReason
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive.archive import Archive, InvalidRowError
 from gossip_price.readmodel.archive.found import FoundPrice
 from gossip_price.readmodel.archive.gaps import select_gaps
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
-
-MissingReason = Literal["no_price", "unavailable", "invalid", "limit", "too_old"]
 
 #: Maximum pairs that one search looks up in the database one by one.
 LOOKUPS_MAX: Final = 100

@@ -5,12 +5,17 @@ A round covers all pairs, but each view or event shows the prices of one pair.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
+from copy import copy
 from itertools import islice
-from typing import Any, Final
+from typing import Final
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.formats.rfc3339 import format_ms, format_s
+from gossip_price.formats.responses import rounds as responses
+from gossip_price.formats.responses.network import MemberSeen
+from gossip_price.formats.responses.prices import Observed
+from gossip_price.formats.responses.rounds import Event
+from gossip_price.formats.rfc3339 import format_ms, format_own_ms, format_own_s, format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
@@ -117,20 +122,22 @@ class LiveBoard:
         """Return the pairs whose observations were too far apart in the latest round, if any."""
         return self._disagreements.get_latest()
 
-    def describe_observations(self, member: bytes) -> list[dict[str, Any]]:
+    def describe_observations(self, member: bytes) -> list[MemberSeen]:
         """Return the prices in a member's newest recent observation."""
         for seen in islice(self._book, _OBSERVATION_ROUNDS):
             if member in seen.observations:
                 document = seen.document
                 packed = seen.observations[member]
                 return [
-                    {"pair": pair, "round": seen.start, "price": price}
+                    MemberSeen(pair, seen.start, price)
                     for pair in document.listed_pairs[:ALL_PAIRS_MAX]
                     if (price := _format_pair_price(pair, document, packed))
                 ]
         return []
 
-    def describe_rounds(self, pair: str | None, limit: int) -> dict[str, Any]:
+    def describe_rounds(
+        self, pair: str | None, limit: int
+    ) -> responses.RoundList | responses.AllPairsRoundList:
         """Return the `/api/v1/rounds` response: up to `limit` rounds, newest first.
 
         The current round is included. Rounds of an epoch without `pair` are omitted. If `pair` is
@@ -146,11 +153,11 @@ class LiveBoard:
             for one in (seen.document.listed_pairs if pair is None else (pair,))
             if one in seen.document.pairs
         )
-        return {
-            "now": format_ms(now_ms),
-            **({} if pair is None else {"pair": pair}),
-            "rounds": list(islice(newest, limit)),
-        }
+        now = format_own_ms(now_ms)
+        rounds = list(islice(newest, limit))
+        if pair is None:
+            return responses.AllPairsRoundList(now, rounds)
+        return responses.RoundList(now, pair, rounds)
 
     def _drop_future_rounds(self) -> None:
         """Drop the rounds of a clock that was ahead, which would otherwise remain the newest."""
@@ -167,7 +174,7 @@ class LiveBoard:
             packed = pack_prices(diagnostic.prices)
             seen.observations[diagnostic.member] = packed
             self._disagreements.add_observed(seen)
-            self._publish("observation", seen, diagnostic.member, {}, packed)
+            self._publish("observation", seen, diagnostic.member, Event(), packed)
 
     def _update_report(self, diagnostic: Diagnostic) -> None:
         seen = self._find_round(diagnostic.round)
@@ -224,11 +231,11 @@ class LiveBoard:
         seen = self._find_round(diagnostic.round)
         if seen is not None:
             seen.lost_reason = diagnostic.reason
-            facts = {
-                "reason": diagnostic.reason,
-                "signers": diagnostic.count,
-                "needed": seen.document.minimum_signers,
-            }
+            facts = Event(
+                reason=diagnostic.reason,
+                signers=diagnostic.count,
+                needed=seen.document.minimum_signers,
+            )
             self._publish("lost", seen, b"", facts)
 
     def _find_round(self, start: int) -> RoundSeen | None:
@@ -252,13 +259,13 @@ class LiveBoard:
         self, name: str, seen: RoundSeen, report: ReportSeen, member: bytes = b""
     ) -> None:
         settles_ms = report.compute_settles_ms(seen.document)
-        facts = {
-            "id": "0x" + report.id.hex(),
-            "proposer": format_address(report.proposer) if report.proposer else None,
-            "signers": len(report.signers),
-            "needed": seen.document.minimum_signers,
-            "settlesAt": None if settles_ms is None else format_ms(settles_ms),
-        }
+        facts = Event(
+            id="0x" + report.id.hex(),
+            proposer=format_address(report.proposer) if report.proposer else None,
+            signers=len(report.signers),
+            needed=seen.document.minimum_signers,
+            settles_at=_format_time(settles_ms),
+        )
         self._publish(name, seen, member, facts, report.prices)
 
     def _publish(
@@ -266,7 +273,7 @@ class LiveBoard:
         name: str,
         seen: RoundSeen,
         member: bytes,
-        facts: Mapping[str, Any],
+        facts: Event,
         prices: bytes | None = None,
     ) -> None:
         """Publish an event about a round. It is serialised only when a subscriber reads it."""
@@ -287,25 +294,23 @@ class LiveBoard:
 
 
 def _describe_event(
-    pair: str,
-    about: tuple[Document, int, int, bytes],
-    facts: Mapping[str, Any],
-    prices: bytes | None,
-) -> dict[str, Any]:
+    pair: str, about: tuple[Document, int, int, bytes], facts: Event, prices: bytes | None
+) -> Event:
+    """Return an event for one pair. `facts` has the fields that only some kinds of event have."""
     document, start, at_ms, member = about
-    return {
-        "pair": pair,
-        "round": start,
-        "time": format_s(start),
-        "at": format_ms(at_ms),
-        "member": format_address(member) if member else None,
-        **({} if prices is None else {"price": _format_pair_price(pair, document, prices)}),
-        **facts,
-    }
+    event = copy(facts)
+    event.pair = pair
+    event.round = start
+    event.time = format_s(start)
+    event.at = format_ms(at_ms)
+    event.member = format_address(member) if member else None
+    if prices is not None:
+        event.price = _format_pair_price(pair, document, prices)
+    return event
 
 
-def _describe_time(_pair: str, at_ms: int) -> dict[str, Any]:
-    return {"at": format_ms(at_ms)}
+def _describe_time(_pair: str, at_ms: int) -> Event:
+    return Event(at=format_ms(at_ms))
 
 
 def _format_pair_price(pair: str, document: Document, prices: bytes) -> str | None:
@@ -314,44 +319,61 @@ def _format_pair_price(pair: str, document: Document, prices: bytes) -> str | No
     return format_price(price) if price else None
 
 
-def _describe_round(seen: RoundSeen, pair: str, now_ms: int) -> dict[str, Any]:
+def _describe_round(seen: RoundSeen, pair: str, now_ms: int) -> responses.RoundSeen:
     needed = seen.document.minimum_signers
     observed = [
-        {"member": format_address(member), "price": _format_pair_price(pair, seen.document, prices)}
+        Observed(format_address(member), _format_pair_price(pair, seen.document, prices))
         for member, prices in sorted(seen.observations.items())
     ]
-    reports = list(_describe_reports(seen, pair))
-    return {
-        "pair": pair,
-        "round": seen.start,
-        "time": format_s(seen.start),
-        "state": seen.get_state(now_ms),
-        "reason": seen.lost_reason,
-        "needed": needed,
-        "observed": observed,
-        "reports": reports,
+    reports = [_describe_report(report, seen.document, pair) for report in seen.reports.values()]
+    return responses.RoundSeen(
+        pair=pair,
+        round=seen.start,
+        time=format_own_s(seen.start),
+        state=seen.get_state(now_ms),
+        reason=seen.lost_reason,
+        needed=needed,
+        observed=observed,
+        reports=reports,
         # Deprecated forms of the two fields above, whose readers expect no null price.
-        "observations": [one for one in observed if one["price"]],
-        "proposals": [
-            described | {"proposer": format_address(report.proposer), "needed": needed}
+        observations=[responses.SeenPrice(one.member, one.price) for one in observed if one.price],
+        proposals=[
+            _make_proposal(described, described.price, report.proposer, needed)
             for report, described in zip(seen.reports.values(), reports, strict=True)
-            if described["price"] and report.proposer
+            if described.price and report.proposer
         ],
-    }
+    )
 
 
-def _describe_reports(seen: RoundSeen, pair: str) -> Iterator[dict[str, Any]]:
-    for report in seen.reports.values():
-        times = {
-            "provenAt": report.proven_ms,
-            "settlesAt": report.compute_settles_ms(seen.document),
-            "settledAt": report.settled_ms,
-            "storedAt": report.stored_ms,
-        }
-        yield {
-            "id": "0x" + report.id.hex(),
-            "price": _format_pair_price(pair, seen.document, report.prices),
-            "signers": [format_address(signer) for signer in report.signers],
-            "receipts": [format_address(member) for member in report.receipts],
-            **{name: None if ms is None else format_ms(ms) for name, ms in times.items()},
-        }
+def _describe_report(report: ReportSeen, document: Document, pair: str) -> responses.ReportSeen:
+    return responses.ReportSeen(
+        id="0x" + report.id.hex(),
+        price=_format_pair_price(pair, document, report.prices),
+        signers=[format_address(signer) for signer in report.signers],
+        receipts=[format_address(member) for member in report.receipts],
+        proven_at=_format_time(report.proven_ms),
+        settles_at=_format_time(report.compute_settles_ms(document)),
+        settled_at=_format_time(report.settled_ms),
+        stored_at=_format_time(report.stored_ms),
+    )
+
+
+def _make_proposal(
+    report: responses.ReportSeen, price: str, proposer: bytes, needed: int
+) -> responses.Proposal:
+    return responses.Proposal(
+        id=report.id,
+        price=price,
+        signers=report.signers,
+        receipts=report.receipts,
+        proven_at=report.proven_at,
+        settles_at=report.settles_at,
+        settled_at=report.settled_at,
+        stored_at=report.stored_at,
+        proposer=format_address(proposer),
+        needed=needed,
+    )
+
+
+def _format_time(unix_ms: int | None) -> str | None:
+    return None if unix_ms is None else format_ms(unix_ms)

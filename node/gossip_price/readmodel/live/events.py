@@ -9,11 +9,13 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 from typing import Any, Final, NamedTuple
 
 import msgspec
+
+from gossip_price.formats.responses.rounds import Event
 
 #: Number of events kept for clients that reconnect. At 15 s per round, this covers half an hour
 #: with 4 members (14 events a round) and four minutes with 64. At about 300 bytes per event plus 12
@@ -95,7 +97,7 @@ class EventRing:
     def append(
         self,
         name: str,
-        describe: Callable[..., Mapping[str, Any]],
+        describe: Callable[..., Event],
         *values: Any,
         pairs: Sequence[str] = ("",),
         held_bytes: int = 0,
@@ -125,7 +127,7 @@ class EventRing:
         )
         self._encode_cached.cache_clear()
 
-    def encode(self, name: str, data: Mapping[str, Any]) -> bytes:
+    def encode(self, name: str, data: Event) -> bytes:
         """Serialise an event with the latest event's ID, without adding it to the buffer."""
         return _encode(name, lambda _pair: data, event_id=self.last_id, pair="")
 
@@ -184,7 +186,7 @@ class EventRing:
 
 
 def _encode(
-    name: str, describe: Callable[..., Mapping[str, Any]], *values: Any, event_id: str, pair: str
+    name: str, describe: Callable[..., Event], *values: Any, event_id: str, pair: str
 ) -> bytes:
     head = f"id: {event_id}\nevent: {name}\ndata: ".encode()
     return head + msgspec.json.encode(describe(pair, *values)) + b"\n\n"

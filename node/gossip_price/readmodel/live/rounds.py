@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from gossip_price.core.rounds import compute_close_ms
+from gossip_price.formats.responses.rounds import RoundState
 from gossip_price.network.document import Document
 from gossip_price.proofs.types import PRICE_BYTES
 
@@ -55,7 +56,7 @@ class RoundSeen:
     reports: dict[bytes, ReportSeen] = field(default_factory=dict)
     lost_reason: str | None = None
 
-    def get_state(self, now_ms: int) -> str:
+    def get_state(self, now_ms: int) -> RoundState:
         """Return the round's state: observing, signing, proven, settled, stored or lost."""
         reports = self.reports.values()
         if any(one.stored_ms is not None for one in reports):

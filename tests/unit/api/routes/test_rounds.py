@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from msgspec import to_builtins
+
 from gossip_price.api import make_app, make_round_routes
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
@@ -163,7 +165,9 @@ async def test_proven_round_has_null_price_for_unpriced_pair() -> None:
         prices=(PRICE, 0),
     )
     board.observe(diagnostic)
-    results = [board.describe_rounds(pair, 1)["rounds"][0] for pair in network.document.pairs]
+    results = [
+        to_builtins(board.describe_rounds(pair, 1).rounds[0]) for pair in network.document.pairs
+    ]
     assert [one["state"] for one in results] == ["proven", "proven"]
     assert [one["reports"][0]["price"] for one in results] == ["2500", None]
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import jsonschema
 import pytest
 
+from gossip_price.api.openapi.document import make_components
 from gossip_price.api.openapi.history import HISTORY_ENDPOINTS
-from gossip_price.api.openapi.history_responses import UdfError
-from gossip_price.api.openapi.price_responses import make_components
+from gossip_price.formats.responses.history import UdfError
 from gossip_price.proofs.types import PRICE_MAX, SourcePrice
 from gossip_price.readmodel.candles import RESOLUTIONS, window
 from support.api.summary_node import SummaryNode, compute_candles, format_time, format_units

@@ -16,8 +16,9 @@ from gossip_price.cli import run
 from gossip_price.localnet.data_directory import DataDirectory
 from gossip_price.network.document import Member, NetworkFile, Peers
 from gossip_price.network.protocols import advertise_protocol
-from gossip_price.readmodel.network_view import NetworkFacts, describe_network
+from gossip_price.readmodel.network_view import NetworkFacts
 from support.api.canned_node import Responses, run_node
+from support.api.response_json import describe_network
 from support.protocol.networks import START, make_network
 from support.protocol.world import World
 

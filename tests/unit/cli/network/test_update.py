@@ -11,9 +11,9 @@ from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.cli import run
 from gossip_price.cli.network.review import compute_fingerprint
 from gossip_price.cli.verify.trust import read_saved_epochs
-from gossip_price.formats.price_json import make_epochs
 from gossip_price.network.document import NetworkFile, Peers
 from support.api.canned_node import run_node
+from support.api.response_json import make_epochs
 from support.pipes import open_pipe
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PAIR, START, make_network

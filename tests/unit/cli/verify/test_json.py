@@ -15,11 +15,12 @@ from msgspec import structs
 from gossip_price import crypto
 from gossip_price.cli import run
 from gossip_price.cli.verify import PROVEN, UNDECIDED, UNPROVEN
-from gossip_price.formats.price_json import make_epochs, make_price
+from gossip_price.formats.price_json import make_price
 from gossip_price.network.document import ZERO_HASH, Document, Member
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.proofs.handover import Handover
+from support.api.response_json import make_epochs
 from support.protocol.crafted import hand_over
 from support.protocol.networks import SampleNetwork, make_network
 

@@ -10,7 +10,8 @@ from gossip_price.core.wire import encode_handovers
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.status_response import PROBLEM_CHARS_MAX
 from gossip_price.proofs.handover import compute_handover_digest, is_handed_over
-from gossip_price.readmodel.network_view import NetworkFacts, describe_network, find_degraded
+from gossip_price.readmodel.network_view import NetworkFacts
+from support.api.response_json import describe_network, find_degraded
 from support.protocol.crafted import hand_over, make_heartbeat, pack
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World

@@ -1,7 +1,4 @@
-"""Types of the candle, pair and UDF responses, for the OpenAPI schema.
-
-Handlers do not use these types. Tests validate real responses against the generated schema.
-"""
+"""The responses of the candle, pair and UDF routes."""
 
 from __future__ import annotations
 
@@ -9,8 +6,7 @@ from typing import Annotated, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
-from gossip_price.api.openapi.price_responses import Time
-from gossip_price.network.status_response import Count, Decimal, Pair, ResponseBody
+from gossip_price.network.status_response import Count, Decimal, Pair, ResponseBody, Time
 
 _Complete = Annotated[
     bool,

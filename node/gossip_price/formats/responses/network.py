@@ -1,4 +1,4 @@
-"""Types of the `/api/v1/network` response, used only to generate the OpenAPI schema."""
+"""The response of `/api/v1/network`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, field
 
-from gossip_price.api.openapi.price_responses import Time
 from gossip_price.network.status_response import (
     Address,
     Count,
@@ -19,6 +18,7 @@ from gossip_price.network.status_response import (
     Role,
     Round,
     StatusNetworkFile,
+    Time,
     deprecated,
 )
 
@@ -62,6 +62,10 @@ class NetworkMember(ResponseBody):
     boot: Time | None
     last_seen: Time | None
     silent_ms: Count | None
+    peers: Annotated[
+        list[Count] | None, Meta(description="Indices of the members that it is connected to.")
+    ]
+    database: bool | None
     state: Annotated[
         Literal["alive", "late", "silent", "never"] | None,
         Meta(description="Null on a bootstrap node, which receives no heartbeats."),
@@ -79,10 +83,6 @@ class NetworkMember(ResponseBody):
         Meta(description="It runs, but in another epoch, so its `state` becomes `silent` here."),
     ]
     clock_offset_ms: int | None
-    peers: Annotated[
-        list[Count] | None, Meta(description="Indices of the members that it is connected to.")
-    ]
-    database: bool | None
     deviation: Annotated[
         Deviation | None, Meta(description="Null if the member observed no price.")
     ]

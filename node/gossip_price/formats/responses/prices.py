@@ -1,37 +1,28 @@
-"""Types of the price, round, source, event and error responses, for the OpenAPI schema.
+"""The responses of the price and epoch routes.
 
-Handlers do not use these types. Tests validate real responses against the generated schema.
+For speed, `api/routes/price_list.py` assembles prices from encoded parts that many responses share.
+It builds neither `Price` nor the types that contain one, so only tests check those.
 """
 
 from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-from msgspec import UNSET, Meta, UnsetType, field, json
+from msgspec import UNSET, Meta, UnsetType, field
 
 from gossip_price.network.document import Document
 from gossip_price.network.status_response import (
     Address,
-    Count,
     Decimal,
     Hash,
     Pair,
     ResponseBody,
     Round,
-    SourceCounts,
-    SourcesAvailable,
+    Time,
     deprecated,
 )
-from gossip_price.readmodel.archive import MissingReason
 
-Time = Annotated[
-    str,
-    Meta(
-        pattern=r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{3})?Z$",
-        description="An RFC 3339 time in UTC.",
-        extra_json_schema={"format": "date-time"},
-    ),
-]
+MissingReason = Literal["no_price", "unavailable", "invalid", "limit", "too_old"]
 
 
 class Report(ResponseBody):
@@ -167,7 +158,7 @@ class Epoch(ResponseBody):
     ]
 
 
-class EpochList(ResponseBody):
+class EpochList(ResponseBody, omit_defaults=True):
     """All epochs, oldest first.
 
     A client that trusts one epoch can follow the quorum-signed handovers to later ones.
@@ -269,182 +260,3 @@ class LatestPrice(Price):
     """The response for one pair. The fields other than `prices` are a deprecated copy of it."""
 
     prices: Annotated[list[Price], Meta(min_length=1, max_length=1)]
-
-
-class ReportSeen(ResponseBody):
-    """One report of a round and its signers. Times are from this node's clock."""
-
-    id: Hash
-    price: Annotated[
-        Decimal | None,
-        Meta(
-            description="The price of the requested pair. Null if it has none or it is not "
-            "known yet."
-        ),
-    ]
-    signers: Annotated[list[Address], Meta(description="In order of arrival.")]
-    receipts: Annotated[
-        list[Address], Meta(description="Members that claim to have stored the report.")
-    ]
-    proven_at: Time | None
-    settles_at: Annotated[
-        Time | None, Meta(description="When the report settles if no more signatures arrive.")
-    ]
-    settled_at: Time | None
-    stored_at: Annotated[
-        Time | None,
-        Meta(description="When this node wrote the report to the database or read it there."),
-    ]
-
-
-class Proposal(ReportSeen):
-    """A report that has a price for the pair."""
-
-    price: Decimal
-    proposer: Address
-    needed: Annotated[int, Meta(ge=1, description="Signatures required for a quorum.")]
-
-
-class SeenPrice(ResponseBody):
-    """A price that one member observed."""
-
-    member: Address
-    price: Decimal
-
-
-class RoundSeen(ResponseBody):
-    """The progress of one round, as seen by this node."""
-
-    pair: Pair
-    round: Round
-    time: Time
-    state: Literal["observing", "signing", "proven", "settled", "stored", "lost"]
-    reason: Annotated[str | None, Meta(description="Why the round was lost, if known.")]
-    needed: Annotated[int, Meta(ge=1, description="Signatures required for a quorum.")]
-    observed: list[Observed]
-    reports: Annotated[
-        list[ReportSeen], Meta(description="One report, or several if the vote was split.")
-    ]
-    observations: Annotated[list[SeenPrice], deprecated("use `observed`")]
-    proposals: Annotated[list[Proposal], deprecated("use `reports`")]
-
-
-class RoundList(ResponseBody):
-    """Recent rounds, newest first. The current round is listed as soon as it starts."""
-
-    now: Time
-    pair: Pair
-    rounds: list[RoundSeen]
-
-
-class AllPairsRoundList(ResponseBody):
-    """The response if `pair` is omitted and the network has several pairs.
-
-    Each round is listed once per pair.
-    """
-
-    now: Time
-    rounds: list[RoundSeen]
-
-
-class SourceAnswer(ResponseBody):
-    """The result of querying one price source for one pair."""
-
-    source: str
-    pair: Pair
-    market: Annotated[
-        str, Meta(description="The market that was queried, such as ETH-USDT for the pair ETH-USD.")
-    ]
-    price: Annotated[
-        Decimal | None,
-        Meta(description="The price in the pair's quote currency. Null if the source gave none."),
-    ]
-    ratio: Annotated[
-        float | None,
-        Meta(description="Signed deviation from the median of all sources: 0.05 is 5% above."),
-    ]
-    time: Annotated[
-        Time | None, Meta(description="The source's timestamp for the price. Null if it gave none.")
-    ]
-    latency_ms: Annotated[
-        Count | None, Meta(description="Request latency. Null for a streamed price.")
-    ]
-    reason: Annotated[
-        str | None,
-        Meta(
-            description="A short label for what is wrong with the result, such as `stale`, or null."
-            " Among three or more sources, an `outlier` or `out_of_range` price may still count."
-        ),
-    ]
-    detail: Annotated[
-        str | None, Meta(description="A readable form of `reason`, which may quote the source.")
-    ]
-    failing_since: Time | None
-
-
-class SourceAnswers(ResponseBody):
-    """The latest results from this node's price sources."""
-
-    asked_at: Annotated[
-        Time | None,
-        Meta(description="When the sources were last queried. Null before the first query."),
-    ]
-    needed: Annotated[
-        int,
-        Meta(
-            ge=1,
-            description="Number of usable sources that the pair needs. Without `pair`, the node's"
-            " default.",
-        ),
-    ]
-    answers: list[SourceAnswer]
-    counted: SourceCounts = None
-    warnings: Annotated[
-        list[str] | None,
-        Meta(description="Weaknesses of the node's source settings, each with its remedy."),
-    ] = None
-    available: SourcesAvailable = None
-
-
-class Event(ResponseBody, omit_defaults=True):
-    """The data of a server-sent event. `/api/v1/events` lists the fields of each event."""
-
-    at: Annotated[
-        Time | None, Meta(description="When this node saw the event. Absent from `gap`.")
-    ] = None
-    pair: Pair | None = None
-    round: Round | None = None
-    time: Time | None = None
-    member: Address | None = None
-    id: Hash | None = None
-    proposer: Address | None = None
-    price: Decimal | None = None
-    signers: Count | None = None
-    needed: Count | None = None
-    settles_at: Time | None = None
-    reason: str | None = None
-    detail: Annotated[str | None, Meta(description="A readable explanation, in `gap` only.")] = None
-
-
-class Problem(ResponseBody):
-    """An error response in the RFC 9457 problem details format."""
-
-    type: str
-    title: str
-    status: Annotated[int, Meta(ge=400, le=599)]
-    detail: Annotated[
-        str, Meta(description="A readable explanation of the error and how to fix it.")
-    ]
-    parameter: Annotated[str, Meta(description="The name of the invalid parameter.")] = ""
-    missing: Annotated[
-        list[MissingPrice],
-        Meta(description="The requested pairs, if none has a price as recent as `maxAge`."),
-    ] = field(default_factory=list)
-
-
-def make_components(*types: Any) -> tuple[list[dict[str, Any]], dict[str, Any]]:
-    """Return a JSON Schema reference for each type, and the referenced schemas by name."""
-    references, components = json.schema_components(
-        types, ref_template="#/components/schemas/{name}"
-    )
-    return list(references), components

@@ -112,15 +112,21 @@ def check_first_signer(
 
 def read_row(row: ClaimedRow) -> Price:
     """Parse a database row without verifying it. Raises UnprovenError with reason `malformed`."""
-    column = ""
+    column = "id"
     try:
-        column, id_ = "id", parse_hash(row.id)
-        column, epoch = "epoch", parse_hash(row.epoch or "")
-        column, prices = "prices", parse_hash(row.prices or "")
-        column, proof = "proof", tuple(map(parse_hash, _require(row.proof)))
-        column, price = "price", parse_price(row.price or "")
-        column, pair = "pair", _require(row.pair)
-        column, round_ = "round", _require(row.round)
+        id_ = parse_hash(row.id)
+        column = "epoch"
+        epoch = parse_hash(row.epoch or "")
+        column = "prices"
+        prices = parse_hash(row.prices or "")
+        column = "proof"
+        proof = tuple(map(parse_hash, _require(row.proof)))
+        column = "price"
+        price = parse_price(row.price or "")
+        column = "pair"
+        pair = _require(row.pair)
+        column = "round"
+        round_ = _require(row.round)
     except ValueError as error:
         _fail("malformed", f"{column}: {error}")
     report = Report(epoch, round_, prices)

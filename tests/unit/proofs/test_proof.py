@@ -304,6 +304,13 @@ def test_rejects_a_row_with_any_verified_column_changed(
     assert caught.value.reason == reason
 
 
+@pytest.mark.parametrize("column", ["id", "epoch", "prices", "proof", "price", "pair", "round"])
+def test_malformed_row_names_its_column(column: str) -> None:
+    with pytest.raises(UnprovenError) as caught:
+        read_row(claim(ROW, **{column: "0x" if column == "id" else None}))
+    assert caught.value.detail.startswith(f"{column}: ")
+
+
 @pytest.mark.parametrize(
     ("price", "text"),
     [

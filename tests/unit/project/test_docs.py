@@ -13,7 +13,7 @@ ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 PAGES = sorted([*ROOT.glob("*.md"), *DOCS.rglob("*.md"), *ROOT.glob("charts/*/README.md")])
 #: The pages and sections to which released messages, API descriptions, contracts, units and
-#: examples refer. tests/contract/test_monitoring.py covers the runbooks of released alerts.
+#: examples refer. tests/consistency/test_monitoring.py covers the runbooks of released alerts.
 RELEASED = {
     "api": {"caching", "hermes", "limits", "reverse-proxies"},
     "keys": {"recover-keys", "rotate-a-bootstrap-key"},

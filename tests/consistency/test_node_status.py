@@ -1,4 +1,4 @@
-"""Contract between the node's status endpoint and the operator's parser."""
+"""The operator understands the responses of the node's status endpoint."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Publishing prices to EVM chains: calldata, compiled contracts, the wallet and the pusher."""
+"""Access to EVM chains: calldata, compiled contracts, JSON-RPC, the wallet and deployments."""

@@ -45,7 +45,8 @@ def main() -> None:
         network.wait()
         print(f"from kubectl apply to Ready: {time.time() - applied:.0f} s", flush=True)
         first = network.database.wait_for_price(deadline_s=2 * INTERVAL_S)
-        begun_s, stored_s = first.round - applied, time.time() - applied
+        begun_s = first.round - applied
+        stored_s = time.time() - applied
         print(
             f"to the first round: {begun_s:.0f} s; to its stored price: {stored_s:.0f} s",
             flush=True,

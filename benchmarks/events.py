@@ -65,14 +65,17 @@ async def listen(port: int, received: Deliveries, ready: asyncio.Semaphore) -> N
 
 async def measure(port: int, count: int, seconds: float) -> tuple[Deliveries, float, float]:
     """Run `count` subscribers. Return their events, the node's CPU (% of a core) and RSS (MB)."""
-    received, ready = Deliveries(), asyncio.Semaphore(0)
+    received = Deliveries()
+    ready = asyncio.Semaphore(0)
     listeners = [asyncio.create_task(listen(port, received, ready)) for _ in range(count)]
     for _ in listeners:
         await ready.acquire()
     received.lags_ms.clear()
-    before, began = scrape(port), time.monotonic()
+    before = scrape(port)
+    began = time.monotonic()
     await asyncio.sleep(seconds)
-    after, took = scrape(port), time.monotonic() - began
+    after = scrape(port)
+    took = time.monotonic() - began
     for listener in listeners:
         if listener.done():
             raise SystemExit(f"a subscriber was disconnected: {listener.exception()}")

@@ -49,7 +49,8 @@ def make_source(feed: str, name: str) -> dict[str, object]:
 
 def measure(count: int, interval_s: int, folder: Path) -> None:
     """Run a network with `count` pairs, and print its figures."""
-    pairs, rounds = make_sample_pairs(count), DURATION_S // interval_s
+    pairs = make_sample_pairs(count)
+    rounds = DURATION_S // interval_s
     prices = {pair[:-4]: 10 ** _RANDOM.uniform(0, 5) for pair in pairs} | {"USDT": 1}
 
     def reply(_name: str) -> tuple[int, object]:
@@ -71,7 +72,8 @@ def measure(count: int, interval_s: int, folder: Path) -> None:
         time.sleep(DURATION_S)
         after = list(map(read, range(4)))
     cpu_ms = [1000 * (end[0] - start[0]) / rounds for start, end in zip(before, after, strict=True)]
-    without, with_ = sum(cpu_ms[::2]) / 2, sum(cpu_ms[1::2]) / 2
+    without = sum(cpu_ms[::2]) / 2
+    with_ = sum(cpu_ms[1::2]) / 2
     size = (after[1][1] - before[1][1]) / rounds
     print(
         f"{count} pairs every {interval_s} s: {size:,.0f} bytes per round,"

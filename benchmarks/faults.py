@@ -27,7 +27,8 @@ _NETWORKS: Final = ("all older", "one older", "none older")
 
 def count(hazard: str, seed: int) -> Counter[tuple[str, str]]:
     """Return the lost and the skipped rounds of one scenario, for each kind of network."""
-    plan, counts = make_hazard(hazard, seed), Counter[tuple[str, str]]()
+    plan = make_hazard(hazard, seed)
+    counts = Counter[tuple[str, str]]()
     honest = list_honest(plan)
     for network, older in zip(_NETWORKS, (honest, [honest[seed % len(honest)]], []), strict=True):
         delivery, violations = simulate(plan, older)

@@ -253,7 +253,8 @@ def compute_figures(
         return sum(after.add_up(name) - before.add_up(name) for name in names)
 
     memory = finish(trial, before, after, rounds)
-    nodes, took_s = len(trial.members), after.wall_s - before.wall_s
+    nodes = len(trial.members)
+    took_s = after.wall_s - before.wall_s
     figures: dict[str, float] = {}
     if rounds:
         expected = len(rounds) * pairs
@@ -330,7 +331,8 @@ def run(options: argparse.Namespace) -> None:
     variants = [(ROOT, transport) for transport in options.transport or [None]]
     if options.against:
         variants.append((options.against.resolve(), None))
-    interval, size = options.interval, options.nodes + 1
+    interval = options.interval
+    size = options.nodes + 1
     seconds = options.seconds - options.seconds % interval or options.seconds
     with ExitStack() as stack, ThreadPoolExecutor() as pool:
         port = find_free_ports(size * len(variants))

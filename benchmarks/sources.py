@@ -116,7 +116,8 @@ async def measure(source: Source, pairs: list[str], *, may_stream: bool) -> str:
         for _ in range(3):  # a stream opens only after several short rounds
             await prices.observe(pairs, ROUND_S)
         await asyncio.sleep(1 + SUBSCRIBE_S * min(len(pairs), PAIRS_MAX))
-        before, cpu_s = sum(prices.get_counters().requests.values()), time.process_time()
+        before = sum(prices.get_counters().requests.values())
+        cpu_s = time.process_time()
         waits_ms = []
         for _ in range(ROUNDS):
             start_s = time.perf_counter()
@@ -127,7 +128,8 @@ async def measure(source: Source, pairs: list[str], *, may_stream: bool) -> str:
             await asyncio.sleep(ROUND_S)
         cpu_ms = (time.process_time() - cpu_s) * 1_000 / ROUNDS
         requests = (sum(prices.get_counters().requests.values()) - before) / ROUNDS
-    transport, wait_ms = "stream" if may_stream else "request", statistics.median(waits_ms)
+    transport = "stream" if may_stream else "request"
+    wait_ms = statistics.median(waits_ms)
     return f"| {len(pairs)} | {transport} | {wait_ms:.1f} ms | {requests:g} | {cpu_ms:.0f} ms |"
 
 
@@ -135,7 +137,8 @@ def main() -> None:
     """Start the fake exchange and print the results."""
     listener = socket.create_server(("127.0.0.1", 0))
     multiprocessing.Process(target=run_exchange, args=(listener,), daemon=True).start()
-    host, okx = f"127.0.0.1:{listener.getsockname()[1]}", PRESETS["okx"]
+    host = f"127.0.0.1:{listener.getsockname()[1]}"
+    okx = PRESETS["okx"]
     source = replace(
         okx,
         url=f"http://{host}/",

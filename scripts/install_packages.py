@@ -66,7 +66,8 @@ def run_module(*arguments: str, **variables: str) -> bool:
 
 def install(environment: str, *arguments: str) -> bool:
     """Install with uv or else with pip, and return whether that succeeded."""
-    target, settings = ("--python", f"{environment}/bin/python"), read_pip_settings()
+    target = ("--python", f"{environment}/bin/python")
+    settings = read_pip_settings()
     pip_install = ("install", "--disable-pip-version-check", "--no-compile", *_CONSTRAINTS)
     if others := settings.keys() - _VARIABLES.keys() - _HARMLESS:
         reason = f"uv would ignore its setting {', '.join(sorted(others))}"

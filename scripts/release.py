@@ -163,7 +163,8 @@ def find_architectures(local_tags: list[str], version: str, commit: str) -> dict
 
 def replace_placeholders(source: Path, release: Release) -> None:
     """Make the chart, deploy/ and the operator's defaults refer to this release."""
-    notes, readme = source / CHART / "templates/NOTES.txt", source / CHART / "README.md"
+    notes = source / CHART / "templates/NOTES.txt"
+    readme = source / CHART / "README.md"
     # The notes' warning and the README's introduction say that the images are not published.
     warning = r"\{\{- if [^\n]*" + re.escape(DEFAULT_IMAGES) + r".*?\{\{- end \}\}\n"
     notes.write_text(re.sub(warning, "", notes.read_text(), flags=re.DOTALL))
@@ -246,7 +247,8 @@ def push(release: Release, architectures: dict[str, str], assets: Path) -> None:
         members = [f"{name}-{architecture}" for architecture in architectures]
         run("docker", "manifest", "create", *insecure, name, *members)
         run("docker", "manifest", "push", *insecure, "--purge", name)
-    chart, charts = assets / f"gossip-price-{release.version}.tgz", release.chart.rpartition("/")[0]
+    chart = assets / f"gossip-price-{release.version}.tgz"
+    charts = release.chart.rpartition("/")[0]
     run("helm", "push", *release.allow_http("--plain-http"), chart, charts)
 
 

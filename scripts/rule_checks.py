@@ -38,7 +38,8 @@ class Simulated(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 def list_rules() -> list[Rule]:
     """Return the rules of the specification, in order."""
-    rules, section = [], ""
+    rules = []
+    section = ""
     for page in _PAGES:
         for line in (ROOT / "docs" / page).read_text().splitlines():
             if line.startswith("##"):

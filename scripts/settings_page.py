@@ -49,7 +49,8 @@ def format_spec_tables() -> str:
         parent, _, name = path.rpartition(".")
         suffix = {"none": "", _REQUIRED: " **Required.**"}.get(default, f" Default: {default}.")
         parents.setdefault((name, description + suffix), []).append(parent)
-    single, shared = [], []
+    single = []
+    shared = []
     for (name, meaning), under in parents.items():
         if len(under) == 1:
             single.append((f"`{under[0]}.{name}`" if under[0] else f"`{name}`", meaning))

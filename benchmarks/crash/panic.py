@@ -78,7 +78,8 @@ class Panic:
 
     def _list_markets(self, at: int, time_s: float) -> Markets:
         time_s = min(time_s, HALT_S) if at == HALTED else time_s
-        stress, last = compute_stress(time_s), list_trades(self._trades, self._venues[at], time_s)
+        stress = compute_stress(time_s)
+        last = list_trades(self._trades, self._venues[at], time_s)
         tether = 1 - DEPEG * stress
         if PRICE.sources[at].quotes:
             last = {coin: (price / tether, traded_s) for coin, (price, traded_s) in last.items()}
@@ -91,7 +92,8 @@ class Panic:
 
     def measure(self, scenario: Scenario) -> Shares:
         """Compare the reports with the trading exchanges' dollar prices at each round's start."""
-        sources, limit = PRICE.sources, PRICE.max_deviation
+        sources = PRICE.sources
+        limit = PRICE.max_deviation
         exchanges = Exchanges(NAMES, self._list_markets, self._coins)
         observed, age_s = replay(exchanges, scenario, PRICE.min_sources, limit)
         rounds = [one for coin in self._coins for one in observed[f"{coin}-USD"]]

@@ -86,8 +86,10 @@ def replay(
     exchanges: Exchanges, scenario: Scenario, min_sources: int, deviation_bp: int = MAX_DEVIATION_BP
 ) -> Observed:
     """Return the prices and bands that the members observe in the exchanges' hour."""
-    interval_s, listed = scenario.interval_s, [f"{coin}-USD" for coin in exchanges.coins]
-    pairs, first_s = add_edges(listed, listed), 2 * interval_s
+    interval_s = scenario.interval_s
+    listed = [f"{coin}-USD" for coin in exchanges.coins]
+    pairs = add_edges(listed, listed)
+    first_s = 2 * interval_s
     shift_s = exchanges.start_s - first_s
 
     def list_tickers(name: str, time_s: float) -> object:

@@ -118,7 +118,8 @@ def report(hour: Hour, scenarios: Sequence[Scenario]) -> None:
 
 def report_mean(hour: Hour, scenario: Scenario) -> float:
     """Print and return the mean loss at the default, over runs with different latencies."""
-    losses, ages_s = [], []
+    losses = []
+    ages_s = []
     for seed in range(RUNS):
         observed, age_s = hour.replay(scenario._replace(seed=seed))
         rounds = (one for pair in omit_edges(list(observed)) for one in observed[pair])
@@ -197,7 +198,8 @@ def main() -> int:
         if unknown := sorted(set(names) - PRESETS.keys()):
             parser.error(f"no preset is named {', '.join(unknown)}; rename the file's venues")
         series = [times for coins in trades.values() for times, _ in coins.values()]
-        first_s, end_s = min(one[0] for one in series), max(one[-1] for one in series)
+        first_s = min(one[0] for one in series)
+        end_s = max(one[-1] for one in series)
         start_s = int(end_s - HOUR_S) // 600 * 600 if options.start is None else options.start
         if not first_s <= start_s <= end_s - HOUR_S:
             parser.error(f"{options.file} has no hour of trades from {start_s} s; change --start")

@@ -44,7 +44,9 @@ def generate_trades(exchanges: int, coins: int = 10, *, is_calm: bool = False) -
     trades: Trades = {}
     for coin in range(coins):
         rng = random.Random(coin)
-        depth, walk, market = rng.uniform(0.5, 1.2), 0.0, []
+        depth = rng.uniform(0.5, 1.2)
+        walk = 0.0
+        market = []
         for second in range(HOUR_S + 1):
             stress = 0 if is_calm else compute_stress(second)
             walk += rng.gauss(0, 0.0002 + 0.002 * stress)
@@ -52,7 +54,8 @@ def generate_trades(exchanges: int, coins: int = 10, *, is_calm: bool = False) -
         for exchange in range(exchanges):
             rng = random.Random(f"{coin} {exchange}")
             times, prices = trades.setdefault(f"x{exchange}", {}).setdefault(f"C{coin}", ([], []))
-            offset, activity = 0.0, rng.uniform(0.2, 1)
+            offset = 0.0
+            activity = rng.uniform(0.2, 1)
             for second, (stress, level) in enumerate(market):
                 offset = 0.997 * offset + rng.gauss(0, 0.0001 + 0.012 * stress)
                 if not second or rng.random() < activity:

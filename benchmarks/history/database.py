@@ -119,7 +119,8 @@ class Database:
 
 
 async def _insert(url: str, history: History, reports: Iterable[ProvenRecord]) -> None:
-    document, is_up = history.document, asyncio.Event()
+    document = history.document
+    is_up = asyncio.Event()
     store = PostgresStore(lambda: url, jitter=random.random, command_timeout_s=_TIMEOUT_S)
     store.set_epochs([document])
     async with aclosing(store):
@@ -130,7 +131,9 @@ async def _insert(url: str, history: History, reports: Iterable[ProvenRecord]) -
 
 
 async def _insert_packed(url: str, history: History, rounds: range) -> None:
-    document, ids, values = history.document, IdBatch(), []
+    document = history.document
+    ids = IdBatch()
+    values = []
     for report in history.sign(rounds, is_observed=False):
         one = pack_report(report, writer=document.addresses[0])
         values.append(

@@ -31,11 +31,14 @@ class Figures:
         is_extrapolated: bool = False,
     ) -> None:
         """Print a figure with one value per column. The target applies to every value."""
-        remark, is_met = "", True
+        remark = ""
+        is_met = True
         if at_most is not None:
-            remark, is_met = f"<= {at_most:g}", max(values) <= at_most
+            remark = f"<= {at_most:g}"
+            is_met = max(values) <= at_most
         elif at_least is not None:
-            remark, is_met = f">= {at_least:g}", min(values) >= at_least
+            remark = f">= {at_least:g}"
+            is_met = min(values) >= at_least
         if remark:
             remark = f"{remark:<8} {'met' if is_met else 'MISSED'}"
         if not is_met:

@@ -78,7 +78,8 @@ class History:
                 parse_network(make_resource(spec)).spec, start=int(time.time()) - _AGE_S
             )
             record_kind(data.path, None, PriceKind.SIMULATED)
-        self.directory, self.network_path = data.path, data.network_path
+        self.directory = data.path
+        self.network_path = data.network_path
         self.document = self.network.file.epochs[0]
         keys = {node.member: read_key(node.signing_key) for node in self.network.nodes}
         self._keys = [PrivateKey(keys[member]) for member in self.document.members]
@@ -132,7 +133,8 @@ class History:
                 one * unit + (rng.randrange(unit) if is_precise and unit else 0)
                 for one, unit in zip(digits, units, strict=True)
             ]
-            packed, observed = pack_prices(agreed), []
+            packed = pack_prices(agreed)
+            observed = []
             # Members deviate equally to both sides, so that the agreed price is their median.
             for _ in range(len(self._keys) // 2):
                 offsets = [unit * int(rng.random() * 3_000) for unit in units]

@@ -48,13 +48,16 @@ class Days(NamedTuple):
 
 def run(space: Workspace) -> Days:
     """Print the figures and return the sizes. A --scale below 1 skips rounds, not days."""
-    figures, history = space.figures, space.make_history()
+    figures = space.figures
+    history = space.make_history()
     database = space.server.create(history)
     every = min(_DAY_BATCHES, max(1, round(1 / space.options.scale)))
     whole = history.list_rounds(2 * DAY_ROUNDS, (time.time() // DAY_S - 1) * DAY_S)
     size = DAY_ROUNDS // _DAY_BATCHES
     written: list[int] = []
-    sizes, lookups, titles = [], [], []
+    sizes = []
+    lookups = []
+    titles = []
     for number in range(1, 2 * _DAY_BATCHES + 1):
         batch = whole[(number - 1) * size : number * size : every]
         database.insert_packed(history, batch)

@@ -31,7 +31,8 @@ WHERE datname = current_database() AND pid <> pg_backend_pid()
 
 def run(space: Workspace) -> None:
     """Print the figures."""
-    figures, sample = space.figures, space.samples[-1]
+    figures = space.figures
+    sample = space.samples[-1]
     figures.start("Audit", sample.title)
     first, repeated, rows = _audit(sample)
     by_row = asyncio.run(_verify_rows(sample))
@@ -65,9 +66,11 @@ def _measure(nodes: Nodes, count: int) -> tuple[float, int]:
 
     time.sleep(_QUIET_S)
     assert not has_ended(1), "the audit ended before it could be measured"
-    began_s, began_cpu_s = time.monotonic(), nodes.read_cpu_s(1)
+    began_s = time.monotonic()
+    began_cpu_s = nodes.read_cpu_s(1)
     nodes.wait(1, has_ended)
-    took_s, ended_cpu_s = time.monotonic() - began_s, nodes.read_cpu_s(1)
+    took_s = time.monotonic() - began_s
+    ended_cpu_s = nodes.read_cpu_s(1)
     time.sleep(_IDLE_S)
     idle_cpu_s = (nodes.read_cpu_s(1) - ended_cpu_s) * took_s / _IDLE_S
     rows = nodes.list_events(1, "audited")[count - 1]["rows"]

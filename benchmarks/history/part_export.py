@@ -14,7 +14,8 @@ _FORMATS: Final = ("csv", "jsonl", "parquet")
 
 def run(space: Workspace) -> None:
     """Print the figures."""
-    figures, samples = space.figures, space.samples
+    figures = space.figures
+    samples = space.samples
     figures.start("Export and verify", *(sample.title for sample in samples))
 
     def show(name: str, runs: list[Run]) -> None:

@@ -33,7 +33,8 @@ class _Restart(NamedTuple):
 
 def run(space: Workspace) -> None:
     """Print the figures."""
-    figures, sizes = space.figures, space.list_sizes(_WEEK_ROUNDS, 2 * LOAD_REPORTS_MAX)
+    figures = space.figures
+    sizes = space.list_sizes(_WEEK_ROUNDS, 2 * LOAD_REPORTS_MAX)
     for state, is_stored in (("stored", True), ("pending", False)):
         figures.start(
             f"Restart without a database, all reports {state}",
@@ -69,14 +70,17 @@ def _restart(space: Workspace, count: int, *, is_stored: bool) -> _Restart:
         every = nodes.measure(1, ["/api/v1/prices/latest"] * 3)
         peak_mib = nodes.read_peak_mib(1)
     shutil.rmtree(history.directory)
-    dropped, served = usage.dropped_stored + usage.dropped_pending, len(every.body["prices"])
+    dropped = usage.dropped_stored + usage.dropped_pending
+    served = len(every.body["prices"])
     return _Restart(size / MIB, dropped, cpu_s, peak_mib, unpriced.cpu_ms, every.cpu_ms, served)
 
 
 def _fill(space: Workspace, count: int, signers: int) -> tuple[float, float]:
     """Return the MiB and the days kept of a week's outage, from one of `count` rounds."""
-    history, share = space.make_history(signers=signers), count / _WEEK_ROUNDS
-    rounds, max_bytes = history.list_rounds(2 * count), int(GIB * share)
+    history = space.make_history(signers=signers)
+    share = count / _WEEK_ROUNDS
+    rounds = history.list_rounds(2 * count)
+    max_bytes = int(GIB * share)
     write_journal(history, 1, history.sign(rounds[:count], is_observed=False), max_bytes=max_bytes)
     pending = history.sign(rounds[count:])
     usage = write_journal(history, 1, pending, is_stored=False, max_bytes=max_bytes)

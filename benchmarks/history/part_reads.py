@@ -38,7 +38,8 @@ class _Phase(NamedTuple):
 
 def run(space: Workspace) -> None:
     """Print the figures."""
-    figures, samples = space.figures, space.samples
+    figures = space.figures
+    samples = space.samples
     figures.start("Requests", *(sample.title for sample in samples))
     kept, charts, pages = zip(*map(_measure_requests, samples), strict=True)
     figures.add("a chart of 1-minute candles, CPU ms", *(one.cpu_ms for one in charts))
@@ -106,7 +107,8 @@ def _run_phase(nodes: Nodes, pairs: Sequence[str], targets: Sequence[int], count
             time.sleep(max(0.0, round_ + _READ_AFTER_S - time.time()))
             readings.append([_read_proven(nodes, number) for number in _MEMBERS])
         pages = sum(reader.result() for reader in readers)
-    medians, missed = [], 0
+    medians = []
+    missed = 0
     for node in zip(*readings, strict=True):
         steps = [(now[0] - was[0], now[1] - was[1]) for was, now in itertools.pairwise(node)]
         medians.append(statistics.median(1000 * s / n if n else math.inf for n, s in steps))

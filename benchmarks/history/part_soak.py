@@ -47,7 +47,8 @@ class _Reading(NamedTuple):
 
 def run(space: Workspace) -> None:
     """Print a line for each reading, and then the figures."""
-    figures, pairs = space.figures, space.options.soak_pairs
+    figures = space.figures
+    pairs = space.options.soak_pairs
     seconds = round(60 * space.options.minutes)
     history = space.make_history(pairs=pairs, interval_s=1)
     due = int(time.time() - _COMPACT_AFTER_S) // PERIOD_S * PERIOD_S
@@ -68,7 +69,8 @@ def run(space: Workspace) -> None:
         while (stored := int(database.query(statement))) < seconds and time.monotonic() < end_s:
             network.run_for(2)
         starts = [one for one in network.events if one["event"] == "listening"]
-    middle, last = readings[len(readings) // 2], readings[-1]
+    middle = readings[len(readings) // 2]
+    last = readings[-1]
     figures.start("Soak")
     figures.add(f"rounds not stored, of {seconds:,}", seconds - stored, at_most=0)
     figures.add("node restarts", len(starts) - len({one["node"] for one in starts}), at_most=0)
@@ -87,7 +89,8 @@ def _watch(
     for number in range(1, _READINGS + 1):
         passed = rounds[: len(rounds) * number // _READINGS]
         network.run_for(max(0.0, passed.stop + 1 - time.time()))
-        before, now = readings[-1], _read(network, history, database)
+        before = readings[-1]
+        now = _read(network, history, database)
         readings.append(now)
         cpu = 100 * (now.cpu_s - before.cpu_s) / (now.wall_s - before.wall_s) / SIGNERS
         missed = len(set(passed) - network.get_rounds("proven"))

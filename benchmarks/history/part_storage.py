@@ -81,7 +81,9 @@ def _show_compaction(space: Workspace, kind: str, samples: list[Sample]) -> _Com
 def _compact(space: Workspace, shared: Sample) -> _Compaction:
     database = space.server.copy(shared.database)
     sample = shared._replace(database=database)
-    row_bytes, before, vacuum_s = database.measure("prices"), _verify(sample), 0.0
+    row_bytes = database.measure("prices")
+    before = _verify(sample)
+    vacuum_s = 0.0
 
     def vacuum() -> None:
         nonlocal vacuum_s

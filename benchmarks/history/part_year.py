@@ -18,7 +18,9 @@ _REQUESTS: Final = 20
 
 def run(space: Workspace) -> None:
     """Print the figures. --scale reduces the pairs, so that the history still spans a year."""
-    figures, pairs, daily = space.figures, space.scale(PAIRS), (1, 10)
+    figures = space.figures
+    pairs = space.scale(PAIRS)
+    daily = (1, 10)
     figures.start("A year of daily candles", *(f"{_DAYS * one * pairs:,} rows" for one in daily))
     costs = [_measure(space, pairs, one) for one in daily]
     figures.add("median ms", *(one.wall_ms for one in costs), at_most=50)

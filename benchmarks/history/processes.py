@@ -97,7 +97,8 @@ class Nodes:
 
     def wait(self, number: int, is_done: Callable[[int], object]) -> None:
         """Wait until `is_done(number)` is true. Exits with the node's log if that never happens."""
-        name, end = self._children[number].name, time.monotonic() + _TIMEOUT_S
+        name = self._children[number].name
+        end = time.monotonic() + _TIMEOUT_S
         while not is_done(number):
             if self._running[name].poll() is not None or time.monotonic() > end:
                 log = self._get_log(name).read_text()[-2_000:]
@@ -111,10 +112,12 @@ class Nodes:
 
     def measure(self, number: int, paths: Sequence[str], status: int = 200) -> Cost:
         """Request the paths on one connection, slowly enough to stay within the rate limits."""
-        times, began_cpu_s = [], self.read_cpu_s(number)
+        times = []
+        began_cpu_s = self.read_cpu_s(number)
         with self.connect(number) as connection:
             for path in paths:
-                before_cpu_s, began_s = self.read_cpu_s(number), time.perf_counter()
+                before_cpu_s = self.read_cpu_s(number)
+                began_s = time.perf_counter()
                 found, body = request(connection, path)
                 times.append(time.perf_counter() - began_s)
                 assert found == status, f"{path}: {found} {body[:300]!r}"
@@ -184,7 +187,8 @@ class Run(NamedTuple):
 def run_command(*arguments: str | Path) -> Run:
     """Run `gossip-price` with these arguments. Exits with its output if it fails."""
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
-        began_s, peak = time.monotonic(), 0
+        began_s = time.monotonic()
+        peak = 0
         with psutil.Popen(
             [*COMMAND, *arguments], env=make_environment(), stdout=output, stderr=errors
         ) as process:

@@ -200,7 +200,8 @@ class Fleet:
         await self._mark_ready("deployments", deployment)
 
     async def _start(self, key: Network, deployment: Object) -> None:
-        api, network = self._get_api(key[0]), get_owner(deployment)
+        api = self._get_api(key[0])
+        network = get_owner(deployment)
         template = deployment["spec"]["template"]
         volumes = {volume["name"]: volume for volume in template["spec"]["volumes"]}
         secret = await api.get("secrets", volumes["keys"]["secret"]["secretName"])

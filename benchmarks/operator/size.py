@@ -81,7 +81,8 @@ class Audit:
 
 def _read_entry(entry: Object) -> tuple[str, str, str, str]:
     target = entry.get("objectRef") or {}
-    resource, verb = str(target.get("resource")), str(entry["verb"])
+    resource = str(target.get("resource"))
+    verb = str(entry["verb"])
     is_named = verb in WRITES or (verb == "get" and resource == "pricenetworks")
     name = f"{target.get('namespace')}/{target.get('name')}" if is_named else ""
     return verb, resource, str(target.get("subresource") or ""), name
@@ -275,7 +276,8 @@ class Bench:
         while (done := self.seen.count(is_steady)) < self.size:
             self._print_progress(f"{done} of {self.size} networks are in steady state")
             await asyncio.sleep(1)
-        took_s, cpu = time.monotonic() - began_s, self.process.get_cpu_percent()
+        took_s = time.monotonic() - began_s
+        cpu = self.process.get_cpu_percent()
         requests = self.audit.read()
         await self._wait_quiet(requests)
         writes = count_writes(requests)

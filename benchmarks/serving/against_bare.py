@@ -18,7 +18,8 @@ from compat.source_tree import CURRENT
 
 def measure_latest(rig: Rig) -> None:
     """Print the cost of a request for the latest prices."""
-    seconds, idle = rig.scale(4, 1) * INTERVAL_S, rig.idle[0]
+    seconds = rig.scale(4, 1) * INTERVAL_S
+    idle = rig.idle[0]
 
     def measure_us(pid: int, url: str, encoding: str, idle: float = 0) -> float:
         began_s = read_cpu_s(pid)
@@ -43,7 +44,8 @@ def measure_latest(rig: Rig) -> None:
 
 def measure_streams(rig: Rig) -> None:
     """Print the cost of an event with thousands of open price streams."""
-    idle, pid = rig.idle[0], rig.nodes.get_pid(1)
+    idle = rig.idle[0]
+    pid = rig.nodes.get_pid(1)
     paths = list_stream_paths(rig)
     _, _, same = _subscribe(rig, 1, pid, paths[:1] * STREAMS, idle)
     time.sleep(INTERVAL_S)  # until the node has noticed that those streams have ended

@@ -35,11 +35,13 @@ _CLIENT_LIMITS: Final = {"Python": 0.55, "JavaScript": 0.8}
 
 def measure_export(rig: Rig) -> None:
     """Print the cost of exporting compacted prices as CSV, and of verifying that file."""
-    database, rounds = rig.make_database(), rig.history.list_rounds(rig.scale(500))
+    database = rig.make_database()
+    rounds = rig.history.list_rounds(rig.scale(500))
     database.insert_packed(rig.history, rounds)
     network = ("--network", rig.history.network_path)
     files = [rig.directory / name for name in ("current.csv", "release.csv")]
-    exports, checks = [], []
+    exports = []
+    checks = []
     for tree, file in zip(rig.trees, files, strict=True):
         exports.append(_run(tree, "export", file, "--database", database.url, *network)[0])
         cpu_ms, output = _run(tree, "verify", file, "--json", *network)
@@ -53,18 +55,21 @@ def measure_export(rig: Rig) -> None:
 
 def measure_proofs(rig: Rig) -> None:
     """Print the cost of a page from a member's journal, and from the database."""
-    count, history = rig.scale(10), rig.history
+    count = rig.scale(10)
+    history = rig.history
     first, later = zip(*(_read_journal_pages(rig, tree, count) for tree in rig.trees), strict=True)
     _compare(rig, f"{_PAGE} prices of one pair with proofs", later, 0.35)
     _compare(rig, "The first such page after a start", first)
 
     # No two pages from the database share a report.
-    database, rounds = rig.make_database(), history.list_rounds(3 * (count + 1))
+    database = rig.make_database()
+    rounds = history.list_rounds(3 * (count + 1))
     database.insert(history, history.sign(rounds))
     queries = [f"to={format_s(round_ + 1)}" for round_ in rounds[2::3]]
     _compare(rig, f"{_PAGE} stored prices of all pairs", _read_pages(rig, database, queries))
 
-    database, rounds = rig.make_database(), history.list_rounds(_PAGE * (rig.scale(3, 1) + 1))
+    database = rig.make_database()
+    rounds = history.list_rounds(_PAGE * (rig.scale(3, 1) + 1))
     database.insert_packed(history, rounds)
     ends = rounds[_PAGE - 1 :: _PAGE]
     queries = [f"pair={rig.pairs[0]}&to={format_s(round_ + 1)}" for round_ in ends]
@@ -76,7 +81,8 @@ def measure_clients(rig: Rig) -> None:
     count = rig.scale(15)
     rig.nodes  # noqa: B018  # starts the network
     for language in CLIENTS:
-        costs, delays = [], []
+        costs = []
+        delays = []
         for tree in rig.trees:
             with run_process(*make_client_command(rig, language), tree=tree) as client:
                 lines = itertools.islice(client.stdout or (), _WARM_UP_ROUNDS + count)
@@ -110,14 +116,16 @@ def _read_journal_pages(rig: Rig, tree: SourceTree, count: int) -> tuple[float, 
     with closing(Nodes(history, PYTHONPATH=tree.environment()["PYTHONPATH"])) as nodes:
         nodes.start(1)
         time.sleep(_START_S)
-        first, later = nodes.measure(1, paths[:1]), nodes.measure(1, paths[1:])
+        first = nodes.measure(1, paths[:1])
+        later = nodes.measure(1, paths[1:])
     assert len(first.body["prices"]) == len(later.body["prices"]) == _PAGE
     return first.cpu_ms, later.cpu_ms
 
 
 def _read_pages(rig: Rig, database: Database, queries: Sequence[str]) -> list[float]:
     """Return each tree's CPU milliseconds for a page, not counting the first."""
-    costs, url = [], f"{rig.get_url(REPLICAS[0])}/api/v1/prices?limit={_PAGE}&"
+    costs = []
+    url = f"{rig.get_url(REPLICAS[0])}/api/v1/prices?limit={_PAGE}&"
     for tree in rig.trees:
         with (
             rig.run_replica(REPLICAS[0], tree, database) as pid,

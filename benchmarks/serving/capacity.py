@@ -40,7 +40,8 @@ def measure_nginx(rig: Rig) -> None:
 
 def measure_quorum(rig: Rig) -> None:
     """Print the time to quorum and the memory of member 1 while it has every load at once."""
-    idle_ms, seconds = rig.idle[1], rig.scale(10) * INTERVAL_S
+    idle_ms = rig.idle[1]
+    seconds = rig.scale(10) * INTERVAL_S
     member = psutil.Process(rig.nodes.get_pid(1))
     before = member.memory_info().rss
     with ExitStack() as stack, ThreadPoolExecutor() as pool:
@@ -52,7 +53,9 @@ def measure_quorum(rig: Rig) -> None:
         stack.enter_context(closing(streams)).wait_until_open()
         # Start and end when the events of a round have been sent.
         time.sleep(1.9 * INTERVAL_S - time.time() % INTERVAL_S)
-        began_s, events, sizes = time.time(), streams.events, []
+        began_s = time.time()
+        events = streams.events
+        sizes = []
         runs = [
             pool.submit(run_wrk, url, seconds, delay_ms=delay_ms, encoding="gzip")
             for url, delay_ms in (
@@ -67,7 +70,8 @@ def measure_quorum(rig: Rig) -> None:
         events = streams.events - events
         loaded_ms = rig.read_quorum_ms(began_s)
         rates = " + ".join(f"{run.result().good // seconds:,}" for run in runs)
-        failed, count = sum(run.result().failed for run in runs), len(streams.open)
+        failed = sum(run.result().failed for run in runs)
+        count = len(streams.open)
     rig.figures.add("Time to quorum under all loads, × idle", loaded_ms / idle_ms, at_most=2)
     rig.figures.note(f"{loaded_ms:,.0f} against {idle_ms:,.0f} ms")
     rig.figures.note(f"{rates} requests per second, {failed} failed")
@@ -80,7 +84,8 @@ def measure_quorum(rig: Rig) -> None:
 def measure_replicas(rig: Rig) -> None:
     """Print the requests for one pair that one and two replicas serve without a cache."""
     rig.nodes  # noqa: B018  # starts the network
-    seconds, urls = rig.scale(8), []
+    seconds = rig.scale(8)
+    urls = []
     with ExitStack() as stack, ThreadPoolExecutor() as pool:
         for offset, name in zip(REPLICAS, ("one replica", "two replicas"), strict=True):
             stack.enter_context(rig.run_replica(offset))

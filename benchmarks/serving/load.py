@@ -88,7 +88,8 @@ def run_process(*command: str | Path, tree: SourceTree) -> Iterator[subprocess.P
 
 def make_client_command(rig: Rig, language: str) -> tuple[str, ...]:
     """Return the command of a client that streams all pairs from all members."""
-    trust, nodes = f"0x{rig.history.document.hash.hex()}", ",".join(map(rig.get_url, MEMBERS))
+    trust = f"0x{rig.history.document.hash.hex()}"
+    nodes = ",".join(map(rig.get_url, MEMBERS))
     return (*CLIENTS[language], trust, nodes, ",".join(rig.pairs))
 
 

@@ -83,8 +83,10 @@ class Rig:
     @cached_property
     def idle(self) -> tuple[float, float]:
         """The share of a core that member 1 uses without requests, and the ms to a quorum."""
-        nodes, seconds = self.nodes, self.scale(8) * INTERVAL_S
-        began_s, cpu_s = time.time(), nodes.read_cpu_s(1)
+        nodes = self.nodes
+        seconds = self.scale(8) * INTERVAL_S
+        began_s = time.time()
+        cpu_s = nodes.read_cpu_s(1)
         time.sleep(seconds)
         return (nodes.read_cpu_s(1) - cpu_s) / seconds, self.read_quorum_ms(began_s)
 

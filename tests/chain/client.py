@@ -36,7 +36,8 @@ class Anvil:
     """Sends from anvil's first account. `compiled` has each contract's `abi` and `bytecode`."""
 
     def __init__(self, url: str) -> None:
-        self.url, self.compiled = url, {}
+        self.url = url
+        self.compiled = {}
         self.http = httpx.Client(trust_env=False, timeout=30)
         self.account = to_checksum_address(self.request("eth_accounts")[0])
 
@@ -57,7 +58,8 @@ class Anvil:
             assert time.monotonic() < deadline, "the transaction was not mined"
             time.sleep(0.01)
         assert receipt["status"] == "0x1"
-        gas, price = int(receipt["gasUsed"], 16), int(receipt["effectiveGasPrice"], 16)
+        gas = int(receipt["gasUsed"], 16)
+        price = int(receipt["effectiveGasPrice"], 16)
         address = receipt["contractAddress"]
         return Mined(address and to_checksum_address(address), gas, gas * price, receipt["logs"])
 
@@ -96,7 +98,8 @@ class Contract:
     """`functions.name(*arguments)` returns a Call of the overload that takes the arguments."""
 
     def __init__(self, anvil: Anvil, address: str, interface: list[dict]) -> None:
-        self._anvil, self.address = anvil, address
+        self._anvil = anvil
+        self.address = address
         self.abi = abi.filter_abi_by_type("function", interface)
         names = {one["name"] for one in self.abi}
         self.functions = SimpleNamespace(**{name: partial(self._bind, name) for name in names})

@@ -42,7 +42,8 @@ class Command:
     """A running pusher's log."""
 
     def __init__(self, output: asyncio.StreamReader) -> None:
-        self._output, self.events = output, []
+        self._output = output
+        self.events = []
 
     async def wait_for(self, name: str) -> dict:
         async for line in self._output:

@@ -24,8 +24,12 @@ from support.evm.evm_chain import use_release
 from support.protocol.crafted import hand_over
 from support.protocol.networks import make_network
 
-ONE, UNIT, INTERVAL_S, GRID_S = 10**18, 10**10, 10, 30
-ETH, BTC = make_pyth_feed("ETH-USD"), PythFeed("BTC-USD", 32 * b"\xe6", 2)
+ONE = 10**18
+UNIT = 10**10
+INTERVAL_S = 10
+GRID_S = 30
+ETH = make_pyth_feed("ETH-USD")
+BTC = PythFeed("BTC-USD", 32 * b"\xe6", 2)
 #: The network signs this pair too, but the contract does not list it.
 SOL = make_pyth_feed("SOL-USD")
 BAND = (2_500 * ONE, 2_499 * ONE, 2_502 * ONE)
@@ -42,7 +46,8 @@ def list_names(*feeds) -> tuple[str, ...]:
 
 def make_update(network, index: int, band=BAND, names=()) -> bytes:
     """Return the prices `names` of a report in which every pair has `band`."""
-    pairs, names = network.document.pairs, names or list_names(ETH)
+    pairs = network.document.pairs
+    names = names or list_names(ETH)
     values = {
         name: value
         for pair, edges in network.document.bands.items()
@@ -96,7 +101,8 @@ class Deployment:
     def __init__(
         self, anvil, members=4, signed=(ETH, BTC, SOL), listed=(ETH, BTC), released=()
     ) -> None:
-        self.anvil, self.transact = anvil, anvil.transact
+        self.anvil = anvil
+        self.transact = anvil.transact
         start = (anvil.get_time_s() // GRID_S - 4) * GRID_S
         self.network = make_network(
             members, interval=INTERVAL_S, pairs=list_names(*signed), start=start
@@ -108,7 +114,8 @@ class Deployment:
         self.address = create("PriceNetwork", make_network_code(self.network.document))
         address = create("PullFeed", self.make_code(GRID_S, listed))
         self.contract = Contract(anvil, address, read_contracts()["PullFeed"].abi)
-        self.own, self.pyth = self.contract.functions, anvil.attach("IPyth", address).functions
+        self.own = self.contract.functions
+        self.pyth = anvil.attach("IPyth", address).functions
 
     def make_code(self, grid_s: int, feeds, address: str = "") -> bytes:
         network = bytes.fromhex((address or self.address)[2:])

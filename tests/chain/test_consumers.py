@@ -60,7 +60,8 @@ def oracle(anvil, tmp_path) -> Iterator[Oracle]:
 def test_feed_answers_every_function_of_chainlinks_interface(anvil, oracle) -> None:
     oracle.push(5, 2_500)
     feed = anvil.attach("AggregatorV2V3Interface", oracle.addresses["LINK-ETH"])
-    round_, answer = oracle.network.round(5), ETHER // 200
+    round_ = oracle.network.round(5)
+    answer = ETHER // 200
     data = (round_, answer, round_, round_, round_)
     found = {
         one["name"]: getattr(feed.functions, one["name"])(*[round_] * len(one["inputs"])).call()
@@ -88,7 +89,8 @@ def test_aave_reads_a_usd_market_and_an_ether_market(anvil, oracle) -> None:
 
     # Aave prices its base currency at a fixed unit, which makes a constant fallback oracle.
     fallback = anvil.deploy("AaveOracle", NOBODY, [], [], NOBODY, WETH, 7)
-    in_usd, in_ether = deploy(WETH, "ETH-USD", fallback.address), deploy(LINK, "LINK-ETH")
+    in_usd = deploy(WETH, "ETH-USD", fallback.address)
+    in_ether = deploy(LINK, "LINK-ETH")
     assert in_usd.functions.getAssetPrice(WETH).call() == 7
     oracle.push(5, 2_500)
     assert in_usd.functions.getAssetPrice(WETH).call() == 2_500 * 10**8

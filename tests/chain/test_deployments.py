@@ -36,8 +36,11 @@ class User:
     """Runs the commands, with a node that serves the epochs `networks` and the feeds `served`."""
 
     def __init__(self, anvil, capsys) -> None:
-        self.anvil, self.capsys = anvil, capsys
-        self.networks, self.served, self.signers = [FIRST], [ETH, BTC], 3
+        self.anvil = anvil
+        self.capsys = capsys
+        self.networks = [FIRST]
+        self.served = [ETH, BTC]
+        self.signers = 3
         self.newest_in_file = None
         #: Responses that replace anvil's, by RPC method.
         self.responses = {}
@@ -150,7 +153,8 @@ def test_repeating_the_command_deploys_only_what_is_missing(user, monkeypatch) -
         assert user.deploy() == 1
     assert (user.deploy(), user.output.split()[::2]) == (0, ["PullFeed"])
     assert (user.deploy(), user.output) == (0, "")
-    pairs, before = [*PAIRS, {"name": "SOL-USD", "band": True}], read_record()
+    pairs = [*PAIRS, {"name": "SOL-USD", "band": True}]
+    before = read_record()
     assert user.deploy(pairs=pairs) == 2
     assert "lacks the pair or band SOL-USD" in user.errors
     user.networks.append(FIRST.follow(start_index=1, pairs=FIRST.document.pairs + list_names(SOL)))
@@ -329,7 +333,8 @@ def test_record_is_not_believed(user) -> None:
     ids=str,
 )
 def test_feed_that_the_nodes_serve_differently_is_found(user, pull, served) -> None:
-    user.networks, user.served = [pull.network], [ETH, BTC, SOL]
+    user.networks = [pull.network]
+    user.served = [ETH, BTC, SOL]
     assert user.check(pull.contract.address) == 0
     user.served = [served]
     user.refuse(pull.contract.address, f"the nodes serve {served}")
@@ -339,7 +344,8 @@ def test_look_alike_with_the_same_code_and_event_is_found(user, anvil) -> None:
     code = make_network_code(FIRST.document)
     # Only the constructor differs: it keeps its free memory at another offset.
     altered = code[:1] + bytes([code[1] + 32]) + code[2:]
-    real, false = anvil.transact(code), anvil.transact(altered)
+    real = anvil.transact(code)
+    false = anvil.transact(altered)
     assert len({anvil.request("eth_getCode", one.address, "latest") for one in (real, false)}) == 1
     assert real.logs[0]["data"] == false.logs[0]["data"]
     assert user.check(real.address) == 0
@@ -349,7 +355,8 @@ def test_look_alike_with_the_same_code_and_event_is_found(user, anvil) -> None:
 
 
 def test_other_signers_networks_and_feeds_are_found(user, anvil) -> None:
-    document, other = FIRST.document, make_network(4, seed="other").document
+    document = FIRST.document
+    other = make_network(4, seed="other").document
     code = make_network_code(document)
     real = bytes.fromhex(anvil.transact(code).address[2:])
     ids = [bytes.fromhex(one.network_id[2:]) for one in (document, other)]

@@ -46,7 +46,8 @@ def propose(proposer, pair, adopters):
         "cp network.json proposed.json\n"
         f"gossip-price network next proposed.json --add-pair {pair} --lead 6s --proven\n"
     )
-    epoch, text = read_newest(proposer, "proposed.json"), read_file(proposer, "proposed.json")
+    epoch = read_newest(proposer, "proposed.json")
+    text = read_file(proposer, "proposed.json")
     for one in adopters:
         (one.directory / "proposed.json").write_text(text)
         one.run(read_block(HOST, "Adopt a new network file", 1))
@@ -59,7 +60,9 @@ def read_file(host, name="network.json"):
 
 class Scene:
     def __init__(self, hosts, chain, client, addresses):
-        self.hosts, self.chain, self.client = hosts, chain, client
+        self.hosts = hosts
+        self.chain = chain
+        self.client = client
         self.pyth = chain.attach("IPyth", addresses["PullFeed"]).functions
         self.feed = chain.attach("AggregatorV2V3Interface", addresses["ETH-USD"]).functions
 
@@ -130,7 +133,8 @@ def miss_a_change(scene):
 
 def split(scene, count, pair):
     """Split the members after the first `count`, whose epoch adds `pair` and is kept."""
-    kept, others = scene.hosts.everyone[:count], scene.hosts.everyone[count:]
+    kept = scene.hosts.everyone[:count]
+    others = scene.hosts.everyone[count:]
     epoch = propose(kept[0], pair, kept)
     propose(others[0], "XRP-USD", others)
     scene.wait_for_status(others[0], "the network has split")
@@ -198,7 +202,8 @@ def test_consumers_continue_after_each_mistake_is_repaired(anvil, postgres_serve
             configure(one)
             hosts.start(one, read_block(HOST, "Start the member"))
         hosts.wait_for_all_to_sign(0)
-        urls, first = list(map(get_url, everyone)), read_newest(acme)
+        urls = list(map(get_url, everyone))
+        first = read_newest(acme)
         acme.variables["CHAIN"] = chain.url
         (acme.directory / "wallet").write_text(KEY.hex())
         options = f"--chain $CHAIN --key wallet --record record.json --url {' --url '.join(urls)}"

@@ -21,7 +21,8 @@ from support.localnet.live_network import DEADLINE_S, LiveNetwork, find_free_por
 from support.manual import read_block
 
 GUIDE = "guides/replace-an-oracle.md"
-START, PUSH = "Start a network and a chain", "Push prices to Chainlink consumers"
+START = "Start a network and a chain"
+PUSH = "Push prices to Chainlink consumers"
 PULL = "Pull prices for Pyth consumers"
 
 

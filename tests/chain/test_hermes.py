@@ -46,7 +46,8 @@ def pull(chain, address: str, url: str, after: int) -> list[bytes]:
         price, *_, time_s = get_price(update)
         assert pyth.getPriceUnsafe(id_).call() == get_price(update)
         assert consumer.latestRoundData().call() == (time_s, price, time_s, time_s, time_s)
-    time_s, data = get_price(found["streamed"])[3] - 1, get_data(found["timed"])
+    time_s = get_price(found["streamed"])[3] - 1
+    data = get_data(found["timed"])
     ((_, price, _),) = pyth.parsePriceFeedUpdatesUnique(data, [id_], time_s, 2**64 - 1).call()
     assert price == get_price(found["timed"]) == get_price(found["streamed"])
     return data
@@ -59,12 +60,14 @@ async def follow(*options: str) -> None:
 
 
 def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> None:
-    port, file = find_free_ports(6), tmp_path / "data/network.json"
+    port = find_free_ports(6)
+    file = tmp_path / "data/network.json"
     options = ["-f", str(ROOT / "examples/pyth.yaml"), "--nodes", "5", "--interval", "2s"]
     options += ["--data", str(file.parent), "--port", str(port)]
     (tmp_path / "key").write_text(KEY.hex())
     with LiveNetwork(*options, port=port) as network, start_anvil() as chain:
-        chain.compiled, url = anvil.compiled, f"http://127.0.0.1:{port + 1}"
+        chain.compiled = anvil.compiled
+        url = f"http://127.0.0.1:{port + 1}"
         shared = ["--chain", chain.url, "--key", str(tmp_path / "key"), "--url", url]
         shared += ["--record", str(tmp_path / "record.json")]
         network.wait_for_stored(1)

@@ -33,7 +33,8 @@ def advance_to(pull, index: int) -> None:
 
 
 def test_listing_fails_no_update_and_keeps_earlier_prices(pull) -> None:
-    new, first = make_pyth_feed("NEW-USD"), pull.network
+    new = make_pyth_feed("NEW-USD")
+    first = pull.network
     second = first.follow(start_index=3, pairs=list_names(ETH, new))
     pull.update(make_update(second, 0, names=list_names(ETH, new)))
     assert pull.read() == pull.read(new) == pull.describe(3)
@@ -118,7 +119,8 @@ def test_listings_take_precedence(anvil) -> None:
 
 
 def test_pusher_does_not_pay_for_an_id_that_only_the_nodes_know(pull) -> None:
-    data, unknown = [make_update(pull.network, 1, names=list_names(SOL, ETH))], 32 * b"\xef"
+    data = [make_update(pull.network, 1, names=list_names(SOL, ETH))]
+    unknown = 32 * b"\xef"
     with reverts("PriceFeedNotFound"):
         pull.pyth.updatePriceFeedsIfNecessary(data, [unknown], [1]).call()
     pull.anvil.send(pull.pyth.updatePriceFeedsIfNecessary(data, [unknown, ETH.id], [1, 1]))

@@ -82,7 +82,8 @@ async def test_twap_is_converted_to_dollars_at_another_sources_rate(anvil) -> No
 
 async def test_vault_share_price_is_a_leg_of_a_derived_pair(anvil) -> None:
     asset = anvil.deploy("Token", 6)
-    vault, me = anvil.deploy("Vault", asset.address), anvil.account
+    vault = anvil.deploy("Vault", asset.address)
+    me = anvil.account
     anvil.send(asset.functions.mint(me, 10**12))
     anvil.send(asset.functions.approve(vault.address, 10**12))
     anvil.send(vault.functions.deposit(10**12, me))

@@ -45,10 +45,8 @@ def test_update_stores_each_listed_feed_once_and_never_goes_back(pull) -> None:
     for call in (pull.pyth.getPriceUnsafe, pull.own.queryPriceFeed, pull.own.getPrice):
         with reverts("PriceFeedNotFound"):
             call(ETH.id).call()
-    update, round_ = (
-        make_update(pull.network, 2, names=list_names(ETH, BTC)),
-        pull.network.round(2),
-    )
+    update = make_update(pull.network, 2, names=list_names(ETH, BTC))
+    round_ = pull.network.round(2)
     topic = f"0x{crypto.keccak256(b'PriceFeedUpdate(bytes32,uint64,int64,uint64)').hex()}"
     assert [(one["topics"], one["data"]) for one in pull.update(update).logs] == [
         ([topic, f"0x{id_.hex()}"], f"0x{encode(('uint64', 'int64', 'uint64'), values).hex()}")
@@ -71,7 +69,8 @@ def test_update_stores_each_listed_feed_once_and_never_goes_back(pull) -> None:
 
 def test_old_price_is_stale_and_needs_an_update(pull) -> None:
     index = (pull.anvil.get_time_s() - pull.network.round(0)) // INTERVAL_S + 1
-    round_, update = pull.network.round(index), make_update(pull.network, index)
+    round_ = pull.network.round(index)
+    update = make_update(pull.network, index)
     pull.anvil.send(pull.pyth.updatePriceFeedsIfNecessary([update], [ETH.id], [round_]))
     with reverts("NoFreshUpdate"):
         pull.pyth.updatePriceFeedsIfNecessary([update], [ETH.id], [round_]).call()
@@ -127,7 +126,8 @@ def test_averages_revert(pull) -> None:
 
 
 def test_there_is_no_fee_and_ether_returns_once(pull) -> None:
-    data, round_ = [make_update(pull.network, 0)], pull.network.round(0)
+    data = [make_update(pull.network, 0)]
+    round_ = pull.network.round(0)
     fees = pull.pyth.getUpdateFee(data), pull.own.getUpdateFee(1), pull.own.singleUpdateFeeInWei()
     assert [one.call() for one in fees] == [0, 0, 0]
     pull.anvil.request("anvil_setBalance", pull.contract.address, hex(100))
@@ -150,7 +150,8 @@ def test_ether_that_a_consumer_cannot_take_back_goes_to_the_sender(pull) -> None
     pull.anvil.send(forwarder.functions.update(data), value=7)
     assert pull.anvil.get_balance(forwarder.address) == 7
     call = pull.anvil.deploy("Till", pull.contract.address).functions.getPrice(data)
-    before, receipt = pull.anvil.get_balance(sender), pull.anvil.send(call, value=7)
+    before = pull.anvil.get_balance(sender)
+    receipt = pull.anvil.send(call, value=7)
     assert before - pull.anvil.get_balance(sender) == receipt.cost
     # A sender with code gets too little gas to change any state.
     pull.anvil.request("anvil_setBalance", forwarder.address, hex(ONE))
@@ -211,7 +212,8 @@ def test_invalid_signature_is_not_that_of_a_member_with_the_zero_address(pull) -
 
 
 def test_another_network_or_threshold_is_refused(pull) -> None:
-    document, update = pull.network.document, make_update(pull.network, 1)
+    document = pull.network.document
+    update = make_update(pull.network, 1)
     other = make_network(
         4, interval=INTERVAL_S, pairs=document.pairs, start=document.start, seed="b"
     )
@@ -287,7 +289,8 @@ def test_outgoing_epoch_cannot_replace_its_successors_price(pull) -> None:
 
 
 def test_round_that_two_epochs_signed_belongs_to_one_at_a_time(pull) -> None:
-    second, round_ = pull.network.follow(start_index=3, seed="new keys"), pull.network.round(3)
+    second = pull.network.follow(start_index=3, seed="new keys")
+    round_ = pull.network.round(3)
     old, new = make_update(pull.network, 3, (ONE, ONE, 2 * ONE)), make_update(second, 0)
     parse = pull.pyth.parsePriceFeedUpdatesUnique
     assert parse([old], [ETH.id], round_, LATEST).call()[0][1][0] == 10**8
@@ -332,7 +335,8 @@ def test_constructor_refuses_what_could_never_be_corrected(pull) -> None:
 
 
 def test_parsing_returns_the_first_price_in_the_range_and_stores_on_request(pull) -> None:
-    at, parse = pull.network.round, pull.pyth.parsePriceFeedUpdates
+    at = pull.network.round
+    parse = pull.pyth.parsePriceFeedUpdates
     data = [make_update(pull.network, i, names=list_names(ETH, SOL, BTC)) for i in (1, 4, 2, 3)]
     found = parse(data, [BTC.id, ETH.id], at(2), at(3)).call()
     assert found == (
@@ -364,7 +368,8 @@ def test_parsing_returns_the_first_price_in_the_range_and_stores_on_request(pull
 
 
 def test_unique_price_is_that_of_the_first_multiple_of_the_grid(pull) -> None:
-    at, parse = pull.network.round, pull.pyth.parsePriceFeedUpdatesUnique
+    at = pull.network.round
+    parse = pull.pyth.parsePriceFeedUpdatesUnique
     data = {index: make_update(pull.network, index) for index in (6, 4, 2, 1, 3, 0)}
     for first, last, index in [(at(0), at(9), 0), (at(0) + 1, LATEST, 3), (at(3), at(3), 3)]:
         ((_, price, _),) = parse(list(data.values()), [ETH.id], first, last).call()

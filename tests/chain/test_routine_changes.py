@@ -26,17 +26,20 @@ spec:
   nodes: {count: 5}
   api: {pythGrid: 4s}
 """
-AGE_MAX_S, ORDER_DELAY_S = 15, 7
+AGE_MAX_S = 15
+ORDER_DELAY_S = 7
 
 
 class Consumer:
     """Reads ETH-USD, and counts the results of each kind of read under the current `change`."""
 
     def __init__(self, chain, addresses: dict[str, str], url: str) -> None:
-        self.chain, self.url = chain, url
+        self.chain = chain
+        self.url = url
         self.pyth = chain.attach("IPyth", addresses["PullFeed"]).functions
         self.feed = chain.attach("AggregatorV2V3Interface", addresses["ETH-USD"]).functions
-        self.change, self.results = "none", defaultdict(Counter)
+        self.change = "none"
+        self.results = defaultdict(Counter)
 
     def fetch(self, route: object, pair: str = "ETH-USD") -> list[bytes]:
         url = f"{self.url}/hermes/v2/updates/price/{route}?ids[]={pad_pair(pair).hex()}"
@@ -53,7 +56,8 @@ class Consumer:
         assert self.feed.latestRoundData().call()[3] > time.time() - AGE_MAX_S
 
     def settle(self) -> None:
-        placed, ids = int(time.time()) - ORDER_DELAY_S, [pad_pair("ETH-USD")]
+        placed = int(time.time()) - ORDER_DELAY_S
+        ids = [pad_pair("ETH-USD")]
         self.pyth.parsePriceFeedUpdatesUnique(self.fetch(placed), ids, placed, placed + 60).call()
 
     def run(self) -> None:
@@ -82,12 +86,14 @@ async def run(*arguments: str) -> str:
 
 @pytest.mark.long
 async def test_unaffected_pair_is_readable_through_routine_changes(anvil, tmp_path) -> None:
-    port, file = find_free_ports(6), tmp_path / "data/network.json"
+    port = find_free_ports(6)
+    file = tmp_path / "data/network.json"
     (manifest := tmp_path / "network.yaml").write_text(MANIFEST)
     (tmp_path / "key").write_text(KEY.hex())
     options = "-f", str(manifest), "--data", str(file.parent), "--port", str(port)
     with LiveNetwork(*options, port=port) as network, start_anvil() as chain:
-        chain.compiled, url = anvil.compiled, f"http://127.0.0.1:{port + 1}"
+        chain.compiled = anvil.compiled
+        url = f"http://127.0.0.1:{port + 1}"
         shared = "--chain", chain.url, "--url", url, "--record", str(tmp_path / "record.json")
         paying = *shared, "--key", str(tmp_path / "key")
         network.wait_for_stored(3)

@@ -30,7 +30,8 @@ async def test_remote_signer_deploys_and_pushes(
     network = make_network(4, start=int(time.time()) // 15 * 15 - 45)
     file = tmp_path / "network.json"
     file.write_text(json.dumps({"epochs": [json.loads(network.document.canonical)]}))
-    node, wallet = ApiNode(network, tmp_path), format_address(get_address(KEY))
+    node = ApiNode(network, tmp_path)
+    wallet = format_address(get_address(KEY))
     fork = ("--hardfork", "berlin") if is_legacy else ()
     with start_anvil(*fork) as anvil, kind(0.2, 0.05).serve() as service, closing(node.journal):
         options = ["--chain", anvil.url, "--signer", service.add_key(KEY)]

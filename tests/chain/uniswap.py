@@ -12,7 +12,9 @@ class Pool:
     """A pool of an 18-decimal base token and a 6-decimal quote token, starting at 2,000."""
 
     def __init__(self, anvil, *, is_base_first: bool = True, liquidity: int = LIQUIDITY) -> None:
-        self._anvil, self._is_base_first, self._price = anvil, is_base_first, 2_000
+        self._anvil = anvil
+        self._is_base_first = is_base_first
+        self._price = 2_000
         while True:
             self.base, self.quote = (
                 anvil.deploy("Token", decimals).address for decimals in (18, 6)

@@ -31,7 +31,8 @@ _SPEC: Final = {
 
 def run_operator(directory: Path) -> list[Any]:
     """Return all objects once the PriceNetwork `prices/eth` has adopted the keys and epochs."""
-    inputs, cluster = make_inputs(_SPEC), KeyCluster(_SPEC)
+    inputs = make_inputs(_SPEC)
+    cluster = KeyCluster(_SPEC)
     file = network_file.parse_network_file((directory / "network.json").read_text())
     for config_map in network_file.make_network_files(inputs, file):
         cluster.server.put(config_map)

@@ -50,7 +50,8 @@ class Hosts(ExitStack):
 
     def __init__(self, directory: Path, postgres: EmbeddedPostgres) -> None:
         super().__init__()
-        self._directory, self._postgres = directory, postgres
+        self._directory = directory
+        self._postgres = postgres
         self._first_port = find_free_ports(2 * (len(FOUNDERS) + 1) + 1)
         self._feed = {
             "name": "simulated",
@@ -148,7 +149,8 @@ class Hosts(ExitStack):
         Returns the proposal's output and the epoch's start. As the guide says, a proposal whose
         review took too long is made again.
         """
-        founders, needed_s = self.everyone[: len(FOUNDERS)], ADOPTION_S + spare_s
+        founders = self.everyone[: len(FOUNDERS)]
+        needed_s = ADOPTION_S + spare_s
         for _ in range(5):
             began = time.monotonic()
             output = propose_change(founders, block, math.ceil(needed_s + self._review_s))

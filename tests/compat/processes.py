@@ -81,7 +81,8 @@ class Network(ExitStack):
 
     def run_client(self, version: SourceTree, node: int, state: Path) -> list[str]:
         """Run a Python client that trusts the first epoch. Return the epochs of its two prices."""
-        url, trust = str(self.nodes[node].base_url), self.get("epochs")["epochs"][0]["hash"]
+        url = str(self.nodes[node].base_url)
+        trust = self.get("epochs")["epochs"][0]["hash"]
         return version.python("-c", _READ_LATEST, url, trust, state).split()
 
     def wait_for_price(self, epoch: int) -> None:

@@ -32,7 +32,8 @@ def record_data(
     # `backup` dumps the database of this name.
     database = create_database(server, "prices")
     # Only old prices can be compacted, so the network runs on two days in the past.
-    earlier, later = _set_clock(release, "-3d"), _set_clock(release, "-2d")
+    earlier = _set_clock(release, "-3d")
+    later = _set_clock(release, "-2d")
     # Settling takes longer than a round, so the journal ends with reports that are not stored.
     create_network(earlier, directory, settle="6s")
     earlier.run("migrate", "--database", database)
@@ -101,7 +102,8 @@ def record_backup(release: SourceTree, directory: Path, database: str, target: P
 
 def record_deployment(release: SourceTree, directory: Path, target: Path) -> None:
     """Deploy the contracts of the example whose network is in `directory`, on py-evm."""
-    chain, file = RpcChain(), directory / "network.json"
+    chain = RpcChain()
+    file = directory / "network.json"
     payer = json.loads(file.read_bytes())["epochs"][0]["members"][0]["address"]
     chain.balances[payer.lower()] = 10**20
     files = "--key", directory / "node-1/signing.key", "--network", file, "--record", target

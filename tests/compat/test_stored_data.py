@@ -126,7 +126,8 @@ async def test_operator_continues_the_network_in_a_backup(recorded: Path, capsys
     assert contents is not None
     assert [contents.network, *contents.objects.values()] == saved
 
-    moved, cluster = contents.move("prices"), KeyCluster()
+    moved = contents.move("prices")
+    cluster = KeyCluster()
     for one in (moved.network, *moved.objects.values()):
         cluster.server.put(one, manager="kubectl")
     newest = load(recorded / "data/network.json")["epochs"][-1]
@@ -285,7 +286,9 @@ def test_network_file_can_be_extended(recorded: Path, monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("name", ["price.json", "prices.json"])
 def test_exported_prices_verify(recorded: Path, name: str, capsys: Capture) -> None:
-    exported, epochs, trust = load(recorded / name), recorded / "epochs.json", first_epoch(recorded)
+    exported = load(recorded / name)
+    epochs = recorded / "epochs.json"
+    trust = first_epoch(recorded)
     prices = exported.get("prices", [exported])
     result = run_json(capsys, "verify", recorded / name, "--trust", trust, "--epochs", epochs)
     assert result["rows"] == len(prices) > 0
@@ -350,7 +353,8 @@ def test_deployed_contracts_accept_current_calldata(recorded: Path) -> None:
 
 @pytest.mark.parametrize("recorded", SINCE_FB3EF91, indirect=True)
 def test_deployment_record_opens_and_its_contracts_are_recognised(recorded: Path) -> None:
-    record, compiled = read_record(recorded / "deployment.json"), load(recorded / "contracts.json")
+    record = read_record(recorded / "deployment.json")
+    compiled = load(recorded / "contracts.json")
     assert json.loads(record.encode()) == load(recorded / "deployment.json")
     assert [one.name for one in record.contracts] == ["PriceNetwork", "PriceFeed", "PullFeed"]
     for one in record.contracts:

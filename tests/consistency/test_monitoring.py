@@ -209,7 +209,8 @@ def test_runbook_has_standard_sections_and_uses_exported_metrics(
 
 @pytest.mark.slow
 def test_metrics_page_is_up_to_date(tmp_path: Path) -> None:
-    page, made = ROOT / "docs/reference/metrics.md", tmp_path / "metrics.md"
+    page = ROOT / "docs/reference/metrics.md"
+    made = tmp_path / "metrics.md"
     made.write_text(page.read_text())
     subprocess.run([sys.executable, ROOT / "scripts" / "metrics_page.py", made], check=True)
     assert page.read_text() == made.read_text(), "run `make docs`"

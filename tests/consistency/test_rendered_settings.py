@@ -95,7 +95,8 @@ class Pod:
 
     def _expand(self, value: str) -> str:
         def fill(match: re.Match[str]) -> str:
-            whole, name = match.group(0), match.group(1)
+            whole = match.group(0)
+            name = match.group(1)
             return "$" if whole == "$$" else self.variables.get(name, whole)
 
         return re.sub(r"\$\$|\$\((\w+)\)", fill, value)

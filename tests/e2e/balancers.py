@@ -24,7 +24,8 @@ class Balancers:
     """Manages the fake load balancers of one namespace."""
 
     def __init__(self, cluster: Cluster, namespace: str) -> None:
-        self._cluster, self._namespace = cluster, namespace
+        self._cluster = cluster
+        self._namespace = namespace
         self._control_plane = f"{cluster.name}-control-plane"
         self._free = _list_free()
         self._assigned: dict[str, str] = {}

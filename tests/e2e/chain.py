@@ -30,7 +30,8 @@ _PROGRAM: Final = "/opt/anvil"
 
 def find_anvil() -> Path:
     """Return anvil's Linux binary. Install it unless `make test-chain` has done so."""
-    locked, own = ROOT / "tests" / "chain", ROOT / "build" / "e2e" / "chain"
+    locked = ROOT / "tests" / "chain"
+    own = ROOT / "build" / "e2e" / "chain"
     pattern = "node_modules/@foundry-rs/anvil-linux-*/bin/anvil"
     if found := [*locked.glob(pattern), *own.glob(pattern)]:
         return found[0]
@@ -46,7 +47,8 @@ class Chain:
     """Runs anvil and reads its contract. `start` adds the pusher to the network's spec."""
 
     def __init__(self, network: Network) -> None:
-        self._network, self._cluster = network, network.cluster
+        self._network = network
+        self._cluster = network.cluster
         self._forward = PortForward(self._cluster, NAMESPACE, "pod/anvil", _PORT)
         self.contract = ""
 

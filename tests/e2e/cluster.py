@@ -37,7 +37,8 @@ class Cluster:
     """A running kind cluster, accessed through its API, kubectl and Helm."""
 
     def __init__(self, kubeconfig: Path, name: str = NAME) -> None:
-        self.kubeconfig, self.name = kubeconfig, name
+        self.kubeconfig = kubeconfig
+        self.name = name
 
     @cached_property
     def api(self) -> Api:

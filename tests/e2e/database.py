@@ -46,8 +46,10 @@ class Database:
     def __init__(
         self, cluster: Cluster, namespace: str, service: str, secret_name: str, key: str = "url"
     ) -> None:
-        self._cluster, self._namespace = cluster, namespace
-        self._secret_name, self._key = secret_name, key
+        self._cluster = cluster
+        self._namespace = namespace
+        self._secret_name = secret_name
+        self._key = key
         self._forward = PortForward(cluster, namespace, f"svc/{service}", 5432)
 
     def get_url(self) -> str:

@@ -36,7 +36,8 @@ def install_crds(cluster: Cluster) -> None:
 
 def selects(monitor: Object, pod: Object) -> bool:
     """Return whether a PodMonitor's selector matches a pod in its namespace."""
-    selector, labels = monitor["spec"]["selector"], pod["metadata"]["labels"]
+    selector = monitor["spec"]["selector"]
+    labels = pod["metadata"]["labels"]
     assert all(one["operator"] == "In" for one in selector.get("matchExpressions", ()))
     return selector.get("matchLabels", {}).items() <= labels.items() and all(
         labels.get(one["key"]) in one["values"] for one in selector.get("matchExpressions", ())

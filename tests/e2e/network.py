@@ -55,7 +55,9 @@ class Network:
     """A handle to a PriceNetwork by namespace and name. The resource need not exist yet."""
 
     def __init__(self, cluster: Cluster, namespace: str, name: str = "eth-usd") -> None:
-        self.cluster, self.namespace, self.name = cluster, namespace, name
+        self.cluster = cluster
+        self.namespace = namespace
+        self.name = name
         #: The managed database. Tests that use an external database replace this attribute.
         self.database = Database(
             cluster, namespace, f"{name}-postgres", f"{name}-postgres", "reader-url"

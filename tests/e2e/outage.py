@@ -25,7 +25,8 @@ class Outage:
     """Stops the database, samples the network's conditions, and then restarts the database."""
 
     def __init__(self, network: Network, postgres: ExternalPostgres) -> None:
-        self._network, self._postgres = network, postgres
+        self._network = network
+        self._postgres = postgres
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._failure: Exception | None = None
         #: The round in which the outage began.

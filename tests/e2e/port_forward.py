@@ -73,7 +73,8 @@ class PortForward:
                 del output[:-50]
 
     def _stop(self) -> None:
-        process, self._process = self._process, None
+        process = self._process
+        self._process = None
         if process is not None and process.poll() is None:
             process.kill()
         if process is not None:

@@ -45,7 +45,8 @@ class Quickstart:
 @contextmanager
 def open_quickstart(directory: Path) -> Iterator[Quickstart]:
     """Reserve the cluster's name. Unless KEEP=1, delete the cluster before and after use."""
-    quickstart, is_kept = Quickstart(directory), os.environ.get("KEEP") == "1"
+    quickstart = Quickstart(directory)
+    is_kept = os.environ.get("KEEP") == "1"
     with reserve(f"cluster {NAME}"):
         if not is_kept:
             quickstart.down()

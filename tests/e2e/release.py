@@ -26,7 +26,8 @@ class Release:
     """The chart's Helm release in the cluster."""
 
     def __init__(self, cluster: Cluster, node: Image = NODE) -> None:
-        self._cluster, self._node = cluster, node
+        self._cluster = cluster
+        self._node = node
 
     @classmethod
     def adopt(cls, cluster: Cluster) -> Release:

@@ -51,7 +51,8 @@ def check_no_round_lost(
 
 def _wait_for_rounds(network: Network, first: int, last: int) -> list[int]:
     """Wait for the rounds to be stored, and return those that timed out or had a split vote."""
-    stored_s, given_up_s = last + INTERVAL_S + _STORED_S, last + INTERVAL_S + _GIVE_UP_S
+    stored_s = last + INTERVAL_S + _STORED_S
+    given_up_s = last + INTERVAL_S + _GIVE_UP_S
     while True:
         missing = find_missing(network.database.read(), first, last)
         is_late = time.time() > stored_s

@@ -56,7 +56,8 @@ def read_pods(network: Network) -> dict[int, str]:
 def test_edit_that_breaks_one_of_three_pairs_and_its_revert_harm_no_price(
     network: Network, sources, start, detail
 ) -> None:
-    first, before = get_round(), read_pods(network)
+    first = get_round()
+    before = read_pods(network)
     network.patch_spec(price={"sources": sources})
     message = network.wait_condition("Stalled", "True", "RolloutStopped")["message"]
     assert message.startswith(start)
@@ -82,7 +83,8 @@ def test_edit_that_breaks_one_of_three_pairs_and_its_revert_harm_no_price(
 
 @pytest.mark.parametrize("network", ["24h"], indirect=True)
 def test_healthy_rollout_waits_for_no_round(network: Network) -> None:
-    before, started = read_pods(network), time.monotonic()
+    before = read_pods(network)
+    started = time.monotonic()
     network.patch_spec(price={"sources": [FEED | {"exclude": ["DOGE"]}]})
     network.wait_condition("Ready", "True")
     assert not {*before.values()} & {*read_pods(network).values()}

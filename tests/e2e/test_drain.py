@@ -40,7 +40,8 @@ def test_drain_keeps_quorum_and_node_recovers_from_lost_volume(
     main_network.wait()
     check_no_round_lost(main_network, "worker drained down to the quorum", first)
 
-    number, uid = evicted[0], main_network.find_node_pods()[evicted[0]]["metadata"]["uid"]
+    number = evicted[0]
+    uid = main_network.find_node_pods()[evicted[0]]["metadata"]["uid"]
     name = f"{main_network.name}-node-{number}"
     address = find_address(main_network, number)
     cluster.kubectl("cordon", worker)

@@ -35,7 +35,8 @@ def test_investigation_guide_reaches_members_and_database(
     main_network: Network, tmp_path: Path
 ) -> None:
     main_network.database.wait_for_price()
-    guide, port = "guides/investigate.md", find_free_ports(5)
+    guide = "guides/investigate.md"
+    port = find_free_ports(5)
     scope = {"kubectl": f"kubectl -n {main_network.namespace}"}
     database = {" 5432": f" {port + 4}:5432", "1:5432": f"1:{port + 4}"}
     steps = (

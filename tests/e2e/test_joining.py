@@ -65,7 +65,8 @@ def globex(remote_cluster: Cluster) -> Network:
 def test_organisation_joins_running_network_from_another_cluster(
     acme: Network, globex: Network, balancers: Balancers, tmp_path: Path
 ) -> None:
-    first, directories = get_round(), [tmp_path / f"node-{number}" for number in range(2)]
+    first = get_round()
+    directories = [tmp_path / f"node-{number}" for number in range(2)]
     acme.patch_spec(nodes={"count": 3, "expose": {"type": "LoadBalancer"}})
     acme.wait_condition("Reconciling", "True", "AddressMissing")
     balancers.assign_addresses()
@@ -118,7 +119,8 @@ def test_peers_reconnect_after_load_balancer_moves_or_is_removed(
     acme: Network, globex: Network, balancers: Balancers
 ) -> None:
     """Globex is not exposed at first, so connections between the clusters use acme's balancers."""
-    first, node = get_round(), f"{acme.name}-node-0"
+    first = get_round()
+    node = f"{acme.name}-node-0"
     pods = list_uids(acme) | list_uids(globex)
     moved = time.time()
     balancers.move(node)

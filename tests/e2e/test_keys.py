@@ -39,7 +39,8 @@ def list_pod_names(network: Network) -> set[str]:
 
 
 def test_restart_stores_every_round(network: Network) -> None:
-    first, before = get_round(), list_pod_names(network)
+    first = get_round()
+    before = list_pod_names(network)
     with Watch(network.count_ready_nodes, every_s=0.5) as ready:
         run_block(network, read_block("keys.md", "Restart the nodes"))
         network.wait(deadline_s=600)
@@ -53,7 +54,8 @@ def test_restart_stores_every_round(network: Network) -> None:
 def test_rotation_to_a_keystore_refuses_a_wrong_key_and_stores_every_round(
     network: Network, tmp_path: Path
 ) -> None:
-    first, password = get_round(), tmp_path / "password"
+    first = get_round()
+    password = tmp_path / "password"
     password.touch(0o600)
     password.write_text("correct horse battery staple\n")
     edits = {"--data": "--password-file password --data", "--from": "--from-file=password --from"}
@@ -81,7 +83,8 @@ def test_rotation_to_a_keystore_refuses_a_wrong_key_and_stores_every_round(
 def test_keys_are_recovered_from_a_pod_and_the_bootstrap_key_is_rotated(
     network: Network, tmp_path: Path
 ) -> None:
-    first, keys = get_round(), network.read_secret(secret := f"{network.name}-node-1")
+    first = get_round()
+    keys = network.read_secret(secret := f"{network.name}-node-1")
     network.kubectl("delete", "secret", secret)
     network.wait_condition("Stalled", "True", "IdentityMissing")
     run_block(network, read_block("keys.md", "Recover keys", 0, {"node-2": "node-1"}), tmp_path)
@@ -89,7 +92,8 @@ def test_keys_are_recovered_from_a_pod_and_the_bootstrap_key_is_rotated(
     network.wait()
 
     output = run_block(network, read_block("keys.md", "Rotate a bootstrap key"), tmp_path)
-    bootstrap, peer_id = f"{network.name}-bootstrap-0", re.findall(r"16Uiu2\w+", output)[0]
+    bootstrap = f"{network.name}-bootstrap-0"
+    peer_id = re.findall(r"16Uiu2\w+", output)[0]
     run_block(network, read_block("keys.md", "Restart the nodes"))
     network.wait(deadline_s=600)
     assert peer_id in network.get_document()

@@ -43,15 +43,19 @@ def test_new_network_adopts_objects_retained_after_deletion(
 ) -> None:
     network = two_pairs
     network.database.wait_for_price()
-    name, resource, identities = network.name, strip(network.get()), network.read_identities()
-    network_id, rows = network.get()["status"]["networkId"], read_rows(network)
+    name = network.name
+    resource = strip(network.get())
+    identities = network.read_identities()
+    network_id = network.get()["status"]["networkId"]
+    rows = read_rows(network)
     password = f"secret/{name}-postgres"
     kept = {
         *(f"secret/{identity}" for identity in identities),
         *(f"configmap/{name}-{suffix}" for suffix in ("network", "epochs")),
         *(password, f"persistentvolumeclaim/{name}-postgres"),
     }
-    label, backup = f"app.kubernetes.io/instance={name}", tmp_path / "backup.yaml"
+    label = f"app.kubernetes.io/instance={name}"
+    backup = tmp_path / "backup.yaml"
     backup.write_text(network.kubectl("get", "secrets,configmaps", "-l", label, "-o", "yaml"))
 
     release.scale(0)

@@ -90,7 +90,8 @@ def check_reader(cluster: Cluster, network: Network) -> None:
     """Check that a pod reaches the database only while it matches a reader or policies are off."""
     reader = UntrustedPod(cluster)
     reader.start()
-    database, peer = {(get_ip(network, "postgres"), 5432)}, {(get_ip(network, "node"), 8000)}
+    database = {(get_ip(network, "postgres"), 5432)}
+    peer = {(get_ip(network, "node"), 8000)}
     namespace = {"matchLabels": {"kubernetes.io/metadata.name": untrusted_pod.NAMESPACE}}
     grafana = {"namespaceSelector": namespace, "podSelector": {"matchLabels": {"app": "grafana"}}}
     network.patch_spec(access={"databaseReaders": [grafana]})

@@ -29,7 +29,8 @@ def test_image_rollout_keeps_quorum(main_network: Network) -> None:
 
 @pytest.mark.long  # on an overloaded host, a Service can take longer to update than a pod drains
 def test_restarts_fail_no_request(main_network: Network) -> None:
-    network, client = main_network, UntrustedPod(main_network.cluster)
+    network = main_network
+    client = UntrustedPod(main_network.cluster)
     client.start()
     url = f"http://{network.name}-nodes.{network.namespace}.svc:8080/api/v1/status"
     with Watch(lambda: client.get(url, 50), every_s=0) as requests:

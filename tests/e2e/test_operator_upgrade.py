@@ -21,7 +21,8 @@ CRD = "pricenetworks.gossip-price.io"
 def test_operator_upgrade_and_reinstall_restart_no_network_pod(
     cluster: Cluster, release: Release, main_network: Network, tmp_path: Path
 ) -> None:
-    first, pods = get_round(), describe_pods(main_network)
+    first = get_round()
+    pods = describe_pods(main_network)
     with pytest.raises(AssertionError, match="does not exist"):
         main_network.kubectl("explain", f"pn.spec.{NEW_FIELD}")
 

@@ -119,7 +119,8 @@ def registry(tmp_path_factory):
 @pytest.fixture(scope="module")
 def prebuilt(checkout, tmp_path_factory):
     """The --prebuilt option for each architecture, and for images of another commit."""
-    file, commit = tmp_path_factory.mktemp("images") / "image.tar", git(checkout, "rev-parse", "@")
+    file = tmp_path_factory.mktemp("images") / "image.tar"
+    commit = git(checkout, "rev-parse", "@")
     kinds = {one: (one, commit) for one in ARCHITECTURES} | {"stale": ("amd64", "0" * 40)}
     names = []
     for kind, (architecture, revision) in kinds.items():

@@ -51,7 +51,9 @@ def test_make_kind_again_keeps_pods_keys_and_prices(quickstart: Quickstart) -> N
     def list_pod_uids() -> set[str]:
         return {pod["metadata"]["uid"] for pod in network.list_pods("node")}
 
-    pods, identities, prices = list_pod_uids(), network.read_identities(), network.database.read()
+    pods = list_pod_uids()
+    identities = network.read_identities()
+    prices = network.database.read()
     quickstart.up()
     assert list_pod_uids() == pods
     assert network.read_identities() == identities

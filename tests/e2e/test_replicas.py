@@ -38,7 +38,8 @@ def list_uids(network: Network, component: str) -> set[str]:
 
 def check_as_consumer(network: Network, directory: Path) -> None:
     """Verify a replica's latest price with the commands of the production guide."""
-    cluster, namespace = network.cluster, network.namespace
+    cluster = network.cluster
+    namespace = network.namespace
     port = PortForward(cluster, namespace, f"svc/{network.name}-replicas", 8080).open()
     edits = {"https://prices.example.com": f"http://127.0.0.1:{port}"}
     guide = Guide(directory, cluster.kubeconfig, namespace, network.name)
@@ -48,7 +49,8 @@ def check_as_consumer(network: Network, directory: Path) -> None:
 def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
     rotating: Network, tmp_path: Path
 ) -> None:
-    network, api = rotating, rotating.cluster.api
+    network = rotating
+    api = rotating.cluster.api
     UntrustedPod(network.cluster).start()
     network.wait(deadline_s=600)
     network.wait_condition("ReplicasReady", "True")
@@ -90,11 +92,13 @@ def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
 
 
 def test_replicas_serve_while_a_pod_is_replaced_and_scale(rotating: Network) -> None:
-    network, started = rotating, time.monotonic()
+    network = rotating
+    started = time.monotonic()
     UntrustedPod(network.cluster).start()
     network.wait(deadline_s=600)
     network.wait_condition("ReplicasReady", "True")
-    members, replicas = list_uids(network, "node"), list_uids(network, "replica")
+    members = list_uids(network, "node")
+    replicas = list_uids(network, "replica")
     before = read_file(network)
 
     def has_three_with_one_kept() -> bool:

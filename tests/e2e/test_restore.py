@@ -31,17 +31,20 @@ def target(rotating: Network) -> Iterator[Network]:
 def test_network_is_restored_into_another_namespace(
     rotating: Network, target: Network, tmp_path: Path
 ) -> None:
-    original, archive = rotating, tmp_path / "prices.zip"
+    original = rotating
+    archive = tmp_path / "prices.zip"
     original.wait(deadline_s=600)
     original.kubectl("delete", "secret", f"{original.name}-node-2")
     original.wait_condition("BackupSucceeded", "True")
-    status, document = original.get()["status"], original.get_document()
+    status = original.get()["status"]
+    document = original.get_document()
     assert status["epoch"]["number"] > 1
     assert status["backup"]["lastSuccessTime"] < status["backup"]["overdueTime"]
     print(f"rotated to epoch {status['epoch']['number']}; status.backup: {status['backup']}")
     assert ROTATED in original.read_identities()  # which lists Secrets by the network's label
     original.database.wait_for_price()
-    rows, keys = read_rows(original), original.read_secret(ROTATED)
+    rows = read_rows(original)
+    keys = original.read_secret(ROTATED)
 
     guide = Guide(tmp_path, original.cluster.kubeconfig, original.namespace, original.name)
     guide.run("Back up", 1)
@@ -50,7 +53,8 @@ def test_network_is_restored_into_another_namespace(
     (tmp_path / "prices.yaml").write_text(original.kubectl("get", "pn", original.name, "-o=yaml"))
     print(f"$ kubectl delete namespace {original.namespace}")
     print(original.cluster.kubectl("delete", "namespace", original.namespace))
-    started, stopped_at = time.monotonic(), time.time()
+    started = time.monotonic()
+    stopped_at = time.time()
     guide = Guide(tmp_path, target.cluster.kubeconfig, target.namespace, target.name)
     moved = {"kubectl delete namespace price-network\n": "", "price-network": target.namespace}
     output = guide.run("Rehearse a restore", edits=moved, shows="is ready with network ID")
@@ -80,9 +84,12 @@ def test_network_is_restored_into_another_namespace(
 def test_lost_database_volume_is_restored_from_scheduled_dump(
     two_pairs: Network, tmp_path: Path
 ) -> None:
-    network, first, archive = two_pairs, get_round(), tmp_path / "scheduled.zip"
+    network = two_pairs
+    first = get_round()
+    archive = tmp_path / "scheduled.zip"
     network.database.wait_for_price()
-    rows, name = read_rows(network), f"{network.name}-postgres"
+    rows = read_rows(network)
+    name = f"{network.name}-postgres"
     network.patch_spec(backup={"schedule": "@monthly"})
     network.wait()
     network.wait_condition("BackupSucceeded", "True")
@@ -107,9 +114,11 @@ def test_lost_database_volume_is_restored_from_scheduled_dump(
 
 @pytest.mark.long
 def test_runbook_saves_the_volume_of_a_deleted_claim(two_pairs: Network) -> None:
-    network, first = two_pairs, get_round()
+    network = two_pairs
+    first = get_round()
     network.database.wait_for_price()
-    rows, name = read_rows(network), f"{network.name}-postgres"
+    rows = read_rows(network)
+    name = f"{network.name}-postgres"
     volume = network.kubectl("get", "pvc", name, "-o=jsonpath={.spec.volumeName}").strip()
 
     def patch_volume(**spec: object) -> None:

@@ -32,7 +32,8 @@ def test_kubectl_describes_and_scales_network_without_losing_rounds(
     assert "EpochInForce" in described
     assert "minimumSigners" in main_network.kubectl("explain", "pn.spec.consensus")
 
-    first, identities = get_round(), main_network.read_identities()
+    first = get_round()
+    identities = main_network.read_identities()
     trusted: str = main_network.get()["status"]["epoch"]["hash"]
     main_network.wait("condition=PushersReady")
     (pusher,) = main_network.list_pods("pusher")

@@ -31,7 +31,8 @@ def test_killing_each_component_causes_no_lost_round_or_double_vote(
 
 def kill_pod(network: Network, pod: Object) -> None:
     """Force-delete a pod and wait until its replacement is ready."""
-    name, labels = pod["metadata"]["name"], pod["metadata"]["labels"]
+    name = pod["metadata"]["name"]
+    labels = pod["metadata"]["labels"]
     keys = ("app.kubernetes.io/component", "app.kubernetes.io/instance", "gossip-price.io/node")
     selector = {key: labels[key] for key in keys if key in labels}
     network.kubectl("delete", "pod", name, "--force", "--grace-period=0")
@@ -60,7 +61,8 @@ def wait_for_replacement(
 
 def kill_process(network: Network, pod: Object) -> None:
     """Send SIGKILL to a node's process from outside its container, and wait for the restart."""
-    name, kube_node = pod["metadata"]["name"], pod["spec"]["nodeName"]
+    name = pod["metadata"]["name"]
+    kube_node = pod["spec"]["nodeName"]
     (status,) = pod["status"]["containerStatuses"]
     container = status["containerID"].removeprefix("containerd://")
     find = f"grep -l {container} /proc/[0-9]*/cgroup | cut -d/ -f3"

@@ -9,7 +9,8 @@ from e2e.rounds import check_no_round_lost, get_round
 from e2e.watching import Watch
 
 QUORUM = 3
-BUILTIN, LIBRARY = "builtin", "py-libp2p"
+BUILTIN = "builtin"
+LIBRARY = "py-libp2p"
 
 
 @pytest.mark.long

@@ -18,7 +18,8 @@ class Watch(Generic[T]):
     """
 
     def __init__(self, sample: Callable[[], T], every_s: float = 1.0) -> None:
-        self._sample, self._every_s = sample, every_s
+        self._sample = sample
+        self._every_s = every_s
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._failure: Exception | None = None

@@ -208,9 +208,10 @@ def _find_writer(document: Document, row: TableRow) -> int:
     return document.index_by_address.get(row.writer, _UNKNOWN_NODE)
 
 
-def dispatch(watcher: Watcher, fact: Fact, at: Moment) -> None:  # noqa: PLR0912  # one case per kind
+def dispatch(watcher: Watcher, fact: Fact, at: Moment) -> None:  # noqa: PLR0912, PLR0915  # one case per kind
     """Pass a recorded fact to the matching method of a watcher."""
-    node, values = fact.node, fact.values
+    node = fact.node
+    values = fact.values
     match fact.kind:
         case "began":
             watcher.began(at, node, lost_volume=bool(values and values[0]))

@@ -31,7 +31,9 @@ class PodPostgres:
     """A server on 127.0.0.1 whose data is in `volume`. Its other files are in `directory`."""
 
     def __init__(self, programs: Path, directory: Path, volume: Path) -> None:
-        self.directory, self.data, self.log = directory, volume / "pgdata", directory / "log"
+        self.directory = directory
+        self.data = volume / "pgdata"
+        self.log = directory / "log"
         with socket.create_server(("127.0.0.1", 0)) as free:
             self.port = free.getsockname()[1]
         self._environ = {

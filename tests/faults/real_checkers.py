@@ -86,7 +86,8 @@ class JournalsChecker(RealChecker):
         for node, content in journals.items():
             self._check_votes(node, content)
             for id_, proven in content.proven.items():
-                claim, params = proven.claim, self.params_by_epoch[proven.claim.epoch]
+                claim = proven.claim
+                params = self.params_by_epoch[proven.claim.epoch]
                 members = {member for member, _ in proven.signatures}
                 if len(members) < params.quorum:
                     text = f"journaled {id_.hex()[:8]} as proven with only {sorted(members)}"

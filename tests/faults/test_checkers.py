@@ -76,7 +76,8 @@ def forge_second_report(evidence: Evidence) -> Report:
 
 def plant_second_signatures(evidence: Evidence, count: int) -> History:
     """Make signers of the first row sign again. A member that started late is not among them."""
-    report, indexes = forge_second_report(evidence), evidence.network.document.index_by_address
+    report = forge_second_report(evidence)
+    indexes = evidence.network.document.index_by_address
     members = [indexes[signer] for signer, _ in evidence.history.rows[0].row.signatures[:count]]
     data = pack(*(evidence.network.vote(report, member) for member in members))
     last = [fact for fact in evidence.history.facts if fact.kind == "received"][-1]

@@ -108,7 +108,8 @@ def run_job(
 async def test_dump_replaces_the_database_while_a_node_is_connected(pod: PodKubectl) -> None:
     await store(pod, 20)
     query(pod, "CREATE ROLE gone; GRANT SELECT ON prices TO gone")
-    rows, dump = query(pod, ROWS), make_dump(take_dump(pod))
+    rows = query(pod, ROWS)
+    dump = make_dump(take_dump(pod))
     query(pod, "DROP OWNED BY gone; DROP ROLE gone")
     await store(pod, 5, first=20)
     database = ManagedDatabase(pod, "eth")
@@ -136,7 +137,8 @@ async def test_dump_replaces_the_database_while_a_node_is_connected(pod: PodKube
 
 async def test_bad_dump_or_transfer_leaves_the_database_unchanged(pod: PodKubectl) -> None:
     await store(pod, 200)
-    rows, raw = query(pod, ROWS), take_dump(pod)
+    rows = query(pod, ROWS)
+    raw = take_dump(pod)
     restore = Restore(pod, "eth", print, 1)
     for damaged, network_id, text in [
         (raw[:1000], ID, "cannot be read"),
@@ -159,7 +161,8 @@ async def test_bad_dump_or_transfer_leaves_the_database_unchanged(pod: PodKubect
 )
 async def test_dump_of_a_release_is_migrated(pod: PodKubectl, release: str) -> None:
     query(pod, (RELEASES / release / "database.sql").read_text())
-    count, dump = query(pod, "SELECT count(*) FROM prices"), make_dump(take_dump(pod))
+    count = query(pod, "SELECT count(*) FROM prices")
+    dump = make_dump(take_dump(pod))
     database = ManagedDatabase(pod, "eth")
     loaded = database.load(dump)
     database.drop(database.swap(loaded))
@@ -174,7 +177,8 @@ async def test_dump_of_a_release_is_migrated(pod: PodKubectl, release: str) -> N
 
 async def test_job_keeps_the_newest_dumps_and_those_of_other_databases(pod: PodKubectl) -> None:
     await store(pod, 20)
-    rows, database = query(pod, ROWS), ManagedDatabase(pod, "eth")
+    rows = query(pod, ROWS)
+    database = ManagedDatabase(pod, "eth")
     own = str(database.read_state().store_id)[:8]
     (dumps := pod.server.directory / "dumps").mkdir()
     kept = {f"eth-20200103T000000Z-{own}.dump", "eth-20200101T000000Z-00000000.dump", "notes"}
@@ -201,7 +205,8 @@ async def test_dumps_of_a_lost_database_stay_and_only_their_restore_ends_the_los
 ) -> None:
     await store(pod, 20)
     (dumps := pod.server.directory / "dumps").mkdir()
-    good, database = dumps / run_job(pod, dumps).stdout.split()[-1], ManagedDatabase(pod, "eth")
+    good = dumps / run_job(pod, dumps).stdout.split()[-1]
+    database = ManagedDatabase(pod, "eth")
     lost = str(database.find_store_id())
     (older := dumps / f"eth-20200101T000000Z-{lost[:8]}.dump").touch()
     query(pod, "DROP DATABASE prices WITH (FORCE)", "postgres")
@@ -233,7 +238,8 @@ async def test_first_dump_displaces_no_dump_and_waits_for_another(pod: PodKubect
     own = str(ManagedDatabase(pod, "eth").read_state().store_id)[:8]
     for day in (2, 3):
         (dumps / f"eth-2020010{day}T000000Z-{own}.dump").touch()
-    before, other = set(dumps.iterdir()), await asyncpg.connect(pod.server.get_url("reader"))
+    before = set(dumps.iterdir())
+    other = await asyncpg.connect(pod.server.get_url("reader"))
     await other.execute(f"SELECT {re.findall(r'pg_advisory_lock.[0-9]+.', SCRIPT)[0]}")
     running = asyncio.create_task(asyncio.to_thread(run_job, pod, dumps, is_first=True))
     while not await other.fetchval("SELECT count(*) FROM pg_locks WHERE NOT granted"):

@@ -31,7 +31,8 @@ async def test_empty_response_is_a_refusal(work_dir):
 
 
 async def test_restarted_node_ignores_response_to_its_former_process(work_dir):
-    received, is_released = asyncio.Queue(), asyncio.Event()
+    received = asyncio.Queue()
+    is_released = asyncio.Event()
 
     async def echo_late(_peer, data):
         received.put_nowait(data)

@@ -96,7 +96,8 @@ def test_no_round_is_lost(
     hidden = (PASSWORD.split()[0], ENVIRONMENT["AWS_SESSION_TOKEN"], *map(bytes.hex, secrets))
     assert not [one for one in hidden if one in logs]
     members = ", ".join(f"{scheme} {one}" for scheme, one in zip(schemes, signed, strict=True))
-    errors, requests = kms.errors + web3signer.errors, kms.requests + web3signer.requests
+    errors = kms.errors + web3signer.errors
+    requests = kms.requests + web3signer.requests
     report(
         "slow and failing signers",
         f"{errors} of {requests} requests failed; {len(rows)} of {count} rounds stored, signed by"
@@ -119,7 +120,8 @@ def test_members_report_an_outage_of_their_signer_and_recover(
             use_signer(network, node, service.add_key(read_key(network.signers[node])))
         network.start()
         with network.disturbed("signers"):
-            kms.error_rate, web3signer.latency_s = 1, 60
+            kms.error_rate = 1
+            web3signer.latency_s = 60
             for node, cause in enumerate(2 * ("ThrottlingException", "no response within")):
                 network.wait_for_event("signer_failed", node=node)
                 url = f"http://{network.environments[node]['GP_HTTPADDR']}/readyz"

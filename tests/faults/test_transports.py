@@ -15,7 +15,8 @@ import pytest
 from gossip_price.network.transports import TransportChoice
 from support.localnet.live_network import Event, LiveNetwork, find_free_ports, run_command
 
-BUILTIN, LIBRARY = "builtin", "py-libp2p"
+BUILTIN = "builtin"
+LIBRARY = "py-libp2p"
 #: The value of `--transport`, and the transports of the bootstrap node and of nodes 1 to 4.
 NETWORKS: Final = {
     TransportChoice.BUILTIN: (BUILTIN, 5 * [BUILTIN]),
@@ -121,7 +122,8 @@ def test_network_keeps_its_keys_and_journals_when_the_transport_changes(work_dir
     for option in (BUILTIN, LIBRARY, BUILTIN):
         with start(work_dir, option) as network:
             wait_for_all_signatures(network)
-            earlier, listed = listed, set(network.list_prices(1, limit=100))
+            earlier = listed
+            listed = set(network.list_prices(1, limit=100))
             assert earlier <= listed
             assert listed
             assert network.stop() == 0

@@ -50,13 +50,12 @@ def make_past(network: RealNetwork) -> list[ProvenRecord]:
 
 def record_past(network: RealNetwork, past: Sequence[ProvenRecord]) -> None:
     """Record the past observations and proposals as facts, so that the checkers accept them."""
-    recorder, mono_ms = (
-        Recorder(network.facts.directory, KEEPERS[0], 0),
-        time.monotonic_ns() // 10**6,
-    )
+    recorder = Recorder(network.facts.directory, KEEPERS[0], 0)
+    mono_ms = time.monotonic_ns() // 10**6
     recorder.record(Now(past[0].last_signed_ms, mono_ms), "began")
     for record in past:
-        now, seen = Now(record.last_signed_ms, mono_ms), record.signed.observations[0]
+        now = Now(record.last_signed_ms, mono_ms)
+        seen = record.signed.observations[0]
         proposal = replace(record.signed, signatures=record.signed.signatures[:1])
         recorder.record(now, "observed", seen.epoch, seen.round, seen.prices)
         recorder.record(now, "published", pack(seen, proposal))

@@ -50,7 +50,8 @@ def test_golden_files_match_current_code(name: str) -> None:
 @pytest.mark.parametrize("vector", VECTORS["rounds"], ids=lambda one: "+".join(one["pairs"]))
 def test_rounds_match_independent_implementation(vector: dict[str, Any]) -> None:
     given = vector["report"]
-    epoch, round_ = unhex(given["epoch"]), given["round"]
+    epoch = unhex(given["epoch"])
+    round_ = given["round"]
     for observed in vector["observations"]:
         packed = pack_prices([int(price) for price in observed["prices"]])
         observation = Observation(epoch, round_, 0, packed, bytes(65))

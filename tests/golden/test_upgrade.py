@@ -76,7 +76,8 @@ def describe_differences(before: Mapping[str, Any], after: Mapping[str, Any]) ->
     changes = [f"{name} would be removed" for name in before if name not in after]
     changes += [f"{name} would be created" for name in after if name not in before]
     for name in before:
-        was, is_ = before[name], after.get(name)
+        was = before[name]
+        is_ = after.get(name)
         if not was or is_ is None:
             continue
         if was["immutableHash"] != is_["immutableHash"]:

@@ -142,7 +142,8 @@ class Visit:
     async def listen(self, stream: Any) -> None:
         """Read the node's pubsub stream and record its messages."""
         while True:
-            length, shift = 0, 0
+            length = 0
+            shift = 0
             while True:
                 (byte,) = await _read_exactly(stream, 1)
                 length |= (byte & 127) << shift

@@ -122,7 +122,8 @@ def _list_observations(identity: Identity) -> list[Observation]:
 
 def _list_votes(identity: Identity) -> list[Vote]:
     """Return 16 votes for reports that do not exist."""
-    epoch, round_ = identity.document.hash, identity.network.round(identity.round_index)
+    epoch = identity.document.hash
+    round_ = identity.network.round(identity.round_index)
     return [
         identity.network.vote(Report(epoch, round_, os.urandom(32)), identity.member)
         for _ in range(16)
@@ -217,7 +218,8 @@ async def want_one_message(visit: Visit, *, times: int) -> None:
     await stream.write(make_frame(message))
     await trio.sleep(1)  # Let the node validate and cache the message.
     visit.stop_reading()
-    author, number = message.from_id, message.seqno
+    author = message.from_id
+    number = message.seqno
     # Try the specification's message id and the variants that py-libp2p has used.
     for id_ in (author + number, number + author, (author + number).hex().encode()):
         control = rpc_pb2.ControlMessage()
@@ -380,7 +382,8 @@ WITHOUT_KEY: Final[tuple[Callable[..., Awaitable[None]], ...]] = (send_endless_l
 async def run_attack(order: Mapping[str, Any], done: collections.Counter[str]) -> None:
     """Attack all target nodes concurrently for the configured duration."""
     attack = {each.__name__: each for each in OF_PEERS + WITHOUT_KEY}[order["attack"]]
-    document, vote = Document.parse(order["document"]), bytes.fromhex(order["vote"])
+    document = Document.parse(order["document"])
+    vote = bytes.fromhex(order["vote"])
 
     async def attack_as_peer(node: Mapping[str, str]) -> None:
         while True:

@@ -97,7 +97,8 @@ class EquivocatingTransport(WatchedSending, BuiltinTransport):
 
     def _list_proposals(self, proposal: SignedReport) -> list[SignedReport]:
         """Return one proposal per distinct report that a quorum of the observations can produce."""
-        document, round_ = self._network.document, proposal.report.round
+        document = self._network.document
+        round_ = proposal.report.round
         found: dict[Report, SignedReport] = {}
         for chosen in combinations(proposal.observations, document.minimum_signers):
             outcome = compute_report(document, round_, chosen)

@@ -140,7 +140,8 @@ class HostileNetwork(LiveNetwork):
 
     def _make_order(self, attack: Attack, seconds: float) -> Order:
         nodes = [self._nodes[number] for number in attack.nodes]
-        secret, vote = "" if attack.is_non_member else next(self._secrets).hex(), ""
+        secret = "" if attack.is_non_member else next(self._secrets).hex()
+        vote = ""
         if attack.has_vote:
             nodes = nodes[:-1]
             directory = self.network_file.parent / self._last
@@ -152,7 +153,8 @@ class HostileNetwork(LiveNetwork):
     @contextmanager
     def _last_node_stopped(self) -> Iterator[None]:
         """Pause the last node while an attacker uses its keys, and exclude it from the checks."""
-        name, process = self._last, self._processes.pop(self._last)
+        name = self._last
+        process = self._processes.pop(self._last)
         peer = next(peer for peer, other in self._names.items() if other == name)
         del self._names[peer]
         process.send_signal(signal.SIGSTOP)
@@ -169,7 +171,8 @@ class HostileNetwork(LiveNetwork):
         self.is_damaged = True  # Cleared below if the checks pass.
         memory = {name: PeakMemory(process.pid) for name, process in self._processes.items()}
         connections = self._get_connections()
-        mark, begin = self.mark(), time.time()
+        mark = self.mark()
+        begin = time.time()
         yield impact
         rounds = set(range(-int(-begin // ROUND_S) * ROUND_S, int(time.time()), ROUND_S))
         impact.rounds, impact.stored = len(rounds), len(self._wait_for_rounds(rounds, mark))

@@ -53,7 +53,8 @@ def postgres_server() -> Iterator[EmbeddedPostgres]:
         # Nodes support versions that `up` would not choose.
         if given := os.environ.get("TEST_POSTGRES"):
             programs = Programs(_read_version(Path(given, "postgres")), Path(given))
-            usual, own = postgres.choose_programs, directory.resolve()
+            usual = postgres.choose_programs
+            own = directory.resolve()
             patch.setattr(
                 postgres, "choose_programs", lambda at: programs if at.parent == own else usual(at)
             )

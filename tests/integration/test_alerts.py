@@ -100,7 +100,8 @@ def write_tests(
     directory: Path, alert: Alert, scope: Scope, tests: list[Mapping[str, Any]]
 ) -> Path:
     """Write a test file that loads only this alert, because promtool evaluates every rule."""
-    rules, file = directory / f"{alert.name}.rules.yaml", directory / f"{alert.name}.yaml"
+    rules = directory / f"{alert.name}.rules.yaml"
+    file = directory / f"{alert.name}.yaml"
     rules.write_text(yaml.safe_dump({"groups": [{"name": "one", "rules": [alert.render(scope)]}]}))
     content = {"rule_files": [rules.name], "evaluation_interval": "1m", "tests": tests}
     file.write_text(yaml.safe_dump(content))
@@ -192,7 +193,8 @@ def test_held_alert_shows_no_value_and_ends_with_the_worse_failure(tmp_path: Pat
             for minute, text in summaries.items()
         ],
     }
-    rules, file = tmp_path / "rules.yaml", tmp_path / "test.yaml"
+    rules = tmp_path / "rules.yaml"
+    file = tmp_path / "test.yaml"
     rules.write_text(yaml.safe_dump({"groups": [{"name": "two", "rules": [absent, poor]}]}))
     file.write_text(yaml.safe_dump({"rule_files": [rules.name], "tests": [test]}))
     run_promtool("test", "rules", file)

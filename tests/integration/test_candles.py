@@ -23,7 +23,9 @@ DAY = 86_400
 #: 2023-12-20, so that the history includes a new year and a leap day.
 START = 19_711 * DAY
 END = START + 80 * DAY
-ETH, SPARSE, ADDED = "ETH-USD", "XRP-USD", "ADA-USD"
+ETH = "ETH-USD"
+SPARSE = "XRP-USD"
+ADDED = "ADA-USD"
 FIRST = make_network(1, interval=5, pairs=(ETH, SPARSE), start=START)
 #: The new pair moves the other two to different places in a report.
 SECOND = make_network(
@@ -50,7 +52,8 @@ class History:
         self.points: dict[str, set[tuple[int, int]]] = {ETH: set(), SPARSE: set(), ADDED: set()}
 
     def make(self, round_: int, *, unpriced: str = "") -> SignedReport:
-        network, draw = find_network(round_), self.random
+        network = find_network(round_)
+        draw = self.random
         pairs = network.document.pairs
         prices = tuple(
             draw.choice((draw.randint(1, PRICE_MAX), draw.randint(1, 99) * 10**17, 1, PRICE_MAX))
@@ -93,7 +96,8 @@ class History:
             body = await self.node.get("candles", pair=ETH, resolution=name, limit=1000)
             assert body["candles"] == compute_candles(self.points[ETH], name), name
             assert body["complete"]
-            pair, limit = draw.choice(list(self.points)), draw.choice((1, 2, 7))
+            pair = draw.choice(list(self.points))
+            limit = draw.choice((1, 2, 7))
             near = sorted(draw.sample(sorted(self.points[ETH]), 2))
             begin, end = (format_time(round_) for round_, _ in near)
             body = await self.node.get(
@@ -315,7 +319,8 @@ async def test_burst_of_requests_is_not_mistaken_for_an_outage(history: History)
 async def test_long_scan_does_not_block_short_ones(
     history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    entered, released = asyncio.Event(), asyncio.Event()
+    entered = asyncio.Event()
+    released = asyncio.Event()
 
     async def scan(connection: Any, query: CandleQuery, steps_max: int) -> StoredCandles:
         if steps_max == summaries.STEPS_MAX:
@@ -366,7 +371,8 @@ async def read_pairs(node: SummaryNode) -> dict[str, Any]:
 async def test_previous_price_is_the_first_of_the_past_day(
     history: History, sql: asyncpg.Connection, compact_after_s: int | None
 ) -> None:
-    since, node = END - DAY, history.node
+    since = END - DAY
+    node = history.node
     early = [history.make(since + offset, unpriced=ADDED) for offset in (-5, 10, 15)]
     await history.store([*early, history.make(since + 1_800), history.make(END - 60)])
     await maintain(history.url, END, compact_after_s)

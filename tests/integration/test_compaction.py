@@ -80,7 +80,8 @@ async def read_prices(sql):
 
 
 async def read_pages(reader, pair, size, from_round=0):
-    before, found = (INTEGER_MAX, b""), []
+    before = (INTEGER_MAX, b"")
+    found = []
     while True:
         page = await reader.read_page(pair, before, from_round, size)
         found += page
@@ -117,7 +118,8 @@ async def test_compacted_prices_read_as_before_except_for_observations(
     assert await count(sql, "prices") == len(ROWS) - len(OLD)
     assert await read_prices(sql) == ALL_PRICES
     for old, new in zip(before, await read_pages(reader, None, 500), strict=True):
-        expected, price = try_read_verified_row(old, BOOK), try_read_verified_row(new, BOOK)
+        expected = try_read_verified_row(old, BOOK)
+        price = try_read_verified_row(new, BOOK)
         assert replace(price.row, observed=None) == replace(expected.row, observed=None)
         assert price.stored_ms == expected.stored_ms
         assert await reader.find(old.id) == new
@@ -393,7 +395,8 @@ async def test_bands_are_served_from_both_tiers(postgres_url, sql, tmp_path):
     await maintain(postgres_url, NOW, HOUR_S)
     assert await count(sql, "packed_reports") == 2
     node = ApiNode(network, tmp_path)
-    node.table, node.wall_ms = PostgresHistory(lambda: postgres_url), NOW * 1000
+    node.table = PostgresHistory(lambda: postgres_url)
+    node.wall_ms = NOW * 1000
     node.journal.close()
     node._path.unlink()
     node.start()

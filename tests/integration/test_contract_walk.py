@@ -34,7 +34,8 @@ def read_arguments(number: int, edits: dict[str, str]) -> list[str]:
 def test_documented_commands_store_a_price_in_a_contract(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("wallet.key").write_text(KEY.hex())
-    port, chain = find_free_ports(5), RpcChain()
+    port = find_free_ports(5)
+    chain = RpcChain()
     chain.balances["0x" + get_address(KEY).hex()] = 10**22
     options = ("--interval", "5s", "--settle", "1s", "--port", str(port))
     with serve(chain) as url, LiveNetwork(*options, port=port) as network:

@@ -46,7 +46,8 @@ def test_panels_have_the_expected_values(tmp_path: Path) -> None:
         assert find_color("Stalest price", value) == color
 
     # Three nodes lose the same round, and one gives another reason. Another node loses a second.
-    no_price, split = 'reason="no_price"', 'reason="split"'
+    no_price = 'reason="no_price"'
+    split = 'reason="split"'
     lost = {
         ("rounds_lost_total", "a", no_price): "0+0x4 1+0x2 2+0x2",
         ("rounds_lost_total", "b", no_price): "0+0x4 1+0x5",

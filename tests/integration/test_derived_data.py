@@ -32,7 +32,8 @@ ROWS = [
     for index in (0, 1, 2, 144, 145, 146, 150, 288, 289, 290)
     for row in NETWORK.rows(NETWORK.signed(index, prices=(60_000 + index, 2_500 - index)))
 ]
-DAILY, BUCKET = f"seconds = {DAY_S}", "seconds = 900"
+DAILY = f"seconds = {DAY_S}"
+BUCKET = "seconds = 900"
 FORGE = "INSERT INTO candles VALUES ({}, {}, 1, 'ETH-USD', 1, 1, 1, 1)"
 DAMAGE = {
     "candles": [

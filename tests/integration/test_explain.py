@@ -40,7 +40,8 @@ SENTENCES = {
 
 
 def reply(member, source, pair):
-    price, is_odd = PRICES[pair.partition("-")[0]] * SKEWS[source], member in "13"
+    price = PRICES[pair.partition("-")[0]] * SKEWS[source]
+    is_odd = member in "13"
     if pair == "USDT-EUR":
         return 403, "access denied"
     if (pair, source) == ("BTC-USD", "gamma"):
@@ -109,7 +110,9 @@ def follow_guide(members, round_, database):
 
 
 def check_pusher_below_base_fee(members):
-    chain, key, secret = RpcChain(), members.folder / "wallet.key", bytes(range(32))
+    chain = RpcChain()
+    key = members.folder / "wallet.key"
+    secret = bytes(range(32))
     key.touch(0o600)
     key.write_text(secret.hex())
     chain.balances["0x" + get_address(secret).hex()] = 10**20

@@ -144,7 +144,8 @@ async def test_forged_epoch_is_not_exported(source, tmp_path, sql, capsys):
 async def test_verify_checks_a_packed_report_once(source, sql, capsys, monkeypatch):
     async with sql.transaction():
         await compact_batch(sql, 0, INTEGER_MAX, lambda: asyncio.sleep(0))
-    calls, unpack = [], stored_rows.unpack_report
+    calls = []
+    unpack = stored_rows.unpack_report
     monkeypatch.setattr(stored_rows, "unpack_report", lambda *a: calls.append(a) or unpack(*a))
     assert await verify(capsys, *source, *TRUST) == PROVEN
     assert len(calls) == len(REPORTS)

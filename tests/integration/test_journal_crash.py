@@ -51,7 +51,8 @@ def test_acknowledged_writes_survive_sigkill(tmp_path: Path) -> None:
         # Some kills come before the WAL's first checkpoint at 1000 pages, some after it.
         acknowledged = run_until_killed(path, first, rng.choice([1, 2, rng.randrange(3, 400)]))
         journal = open_journal(path, now_ms=1)
-        state, pending = journal.load(), journal.read_pending((0, b""), 10_000)
+        state = journal.load()
+        pending = journal.read_pending((0, b""), 10_000)
         journal.close()
         assert journal_created_ms in (None, state.journal_created_ms)
         journal_created_ms = state.journal_created_ms

@@ -60,7 +60,8 @@ def make_lines(*texts: str) -> bytes:
 
 async def send_and_half_close(host: Host, peer: str, protocol: str, data: bytes) -> Stream:
     """Send the proposal, `data` and FIN without waiting, as go-libp2p does."""
-    stream, lines = host.sessions[peer][-1].open(), make_lines("/multistream/1.0.0", protocol)
+    stream = host.sessions[peer][-1].open()
+    lines = make_lines("/multistream/1.0.0", protocol)
     stream.write(lines + data)
     stream.finish()
     assert await stream.read(len(lines)) == lines
@@ -205,7 +206,8 @@ async def test_data_sent_right_after_the_handshake_is_not_lost() -> None:
 
 
 async def test_handshake_with_the_public_key_of_another_peer_fails_without_a_ban() -> None:
-    impostor, host = Identity(secret(3)), make_host(3)
+    impostor = Identity(secret(3))
+    host = make_host(3)
     impostor.public_key = Identity(secret(2)).public_key
     host._noise = Noise(impostor)
     async with run_node(1) as node, aclosing(host):
@@ -388,7 +390,8 @@ async def test_value_and_provider_lookups_get_closer_peers_and_nothing_is_stored
 
 
 async def test_buffered_dht_requests_do_not_hold_up_other_peers() -> None:
-    request, count = encode_delimited(DhtMessage(type=DhtMessage.FIND_NODE, key=b"k")), 5000
+    request = encode_delimited(DhtMessage(type=DhtMessage.FIND_NODE, key=b"k"))
+    count = 5000
     async with (
         run_node(1, tuning=PASSIVE) as node,
         run_peer(2, node) as (flooder, _),

@@ -100,7 +100,8 @@ async def test_timed_out_request_does_not_block_the_next_one() -> None:
 
 
 async def test_second_concurrent_request_to_a_peer_fails_as_busy() -> None:
-    gate, received = asyncio.Event(), asyncio.Event()
+    gate = asyncio.Event()
+    received = asyncio.Event()
 
     async def respond(_peer: str, data: bytes) -> bytes:
         received.set()
@@ -167,7 +168,8 @@ Behaviour = Callable[[Any], Awaitable[None]]
 async def run_hostile(behave: Behaviour) -> AsyncIterator[LibP2pTransport]:
     """Run a py-libp2p host as node 1 with this handler, and yield a transport connected to it."""
     ready: asyncio.Future[str] = asyncio.get_running_loop().create_future()
-    loop, stop = asyncio.get_running_loop(), trio.Event()
+    loop = asyncio.get_running_loop()
+    stop = trio.Event()
     tokens: list[trio.lowlevel.TrioToken] = []
 
     async def run_host() -> None:

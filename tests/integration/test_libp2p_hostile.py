@@ -50,7 +50,8 @@ async def attack(
         memory = PeakMemory(os.getpid())
         process.begin()
         while process.is_running():
-            begin, payload = loop.time(), f"word {len(round_trips)}:".encode()
+            begin = loop.time()
+            payload = f"word {len(round_trips)}:".encode()
             await publish_until_received(honest, [hub], payload)
             await publish_until_received(hub, [honest], payload)
             round_trips.append(loop.time() - begin)

@@ -148,7 +148,8 @@ async def test_remote_close_leaves_no_socket_open() -> None:
 async def test_reconnects_after_bootstrap_node_restarts() -> None:
     async with AsyncExitStack() as stack:
         hub = await start_node(make_config(1))
-        address, port = hub.address, hub.port
+        address = hub.address
+        port = hub.port
         leaf = await stack.enter_async_context(run_node(2, bootstrap=(address,)))
         await until(lambda: peer_id(1) in leaf.transport.get_peers())
         await hub.transport.aclose()

@@ -38,7 +38,10 @@ TOPIC = make_message_topic(NETWORK)
 QUIET = replace(QUICK, connections_wanted=0, announce_soon_s=600.0, ping_interval_s=600.0)
 HEADER = struct.Struct("!BBHII")
 DATA, WINDOW, SESSION_PING = range(3)
-SYN, ACK, FIN, RST = 1, 2, 4, 8
+SYN = 1
+ACK = 2
+FIN = 4
+RST = 8
 
 
 @dataclass
@@ -53,7 +56,8 @@ class RawPeer:
 
     def list_streams(self, flag: int) -> list[int]:
         """Return the stream of each received frame that has the flag."""
-        found, offset = [], 0
+        found = []
+        offset = 0
         while offset + HEADER.size <= len(self.received):
             _, kind, flags, stream_id, length = HEADER.unpack_from(self.received, offset)
             offset += HEADER.size + (length if kind == DATA else 0)
@@ -178,7 +182,8 @@ def count_items(root: object) -> Counter[str]:
     gc.collect()
     shared = (type, ModuleType, FunctionType, BuiltinFunctionType, asyncio.AbstractEventLoop)
     counts: Counter[str] = Counter()
-    seen, waiting = {id(root)}, [root]
+    seen = {id(root)}
+    waiting = [root]
     while waiting:
         each = waiting.pop()
         # trio removes cancelled timeouts from its heap only when there are a thousand.

@@ -142,7 +142,8 @@ async def test_rejected_message_is_not_advertised_in_ihave() -> None:
         run_peer(2, node) as (author, _),
     ):
         (await host.open(peer, [MESHSUB])).write(make_frame(subscribe=[TOPIC]))
-        bad, good = sign(2, b"bad"), sign(2, b"good")
+        bad = sign(2, b"bad")
+        good = sign(2, b"good")
         (await author.open(peer, [MESHSUB])).write(make_frame(bad, good))
         good_id = good.from_id + good.seqno
         await until(lambda: good_id in list_advertised_ids(frames))
@@ -155,7 +156,8 @@ def list_advertised_ids(frames: list[Any]) -> set[bytes]:
 
 async def test_replay_window_cannot_be_moved_back_in_small_steps() -> None:
     async with run_node(1, tuning=STAR) as node, run_peer(3, node) as (host, peer):
-        now, step = time.time_ns(), 50 * 10**9
+        now = time.time_ns()
+        step = 50 * 10**9
         stream = await host.open(peer, [MESHSUB])
         for number in range(4):
             stream.write(make_frame(sign(2, b"%d" % number, now - number * step)))

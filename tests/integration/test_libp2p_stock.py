@@ -56,7 +56,9 @@ class Stock:
 @asynccontextmanager
 async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> AsyncIterator[Stock]:
     """Run a stock host as test node 3, or with the key `pair`, and dial `dialed` if given."""
-    stock, loop, stop = Stock(), asyncio.get_running_loop(), trio.Event()
+    stock = Stock()
+    loop = asyncio.get_running_loop()
+    stop = trio.Event()
     ready: asyncio.Future[None] = loop.create_future()
 
     async def run_host() -> None:
@@ -65,7 +67,8 @@ async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> A
         host = build(3) if pair is None else build_with(pair)
         stock.peer = str(host.get_id())
         router = GossipSub(["/meshsub/1.1.0"], 3, 2, 4, heartbeat_interval=1)
-        pubsub, stock.mesh = Pubsub(host, router), router.mesh
+        pubsub = Pubsub(host, router)
+        stock.mesh = router.mesh
         async with (
             host.run(listen_addrs=[Multiaddr("/ip4/127.0.0.1/tcp/0")]),
             background_trio_service(pubsub),
@@ -116,7 +119,8 @@ async def check_gossip(node: RunningNode, stock: Stock) -> None:
     # A message that the stock host publishes between our subscription and our GRAFT is lost.
     await until(lambda: bool(stock.mesh[TOPIC]))
     for padding in (b"", LARGE):
-        there, here = padding + b"from there", padding + b"from here"
+        there = padding + b"from there"
+        here = padding + b"from here"
         stock.publish(there)
         await node.transport.publish(here)
         await until(partial(contains, node.received, (stock.peer, there)))

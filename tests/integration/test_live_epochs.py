@@ -119,7 +119,8 @@ def test_scales_from_4_to_5_members_and_back_without_losing_a_round(place: Path)
 
 
 def grow_and_shrink(place: Path, url: str) -> None:
-    keys, data = place / "fifth", place / "data"
+    keys = place / "fifth"
+    data = place / "data"
     made = run_command("keys", "new", "--folder", str(keys), "--json")
     assert made.returncode == 0, made.stderr
     member = json.loads(made.stdout)

@@ -215,12 +215,14 @@ def test_round_of_a_frozen_leader_is_proven_before_any_fallback_slot(place, tran
     with LiveNetwork(*options, "--data", str(place), port=port) as network:
         network.wait_for_event("proven")
         (document,) = read_network(place / "network.json").epochs
-        member, process = parse_address(network.get_member(4)), network.find_node(4)
+        member = parse_address(network.get_member(4))
+        process = network.find_node(4)
         process.suspend()
         frozen_s = time.time()
 
         def has_stand_in(event) -> bool:
-            start, after_ms = event["round"], event.get("ms", 0)
+            start = event["round"]
+            after_ms = event.get("ms", 0)
             is_early = 0 < after_ms < compute_slot_ms(document, start, 1) - start * 1000
             return is_early and start > frozen_s and order_leaders(document, start)[0] == member
 
@@ -237,11 +239,13 @@ def test_round_of_a_frozen_leader_is_proven_before_any_fallback_slot(place, tran
 def test_example_stores_a_verified_price_and_leaves_no_process_after_sigkill(place, transport):
     """The example uses py-libp2p. This test is not marked slow, so that `make test` runs nodes."""
     example = Path(__file__).parents[2] / "examples" / "network.yaml"
-    port, data = find_free_ports(5), place / "data"
+    port = find_free_ports(5)
+    data = place / "data"
     options = (*transport, "--interval", "3s", "--settle", "1s", "--port", str(port))
     with LiveNetwork("-f", str(example), *options, "--data", str(data), port=port) as network:
         network.wait_for_stored(1)
-        url, file = network.wait_for_event("started")["database"], str(data / "network.json")
+        url = network.wait_for_event("started")["database"]
+        file = str(data / "network.json")
         proof = run_command("verify", "--database", url, "--network", file, "--json")
         assert proof.returncode == 0, proof.stdout + proof.stderr
         assert json.loads(proof.stdout)["rows"] >= 1

@@ -87,7 +87,8 @@ async def test_only_members_maintain_the_database_and_all_nodes_serve_it(
 
 def test_a_member_without_a_database_guards_its_epochs_and_journal(nodes, tmp_path):
     replica, member, settings = nodes
-    path, first = tmp_path / "network.json", NETWORK.document
+    path = tmp_path / "network.json"
+    first = NETWORK.document
     second = NETWORK.follow(start_index=50 * DAY_S).document
     impostor = structs.replace(first.members[0], peer_id=replica.peer_id)
     with member.run(**settings):

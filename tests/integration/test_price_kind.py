@@ -47,7 +47,8 @@ def network(tmp_path):
     ],
 )
 async def test_stored_prices_are_compared_with_the_feed(network, postgres_url, sql, prices, kind):
-    signer, epoch = NETWORK.document.members[0].address, f"0x{NETWORK.document.hash.hex()}"
+    signer = NETWORK.document.members[0].address
+    epoch = f"0x{NETWORK.document.hash.hex()}"
     for index, price in enumerate(prices):
         await sql.execute(INSERT, f"0x{index:064x}", price, signer, NETWORK.round(index), epoch)
     assert await infer_kind(network, postgres_url) == kind
@@ -99,7 +100,8 @@ async def test_prices_observed_from_the_feed_are_inferred_as_simulated(network, 
 
 async def test_edges_are_no_evidence_of_real_prices(network, postgres_url, sql):
     sample = make_network(start=1_800_000_000, pairs=("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW"))
-    signer, epoch = sample.document.members[0].address, f"0x{sample.document.hash.hex()}"
+    signer = sample.document.members[0].address
+    epoch = f"0x{sample.document.hash.hex()}"
     await sql.execute(INSERT, f"0x{1:064x}", MARKET, signer, sample.round(0), epoch)
     await sql.execute("UPDATE prices SET pair = 'ETH-USDLOW'")
     network = replace(network, file=NetworkFile((sample.document,)))

@@ -22,7 +22,8 @@ PAGES = ("/metrics", "/api/v1/status", "/api/v1/network", "/api/v1/rounds", "/ap
 @pytest.mark.slow
 async def test_keys_and_proxy_password_appear_in_no_log_response_or_metric(tmp_path: Path) -> None:
     network = make_network(tmp_path, parse_network(make_resource({"price": {"interval": 2}})).spec)
-    node, port = network.nodes[0], find_free_ports(2)
+    node = network.nodes[0]
+    port = find_free_ports(2)
     token = tmp_path / "token"
     token.write_text(f"{MARK}-file\n")
     source = {

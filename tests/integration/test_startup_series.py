@@ -82,7 +82,8 @@ def selects(selector: promql_parser.VectorSelector, sample: Sample) -> bool:
 @pytest.mark.slow
 def test_first_scrape_has_every_selected_series(tmp_path: Path) -> None:
     network = make_network(tmp_path, parse_network(make_resource({})).spec)
-    node, port = network.nodes[0], find_free_ports(3)
+    node = network.nodes[0]
+    port = find_free_ports(3)
     # This socket never responds, so the processes learn nothing, not even from a refusal.
     with socket.create_server(("127.0.0.1", 0)) as silent:
         address = f"127.0.0.1:{silent.getsockname()[1]}"

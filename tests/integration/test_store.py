@@ -415,7 +415,8 @@ async def test_store_reconnects_after_earlier_health_checks(
 async def test_store_reconnects_after_a_bug_in_connection_monitoring(
     postgres_url: str, open_store: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    watch, failures = PostgresStore._watch, [AttributeError("simulated bug")]
+    watch = PostgresStore._watch
+    failures = [AttributeError("simulated bug")]
 
     async def fail_once(store: PostgresStore, *arguments: Any) -> str:
         if failures:
@@ -517,7 +518,8 @@ async def test_promoted_standby_is_found_through_the_same_url(
     settings["primary_conninfo"] = f"host={sockets} user=postgres"
     standby = EmbeddedPostgres(place / "standby", settings=settings)
     try:
-        primary_url, standby_url = primary.start(), standby.start()
+        primary_url = primary.start()
+        standby_url = standby.start()
         hosts = standby_url + "," + primary_url.partition("host=")[2]
         url = f"{hosts}&target_session_attrs=read-write"
         store_id = (await migrate(url)).store_id

@@ -57,7 +57,8 @@ def to_decimal(price: int) -> str:
 
 def list_expected(network: SampleNetwork, signed: SignedReport, writer: int) -> list[Any]:
     """Return the columns of a report's rows, each computed on its own."""
-    document, record = network.document, network.record(signed)
+    document = network.document
+    record = network.record(signed)
     names = [format_address(address) for address in document.addresses]
     priced = [(at, price) for at, price in enumerate(unpack_prices(signed.prices)) if price]
     leaves = [compute_leaf(document.pairs[at], price) for at, price in priced]
@@ -68,7 +69,8 @@ def list_expected(network: SampleNetwork, signed: SignedReport, writer: int) -> 
     leaders = order_leaders(document, signed.report.round)
     rows = []
     for (at, price), leaf in zip(priced, leaves, strict=True):
-        node, proof = nodes.index(leaf), []
+        node = nodes.index(leaf)
+        proof = []
         while node:
             proof.append("0x" + nodes[node + 1 if node % 2 else node - 1].hex())
             node = (node - 1) // 2
@@ -111,14 +113,16 @@ async def test_batch_of_reports_has_the_expected_columns_and_digests(
 ) -> None:
     rng = random.Random(pairs)  # noqa: S311
     network = make_network(4, pairs=tuple(f"P{number:03}-USD" for number in range(pairs)))
-    document, reports = network.document, [draw_report(rng, network, at) for at in range(4)]
+    document = network.document
+    reports = [draw_report(rng, network, at) for at in range(4)]
     rows = [row for at, one in enumerate(reports) for row in network.rows(one, writer=at)]
 
     inserted = await sql.fetch(INSERT_PRICES, *to_columns(rows))
 
     assert [one["id"] for one in inserted] == sorted("0x" + row.id.hex() for row in rows)
     for writer, signed in enumerate(reports):
-        record, round_ = network.record(signed), signed.report.round
+        record = network.record(signed)
+        round_ = signed.report.round
         expected = list_expected(network, signed, writer)
         stored = {one["id"]: dict(one) for one in await sql.fetch(READ, round_)}
         for row in stored.values():
@@ -135,7 +139,8 @@ async def test_digest_lists_every_quorum_of_interleaved_reports(sql: asyncpg.Con
     rng = random.Random(0)  # noqa: S311
     network = make_network(4, pairs=tuple(f"P{number:03}-USD" for number in range(12)))
     quorums = ((0, 1, 2), (1, 2, 3), (0, 1, 2, 3))
-    rows, expected = [], {}
+    rows = []
+    expected = {}
     for price in range(1, 9):
         variants = [network.rows(network.signed(0, price, members)) for members in quorums]
         usual, odd = rng.sample(variants, 2)

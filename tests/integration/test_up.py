@@ -260,7 +260,8 @@ def test_node_configuration_error_stops_network_and_shows_node_output(
 def test_only_an_explicit_feed_mixes_real_and_simulated_prices(
     start: Callable[..., Up], tmp_path: Path, postgres_url: str
 ) -> None:
-    record, manifest = tmp_path / "data" / "price-kind", tmp_path / "network.yaml"
+    record = tmp_path / "data" / "price-kind"
+    manifest = tmp_path / "network.yaml"
     options = ("-f", str(manifest), "--database", postgres_url, "--for", "1s")
     with socket.socket() as offline:
         offline.bind(("127.0.0.1", 0))

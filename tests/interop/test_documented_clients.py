@@ -137,7 +137,8 @@ async def test_examples_print_verified_prices_and_survive_outages(start, tmp_pat
     }
     options = f"--feed simulated --interval 2s --port {port}"
     run_network = examples.pop("cors").replace("make run", f"exec gossip-price up {options}")
-    up, install = start("up", run_network), start("install", examples.pop("install"))
+    up = start("up", run_network)
+    install = start("install", examples.pop("install"))
     trust, client = await read_banner(up)
     examples = {name: re.sub(r"0x[0-9a-f]{64}", trust, text) for name, text in examples.items()}
     await install.finish()

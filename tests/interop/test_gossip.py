@@ -38,7 +38,8 @@ async def test_a_go_peer_relays_between_two_nodes(peers: Peers) -> None:
 
 async def test_a_node_relays_between_two_go_peers(peers: Peers) -> None:
     node = await peers.start_node(1)
-    author, receiver = await peers.start_go(node), await peers.start_go(node)
+    author = await peers.start_go(node)
+    receiver = await peers.start_go(node)
     await wait_until_subscribed(receiver, node)
     await wait_until_received(author, node)
 

@@ -37,7 +37,8 @@ def postgres() -> Iterator[EmbeddedPostgres]:
 def test_a_replica_serves_from_an_empty_journal_and_writes_nothing(
     postgres: EmbeddedPostgres, tmp_path: Path
 ) -> None:
-    port, url = find_free_ports(7), postgres.get_url()
+    port = find_free_ports(7)
+    url = postgres.get_url()
     reader = url.replace("//postgres@", f"//{READER}@")
     options = ("--interval", "1s", "--settle", "1s", "--port", str(port), "--database", url)
     with LiveNetwork(*options, "--data", str(tmp_path / "data"), port=port) as network:

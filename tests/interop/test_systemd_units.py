@@ -63,7 +63,9 @@ def test_exposure_is_at_most_1_6_of_10(unit: Path) -> None:
 
 async def test_pusher_pays_for_a_price_and_shows_no_secret(tmp_path: Path) -> None:
     network = make_network(4, start=int(time.time()) // 15 * 15 - 15)
-    node, chain, key = ApiNode(network, tmp_path), RpcChain(), generate_secret()
+    node = ApiNode(network, tmp_path)
+    chain = RpcChain()
+    key = generate_secret()
     deployed = Deployed(network, time=int(time.time()))
     chain.chain = deployed.chain
     chain.balances[f"0x{get_address(key).hex()}"] = 10**20

@@ -53,7 +53,8 @@ async def run_varnish(directory: Path, backend: str) -> AsyncIterator[httpx.Asyn
 
 
 async def test_responses_are_cached_but_never_served_after_they_expire(tmp_path: Path) -> None:
-    node, registry = ApiNode(NETWORK, tmp_path), CollectorRegistry()
+    node = ApiNode(NETWORK, tmp_path)
+    registry = CollectorRegistry()
     node.settle(NETWORK.signed(0))
     gauge = Gauge("rounds", "Settled rounds.", registry=registry)
     app = make_app([*make_price_routes(node.archive), *make_metrics_routes(registry)])

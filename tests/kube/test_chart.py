@@ -221,7 +221,8 @@ async def test_first_install_explains_missing_crds_and_its_commands_work(
     # In the shared discovery cache, the copy's CRD would capture later tests' `pn`.
     monkeypatch.setenv("KUBECACHEDIR", str(tmp_path / "cache"))
     # The shared cluster must keep its CRDs, so this copy uses API groups that it lacks.
-    chart, crd = tmp_path / "gossip-price", "pricenetworks.first.example"
+    chart = tmp_path / "gossip-price"
+    crd = "pricenetworks.first.example"
     shutil.copytree(CHART, chart)
     for path in (*chart.glob("templates/*.*"), *chart.glob("files/pricenetworks.*")):
         groups = r"(gossip-price\.io|monitoring\.coreos\.com)(?=/v1|\n)"

@@ -11,7 +11,9 @@ from support.kube.kube_kubelet import Kubelet
 from support.kube.kube_networks import make_network, wait_condition, wait_ready
 from support.kube.kube_operator import Operator
 
-CLAIMS, NAME, POD = "persistentvolumeclaims", "eth-postgres", "eth-postgres-0"
+CLAIMS = "persistentvolumeclaims"
+NAME = "eth-postgres"
+POD = "eth-postgres-0"
 
 
 async def list_warnings(api: Api) -> set[str]:
@@ -34,7 +36,8 @@ async def test_deleted_claim_keeps_its_pod_and_its_loss_needs_an_acknowledgement
     await wait_ready(cluster, api)
     await api.change(CLAIMS, NAME, {"spec": {"volumeName": "pv-1"}})
     assert not {"ClaimTerminating", "HistoryLost"} & await list_warnings(api)
-    server, pod = await api.get("statefulsets", NAME), await api.get("pods", POD)
+    server = await api.get("statefulsets", NAME)
+    pod = await api.get("pods", POD)
     kubelet.started.clear()
 
     await api.delete(CLAIMS, NAME)
@@ -77,7 +80,8 @@ async def test_full_volume_and_deleted_secret_restart_no_node(
     await wait_ready(cluster, api)
     bound = {"status": {"phase": "Bound", "capacity": {"storage": "10Gi"}}}
     await api.change(CLAIMS, NAME, bound, "status")
-    pod, secret = await api.get("pods", POD), await api.get("secrets", NAME)
+    pod = await api.get("pods", POD)
+    secret = await api.get("secrets", NAME)
     kubelet.started.clear()
 
     error = 'could not extend file "base/16384/16402": No space left on device'

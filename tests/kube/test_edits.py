@@ -61,7 +61,8 @@ class Network:
         epochs = NetworkFile.parse(record["data"]["network.json"]).epochs
         assert epochs == tuple(self.kubelet.published.values()), "an epoch was rewritten"
 
-        spec, newest = network["spec"], epochs[-1]
+        spec = network["spec"]
+        newest = epochs[-1]
         assert network["status"]["epoch"]["number"] == newest.epoch
         assert list(newest.pairs) == spec["pairs"]
         assert f"{newest.interval}s" == spec["price"]["interval"]

@@ -59,7 +59,8 @@ async def test_network_is_started_pinned_monitored_and_published(
     cluster: Cluster, api: Api, kubelet: Kubelet, guide: Guide, tmp_path: Path
 ) -> None:
     # Commands run in a thread, so that the fake kubelet continues.
-    run, manifest = partial(asyncio.to_thread, guide.run), tmp_path / "prices.yaml"
+    run = partial(asyncio.to_thread, guide.run)
+    manifest = tmp_path / "prices.yaml"
 
     def append(heading: str) -> None:
         manifest.write_text(manifest.read_text() + read_block(PAGE, heading, language="yaml"))

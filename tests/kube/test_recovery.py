@@ -91,9 +91,11 @@ async def delete_network(api: Api) -> None:
 async def test_archive_restores_the_network_into_another_namespace(
     cluster: Cluster, api: Api, kubelet: Kubelet, command: Command, tmp_path: Path
 ) -> None:
-    archive, target = tmp_path / "eth.zip", Api(api.client, f"{api.namespace}-target")
+    archive = tmp_path / "eth.zip"
+    target = Api(api.client, f"{api.namespace}-target")
     await cluster.kubectl("create", "namespace", target.namespace)
-    operator, other = Operator(cluster, api.namespace), Kubelet(target)
+    operator = Operator(cluster, api.namespace)
+    other = Kubelet(target)
     await operator.start(GPO_NAMESPACES=f"{api.namespace},{target.namespace}")
     running = asyncio.create_task(other.run())
     try:
@@ -148,7 +150,9 @@ async def test_manifests_with_stale_owners_stall_until_they_are_restored(
     await create_keys(api, "rotated", 9)
     await api.create("pricenetworks", make_network(deletionPolicy="Delete", keys=GIVEN))
     network_id = (await wait_ready(cluster, api))["status"]["networkId"]
-    scope, objects, network = f"--namespace={api.namespace}", tmp_path / "a", tmp_path / "b"
+    scope = f"--namespace={api.namespace}"
+    objects = tmp_path / "a"
+    network = tmp_path / "b"
     objects.write_text(await cluster.kubectl("get", scope, "secrets,cm", "-l", LABEL, "-oyaml"))
     network.write_text(await cluster.kubectl("get", scope, "pn", "eth", "-oyaml"))
     await delete_network(api)
@@ -157,7 +161,8 @@ async def test_manifests_with_stale_owners_stall_until_they_are_restored(
     await cluster.kubectl("create", "-f", str(objects))
 
     async def are_collected() -> bool:
-        secrets, config_maps = await api.list_names("secrets"), await api.list_names("configmaps")
+        secrets = await api.list_names("secrets")
+        config_maps = await api.list_names("configmaps")
         return secrets | config_maps == {"rotated"}
 
     await eventually("only the rotated keys are left", are_collected)
@@ -185,7 +190,8 @@ async def test_manifests_with_stale_owners_stall_until_they_are_restored(
 async def test_next_apply_owns_the_spec(
     cluster: Cluster, api: Api, original: tuple[str, ...], following: tuple[str, ...]
 ) -> None:
-    kubectl, apply = Kubectl(namespace=api.namespace), ("apply", "-n", api.namespace, "-f-")
+    kubectl = Kubectl(namespace=api.namespace)
+    apply = ("apply", "-n", api.namespace, "-f-")
     backup = {"schedule": "@daily", "storage": {"size": "1Gi"}}
     before = make_network(history={"retention": "30d"}, backup=backup)
     await cluster.kubectl(*apply, *original, text=json.dumps(before))
@@ -217,7 +223,8 @@ async def test_next_apply_owns_the_spec(
 async def test_pin_that_the_user_adds_during_a_restore_stays(
     cluster: Cluster, api: Api, options: tuple[str, ...]
 ) -> None:
-    kubectl, network_id = Kubectl(namespace=api.namespace), "0x" + "ab" * 32
+    kubectl = Kubectl(namespace=api.namespace)
+    network_id = "0x" + "ab" * 32
     apply = ("apply", "-n", api.namespace, "-f-", *options)
     await cluster.kubectl(*apply, text=json.dumps(make_network()))
     pin_network_id(kubectl, await api.get("pricenetworks", "eth"), network_id)
@@ -277,7 +284,8 @@ async def test_external_database_is_left_to_its_own_tools(
     await api.create("secrets", {"metadata": {"name": "mine"}, "stringData": url})
     await api.create("pricenetworks", make_network(postgres={"external": {"secretName": "mine"}}))
     await wait_condition(api, "NodesReady", "True")
-    archive, dump = tmp_path / "eth.zip", tmp_path / "prices.dump"
+    archive = tmp_path / "eth.zip"
+    dump = tmp_path / "prices.dump"
     output = await command("backup", "eth", "-n", api.namespace, "-o", archive)
     assert "the database is external" in output
     saved = read_archive(archive)
@@ -371,7 +379,9 @@ async def test_archive_from_before_a_change_creates_no_rival_epoch(
 
         return await eventually("epoch 2 is recorded", read)
 
-    scope, archive, file = f"--namespace={api.namespace}", tmp_path / "eth.zip", tmp_path / "file"
+    scope = f"--namespace={api.namespace}"
+    archive = tmp_path / "eth.zip"
+    file = tmp_path / "file"
     await api.create("pricenetworks", make_network(deletionPolicy="Delete"))
     network_id = (await wait_ready(cluster, api))["status"]["networkId"]
     await command("backup", "eth", "--no-database", "--output", archive, scope)
@@ -403,9 +413,11 @@ async def test_runbook_replaces_the_recorded_file(
     path = tmp_path / "agreed.json"
     path.write_text((await api.get("configmaps", "eth-epochs"))["data"]["network.json"])
     await command("network", "next", path, "--add-pair=BTC-USD", "--lead=1h", "--proven")
-    user, edits = Organisation("user", tmp_path), {"NAMESPACE": api.namespace, "NAME": "eth"}
+    user = Organisation("user", tmp_path)
+    edits = {"NAMESPACE": api.namespace, "NAME": "eth"}
     (user.directory / path.name).write_text(path.read_text())
-    page, heading = "runbooks/GossipPriceNetworkFileOutdated.md", "Replace the file on Kubernetes"
+    page = "runbooks/GossipPriceNetworkFileOutdated.md"
+    heading = "Replace the file on Kubernetes"
     await asyncio.to_thread(user.run, read_block(page, heading, 0, edits))
     await api.change("pricenetworks", "eth", {"spec": {"pairs": ["BTC-USD", "ETH-USD"]}})
     await asyncio.to_thread(user.run, read_block(page, heading, 1, edits))

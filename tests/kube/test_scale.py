@@ -61,7 +61,8 @@ async def test_unready_new_node_does_not_become_member(
     condition = await wait_condition(api, "Reconciling", "True")
     assert "node 4" in condition["message"]
     file = await read_file(api)
-    epochs, peers = file["epochs"], file["peers"]
+    epochs = file["epochs"]
+    peers = file["peers"]
     assert isinstance(epochs, list)
     assert isinstance(peers, dict)
     assert len(epochs) == 1

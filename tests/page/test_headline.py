@@ -141,7 +141,8 @@ async def test_never_moves_back_and_recovers_from_a_forgery(
 
 @pytest.mark.parametrize("node", [{"band": True, "pairs": 2}], indirect=True)
 async def test_shows_a_band_as_verified_only_if_it_is(node: FakeNode, open_page: OpenPage) -> None:
-    honest, settled = node.proven[0], node.prices[0]["band"]
+    honest = node.proven[0]
+    settled = node.prices[0]["band"]
     node.prices[1]["band"] = None
     del node.prices[2]["band"]
     node.prices[3]["band"] = settled
@@ -225,7 +226,8 @@ async def test_tells_a_wrong_clock_from_an_old_price(node: FakeNode, open_page: 
 async def test_epoch_change_raises_no_alarm_but_retired_keys_do(
     node: FakeNode, open_page: OpenPage, is_trusted: bool
 ) -> None:
-    old, last = node.network, node.proven[0]
+    old = node.network
+    last = node.proven[0]
     new = old.follow(start_index=node.round_index + 1, members=5)
     forged = node.make_price(node.round_index + 4, dict.fromkeys(range(4), 10**18), [0, 1, 2])
     page = await open_page(node.url)

@@ -546,7 +546,8 @@ async def test_highlights_silent_member(node: FakeNode, open_page: OpenPage) -> 
 async def test_highlights_isolated_and_non_receiving_members(
     node: FakeNode, open_page: OpenPage
 ) -> None:
-    node.isolated, node.deaf = [2], [1]
+    node.isolated = [2]
+    node.deaf = [1]
     page = await open_page(node.url)
     await expect_text(page, "#matrix-verdict", "is isolated: most members receive nothing from it.")
     await expect(page.locator(".matrix thead th.lost")).to_have_text("2")
@@ -741,7 +742,8 @@ async def test_axe_finds_no_accessibility_violations(
     node: FakeNode, open_page: OpenPage, theme: str, width: int
 ) -> None:
     node.simulated = True
-    node.isolated, node.deaf = [2], [1]
+    node.isolated = [2]
+    node.deaf = [1]
     node.silence(3)
     node.add_source_result("kraken", "2935.1", ratio=0.0)
     node.add_source_result("binance", "3035.1", ratio=0.04, reason="stale", detail="90 s old")

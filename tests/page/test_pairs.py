@@ -174,7 +174,8 @@ async def test_skip_link_keeps_the_pair_of_a_fragment_link(
 async def test_late_prices_keep_the_focused_row_in_view(
     node: FakeNode, open_page: OpenPage
 ) -> None:
-    page, released = await open_page("about:blank"), asyncio.Event()
+    page = await open_page("about:blank")
+    released = asyncio.Event()
 
     async def hold(route) -> None:
         await released.wait()

@@ -36,7 +36,8 @@ def make_forwardings(links: Links) -> dict[str, Forwarding]:
 
 def find_reachable(links: Links, byzantine: frozenset[str]) -> set[str]:
     """Return the peers reachable from the author when Byzantine peers do not forward."""
-    reached, wave = {"peer0"}, ["peer0"]
+    reached = {"peer0"}
+    wave = ["peer0"]
     while wave:
         name = wave.pop()
         if name not in byzantine:
@@ -94,7 +95,8 @@ def test_peer_with_unknown_connections_receives_every_message() -> None:
 
 def test_forwarders_are_the_three_with_the_lowest_checksum() -> None:
     """Releases that chose differently could each leave the forwarding to the other."""
-    hears, far = frozenset(f"peer{number}" for number in range(20)), frozenset({"far"})
+    hears = frozenset(f"peer{number}" for number in range(20))
+    far = frozenset({"far"})
     forwardings = make_forwardings({"far": hears} | dict.fromkeys(hears, far))
     ranked = sorted(hears, key=lambda name: crc32(b"author" + b"far" + name.encode()))
     assert [name for name in ranked if forwardings[name].plan("author", far).forward] == ranked[:3]

@@ -138,7 +138,8 @@ def test_journal_matches_the_model_across_reopening(
             try:
                 for record in records:
                     attempt.put(record)
-                model, refused = attempt, False
+                model = attempt
+                refused = False
             except RefusedError:
                 refused = True
             try:

@@ -35,7 +35,8 @@ def make_manifest(tokens, exchange):
     def make_source(name):
         return {"name": name, "url": f"http://127.0.0.1/{name}/{{pair}}", "path": ["price"]}
 
-    sources, derived = [make_source(exchange)], {}
+    sources = [make_source(exchange)]
+    derived = {}
     entries = {pair: {"name": pair, "sources": [exchange]} for pair in (ETH, *tokens)}
     if "POOL-USD" in tokens:
         sources.append(make_source("pool"))
@@ -53,7 +54,10 @@ def make_manifest(tokens, exchange):
 
 class Host:
     def __init__(self, folder, rng):
-        self.rng, self.path, self.now_s, self.market = rng, folder / "manifest.yaml", START, 1
+        self.rng = rng
+        self.path = folder / "manifest.yaml"
+        self.now_s = START
+        self.market = 1
         names = ("GP_NETWORK_FILE", "GP_IDENTITYKEY_FILE", "GP_SIGNINGKEY_FILE")
         self.given = dict.fromkeys(names, str(self.path)) | {"GP_JOURNAL_FILE": "journal"}
         self.edit()
@@ -66,7 +70,8 @@ class Host:
         return [token for token in TOKENS if self.rng.random() < 0.6]
 
     def edit(self):
-        self.listed, self.is_valid = self.draw_tokens(), True
+        self.listed = self.draw_tokens()
+        self.is_valid = True
         self.path.write_text(make_manifest(self.listed, self.rng.choice("ab")))
 
     def damage(self):

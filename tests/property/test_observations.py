@@ -75,7 +75,8 @@ def test_price_is_within_the_honest_range_with_at_most_f_byzantine(
 ) -> None:
     honest, false_prices, max_deviation = drawn
     for choice in AT_MOST_FAULTY:
-        seen, claimed = honest[: choice.honest], false_prices[: choice.byzantine]
+        seen = honest[: choice.honest]
+        claimed = false_prices[: choice.byzantine]
         price = compute_price([*seen, *claimed], choice.minimum_signers, max_deviation)
         assert not price or min(seen) <= price <= max(seen), choice
 
@@ -87,7 +88,8 @@ def test_price_is_near_an_honest_observation_without_a_byzantine_quorum(
 ) -> None:
     honest, false_prices, max_deviation = drawn
     for choice in UNDER_A_QUORUM:
-        seen, claimed = honest[: choice.honest], false_prices[: choice.byzantine]
+        seen = honest[: choice.honest]
+        claimed = false_prices[: choice.byzantine]
         price = compute_price([*seen, *claimed], choice.minimum_signers, max_deviation)
         distance = min(abs(one - price) for one in seen)
         assert distance <= 1 or distance * 10_000 <= price * max_deviation or not price, choice

@@ -19,7 +19,8 @@ pytestmark = pytest.mark.slow
 
 class Story:
     def __init__(self, cluster, rng):
-        self.cluster, self.rng = cluster, rng
+        self.cluster = cluster
+        self.rng = rng
         self.count = len(cluster.list_members())
         self.last_good = GOOD
 
@@ -74,7 +75,8 @@ class Story:
     async def reconcile(self):
         """Reconcile once, and check that a wrong member is joined by no other."""
         cluster = self.cluster
-        before, epoch = self.list_wrong(), cluster.chain.newest
+        before = self.list_wrong()
+        epoch = cluster.chain.newest
         await cluster.run(1, 0)
         if before:
             assert self.list_wrong() <= before

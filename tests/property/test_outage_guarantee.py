@@ -18,7 +18,8 @@ from support.sources.rpc_provider import Provider, make_chain_source, make_marke
 
 SEEDS = int(os.environ.get("OUTAGE_SEEDS", "40"))
 EXCHANGES = ("bitstamp", "cryptocom", "kraken", "bitfinex")
-COMPONENT, DERIVED = "VAULT-USD", "USD-VAULT"
+COMPONENT = "VAULT-USD"
+DERIVED = "USD-VAULT"
 INTERVAL_S = 600
 
 

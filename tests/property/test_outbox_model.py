@@ -87,7 +87,8 @@ def test_only_receipts_linger_and_for_at_most_a_second(
     added: list[tuple[Part, int]],
 ) -> None:
     effects = StepEffects()
-    outbox, now_ms = Outbox(effects, Signing(effects)), 0
+    outbox = Outbox(effects, Signing(effects))
+    now_ms = 0
     dues = []
     for part, gap_ms in added:
         now_ms += gap_ms

@@ -70,7 +70,9 @@ def test_each_price_is_the_median_that_a_quorum_is_near(observed: list[tuple[int
 def test_deviation_is_the_furthest_price_whenever_it_is_read(
     rounds: list[tuple[tuple[int, ...], tuple[int, ...], bool]],
 ) -> None:
-    deviations, member, rounds_off = Deviations(), DOCUMENT.addresses[0], 0
+    deviations = Deviations()
+    member = DOCUMENT.addresses[0]
+    rounds_off = 0
     for start, (own, agreed, is_read) in enumerate(rounds, 1):
         both = [place for place in range(len(PAIRS)) if own[place] and agreed[place]]
         far = [place for place in both if not is_near(own[place], agreed[place])]

@@ -47,7 +47,8 @@ class Case:
         self.coins = self.listed[: rng.choice(self.sizes)]
         self.pairs = [f"{coin}-USD" for coin in self.coins]
         self.may_stream = rng.random() < self.streaming
-        self.faulty, self.fault = self.venues[seed % len(self.venues)], rng.choice(FAULTS)
+        self.faulty = self.venues[seed % len(self.venues)]
+        self.fault = rng.choice(FAULTS)
         # Three exchanges with USD markets keep a majority for the rate.
         tight = rng.choice(["coinbase-exchange", "kraken"])
         names = [self.faulty, tight, "bitstamp", "cryptocom", rng.choice(self.venues)]
@@ -58,7 +59,8 @@ class Case:
         self.from_s = rng.uniform(0.3, 0.5) * self.end_s
         self.until_s = self.from_s + rng.uniform(1, 3) * interval_s
         self.world = World(self.list_tickers, interval_s, (0.02, rng.uniform(0.05, 0.45)), seed)
-        self.world.fault, self.world.inspect = self.find_fault, check_evidence
+        self.world.fault = self.find_fault
+        self.world.inspect = check_evidence
         self.members = [
             Member(
                 self.names,
@@ -153,8 +155,11 @@ def check_evidence(node):
 
 def check_quote(case, member, round_, name, pair):
     """Assert freshness and recovery, and return which of them applied."""
-    seen, time_s, interval_s = member.rounds[round_], round_ - member.lead_s, case.interval_s
-    cycle, is_after = case.count_cycle(name, pair), False
+    seen = member.rounds[round_]
+    time_s = round_ - member.lead_s
+    interval_s = case.interval_s
+    cycle = case.count_cycle(name, pair)
+    is_after = False
     if any(one == name and at_s < time_s + 5 for one, at_s in case.world.throttled):
         return None
     if name == case.faulty and time_s + 5 >= case.from_s:
@@ -188,7 +193,8 @@ def check_price(case, seen, pair):
         quotes = {name: seen.results.get((name, one)) for name in case.names if name != case.faulty}
         return {name: float(q.price) for name, q in quotes.items() if isinstance(q, Quote)}
 
-    right, rates = list_right(pair), list_right(RATE).values()
+    right = list_right(pair)
+    rates = list_right(RATE).values()
     if len(right) < 3 or (case.has_rate and len(rates) < 2):
         return None
     values = sorted(

@@ -25,7 +25,9 @@ from support.sources.price_observer import ONE, make_observer
 from support.sources.simulated_loop import simulate
 
 SEEDS = int(os.environ.get("PRICING_SEEDS", "600"))
-RATE, COINS, CROSS = "USDT-USD", ("AAA-USD", "BBB-USD"), "AAA-BBB"
+RATE = "USDT-USD"
+COINS = ("AAA-USD", "BBB-USD")
+CROSS = "AAA-BBB"
 #: The price before the crash, at which halted markets stay.
 BEFORE = {RATE: 1, "AAA-USD": 100, "BBB-USD": 20}
 FAULTS = ("wrong", "halted", "halted", "thin", "no volume", "old", "one side", "unlisted")
@@ -89,7 +91,8 @@ class World:
 
     def _draw_markets(self, pair, truth):
         rng = self.rng
-        scatter, faulty = rng.choice([0.001, 0.03, 0.3]), rng.choice([0, 0.3, 0.5])
+        scatter = rng.choice([0.001, 0.03, 0.3])
+        faulty = rng.choice([0, 0.3, 0.5])
         wrong = rng.choice([0.001, 0.5, 0.96, 1.04, 2.5, 1_000])
         for name, source in self.sources.items():
             is_tether = bool(source["quotes"])
@@ -103,7 +106,8 @@ class World:
                 yield Market(name, is_tether, fault, price, spread, volume)
 
     def _draw_limits(self, pair):
-        rng, names = self.rng, list(self.sources)
+        rng = self.rng
+        names = list(self.sources)
         limits = {
             "minPrice": f"{BEFORE[pair] * rng.choice([0.1, 0.61, 0.95]):f}",
             "maxPrice": f"{BEFORE[pair] * rng.choice([0.96, 1.1]):f}",
@@ -182,7 +186,8 @@ class World:
         """Return where safety puts the price, or None unless most of each factor is right."""
         if pair == CROSS:
             return divide(*map(self.find_right_range, COINS))
-        usable, limits = self.list_usable(pair), self.limits[pair]
+        usable = self.list_usable(pair)
+        limits = self.limits[pair]
         right = [one for one in usable if not one.fault]
         rate = self.find_right_range(RATE) if any(one.is_tether for one in usable) else (1, 1)
         if 2 * len(right) <= len(usable) or rate is None:
@@ -195,7 +200,8 @@ class World:
     def must_have_price(self, pair):
         if pair == CROSS:
             return all(self.prices[one] for one in COINS)
-        limits, ends = self.limits[pair], self.find_right_range(pair)
+        limits = self.limits[pair]
+        ends = self.find_right_range(pair)
         right = sum(not one.fault for one in self.list_usable(pair))
         needed = limits.get("minSources", 2 if pair == RATE else self.min_sources)
         is_limited = limits.keys() & {"minPrice", "maxPrice", "dropOutliers"}
@@ -205,7 +211,8 @@ class World:
         """Return the extremes that the quartiles of the pair and of its factors allow."""
         if pair == CROSS:
             return divide(*map(self.find_uncertainty, COINS))
-        trading, ends = self.list_trading(pair), []
+        trading = self.list_trading(pair)
+        ends = []
         for rate in self.find_uncertainty(RATE) if any(one.is_tether for one in trading) else [1]:
             values = sorted(
                 v * (rate if one.is_tether else 1) for one in trading for v in one.values
@@ -232,7 +239,8 @@ def encloses(ends, *values):
 
 def check(world, pair):
     """Assert the guarantees for a pair, and yield the name of each that applied."""
-    price, band = world.prices[pair], [world.prices[edge] for edge in name_edges(pair)]
+    price = world.prices[pair]
+    band = [world.prices[edge] for edge in name_edges(pair)]
     if world.must_have_price(pair):
         assert price
         yield "availability"

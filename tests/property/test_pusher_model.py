@@ -48,12 +48,14 @@ class Run:
         self.random = random.Random(seed)  # noqa: S311  seeded, for repeatable runs
         self.world = PushWorld(name_pairs(3), 1 + seed % 2, interval=TICK_S)
         self.chain = chain = self.world.chain
-        chain.auto_mine, chain.has_mempool = False, self.random.random() < 0.7
+        chain.auto_mine = False
+        chain.has_mempool = self.random.random() < 0.7
         chain.gas_limit = self.random.choice([300_000, 30_000_000])  # one pair per batch, or all
         self.is_legacy = seed % 4 == 3
         self.pushers = [self.start(0), *([self.start(1)] if seed % 3 == 2 else [])]
         self.faults: Counter[str] = Counter()
-        self.dollars, self.calls = 3000, []
+        self.dollars = 3000
+        self.calls = []
         self.overdue: Counter[str] = Counter()
         self.heal()
 
@@ -64,13 +66,16 @@ class Run:
     def heal(self) -> None:
         chain = self.chain
         chain.base_fee = None if self.is_legacy else 10 * GWEI
-        chain.tip, chain.balance = GWEI, 10**21
+        chain.tip = GWEI
+        chain.balance = 10**21
         chain.lag = chain.call_lag = chain.block_tip_min = 0
         chain.overrides.clear()
         self.is_mining = self.world.are_nodes_up = True
 
     def inject(self, fault: str) -> None:  # noqa: PLR0912  one branch per fault
-        chain, world, choose = self.chain, self.world, self.random.choice
+        chain = self.chain
+        world = self.world
+        choose = self.random.choice
         self.faults[fault] += 1
         match fault:
             case "drop":
@@ -166,7 +171,8 @@ class Run:
         self.check_transactions()
 
     def is_settled(self) -> bool:
-        behind, newest = self.tick(moves=False), hash_terms(self.world.networks[-1].document)
+        behind = self.tick(moves=False)
+        newest = hash_terms(self.world.networks[-1].document)
         problems = [one.status.problems for one in self.pushers]
         return not behind and self.chain.contract.newest == newest and not any(problems)
 
@@ -300,9 +306,11 @@ def test_model_finds_mutant(mutate: Callable, monkeypatch: pytest.MonkeyPatch) -
 @pytest.mark.parametrize("version", [1, 2])
 def test_modelled_contract_agrees_with_the_real_one(version: int) -> None:
     world = PushWorld(name_pairs(2))
-    first, chain = world.active, Chain(time=world.now)
+    first = world.active
+    chain = Chain(time=world.now)
     deploy = chain.deploy_network if version == 2 else chain.deploy_released_network
-    address, model = deploy(first.document), ModelContract.deploy(first.document, version)
+    address = deploy(first.document)
+    model = ModelContract.deploy(first.document, version)
     second = world.hand_over(300)
     follow = encode_follow(first.document, second.document, dict(world.epochs[first.document]))
     calls = [

@@ -54,7 +54,10 @@ def test_one_byzantine_member_cannot_change_the_isolated_set(data: st.DataObject
             if me not in receivers:
                 continue
             presence.count_message(document.addresses[author], now.mono_ms)
-            boot, sequence, heard, clock_ms = 1, beat, counts[author], now.wall_ms
+            boot = 1
+            sequence = beat
+            heard = counts[author]
+            clock_ms = now.wall_ms
             if author == byzantine:
                 boot = data.draw(st.integers(0, 3))
                 heard = data.draw(

@@ -76,7 +76,8 @@ def test_round_is_never_both_too_early_and_over(
     document = network.document
     start = document.get_round(second)
     now = Now(start * 1000 + offset_ms, 0)
-    early, over = is_too_early(document, start, now), is_over(document, start, now)
+    early = is_too_early(document, start, now)
+    over = is_over(document, start, now)
     assert not (early and over)
     within = -document.skew * 1000 <= offset_ms < document.voting_window * 1000
     assert within is not (early or over)

@@ -44,7 +44,8 @@ def list_entries(value: object, key: str | None) -> dict[str, object]:
 
 def select(value: object, element: str) -> object:
     for alternative in element.split("|"):
-        key, name = None, alternative
+        key = None
+        name = alternative
         if isinstance(value, list) and "=" in alternative:
             key, name = alternative.split("=")
         entries = list_entries(value, key)

@@ -11,7 +11,8 @@ from gossip_price.proofs.types import Now
 from support.project.property_settings import examples
 from support.protocol.networks import PRICE, START, make_network
 
-ME, OTHER = b"m" * 20, b"o" * 20
+ME = b"m" * 20
+OTHER = b"o" * 20
 STORES = (b"S" * 32, b"T" * 32)
 NETWORK = make_network(4)
 REPORTS = [
@@ -89,7 +90,8 @@ class WriteQueueMachine(RuleBasedStateMachine):
     @precondition(lambda self: self.in_flight)
     @rule()
     def complete_write(self) -> None:
-        ids, self.in_flight = self.in_flight, ()
+        ids = self.in_flight
+        self.in_flight = ()
         if self.poison & set(ids):
             assert self.queue.refuse(ids, self.mono_ms) in (None, *self.poison)
         else:

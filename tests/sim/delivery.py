@@ -48,7 +48,8 @@ class Delivery(Watcher):
 
 def _use_older_rules():
     """Restore the rules of 0.3.0, in which only the leader slots decide who signs when."""
-    propose, take_source_prices = Consensus._propose, Consensus.take_source_prices
+    propose = Consensus._propose
+    take_source_prices = Consensus.take_source_prices
 
     def wait_for_slot(self, tally):
         return compute_slot_ms(self.document, self.start, tally.first_rank)
@@ -91,7 +92,8 @@ class DisconnectingWorld(World):
             self.give(node.index, ev.Tick())
 
     def take(self, node, events):
-        me, broken = node.index, self.links.broken
+        me = node.index
+        broken = self.links.broken
         peers = frozenset(
             one.peer_id
             for one in self.nodes
@@ -123,13 +125,15 @@ def list_honest(plan):
 def make_hazard(hazard, seed):
     """Return a plan in which a hazard keeps recurring, on clocks that are up to 0.4 s wrong."""
     rng = Rng(seed, hazard)
-    members, interval = rng.pick((4, 4, 7)), rng.pick((1, 2, 5, 15))
+    members = rng.pick((4, 4, 7))
+    interval = rng.pick((1, 2, 5, 15))
     behaviours = _BEHAVIOURS if "byzantine" in hazard else ()
     options = Options(members, interval, ROUNDS, ("copies",), False, behaviours, pairs=1)
     plan = make_plan(seed, options)
     honest = list_honest(plan)
     longest_ms = 3_000 if "flapping" in hazard else 4_000 * interval
-    faults, end_ms = [], START_MS
+    faults = []
+    end_ms = START_MS
     while hazard != "byzantine":
         start_ms = end_ms + rng.between(100, 2 * longest_ms)
         end_ms = start_ms + rng.between(100, longest_ms)

@@ -47,7 +47,9 @@ def run(seed: int, **fixed: object) -> tuple[Outcome, Changes]:
 
 def test_invariants_hold_across_all_kinds_of_epoch_change() -> None:
     epochs: list[EpochParams] = []
-    late, most, stored = 0, 0, 0
+    late = 0
+    most = 0
+    stored = 0
     for seed in SEEDS:
         _, changes = run(seed)
         epochs += changes.epochs

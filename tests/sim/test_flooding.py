@@ -27,7 +27,8 @@ class Proven(Watcher):
 def test_flooding_member_does_not_delay_prices(seed: int) -> None:
     options = Options(members=4, interval=5, rounds=20, faults=(), byzantine=False)
     plan = make_plan(seed, options)
-    calm, loud = Proven(), Proven()
+    calm = Proven()
+    loud = Proven()
     # In both runs, node 3 signs only its own proposals. Only the flooding differs.
     run_plan(plan._replace(byzantine=(ByzantinePlan(3, ()),)), watchers=(calm,), hashed=False)
     babbling = plan._replace(byzantine=(ByzantinePlan(3, ("babble",)),))

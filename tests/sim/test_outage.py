@@ -60,7 +60,8 @@ def make_outages(
     spread evenly from `-error_ms` to `error_ms`.
     """
     plan = make_plan(seed, Options(members, interval, len(lengths_ms), faults=(), pairs=1))
-    document, rng = make_first(plan, make_members(plan)[1]), Rng(seed, "recovery")
+    document = make_first(plan, make_members(plan)[1])
+    rng = Rng(seed, "recovery")
     faults = []
     for number, length_ms in enumerate(lengths_ms):
         start_ms = START_MS + number * interval * 1000
@@ -127,6 +128,7 @@ def test_longer_wait_splits_no_votes_and_only_gains_rounds(is_leader_down: bool)
 
 def test_longer_wait_is_safe_when_clocks_differ_by_more_than_its_margin() -> None:
     plan = make_outages(4, _SWEEP_MS, stagger_ms=2_000, error_ms=12_000)
-    new, old = simulate(plan), simulate(plan, 4)
+    new = simulate(plan)
+    old = simulate(plan, 4)
     assert new.split, "the scenario must reach the case that it is about"
     assert new.lost <= old.lost

@@ -112,7 +112,8 @@ def test_repair_stores_every_proposed_report_despite_message_loss() -> None:
     for seed in range(6):
         plan = make_lossy_plan(seed)
         assert make_first(plan, make_members(plan)[1]).minimum_signers == _MEMBERS
-        repaired, unrepaired = Stored(plan), Stored(plan)
+        repaired = Stored(plan)
+        unrepaired = Stored(plan)
         outcome = run_plan(plan, watchers=(repaired,), hashed=False)
         run_plan(plan, watchers=(unrepaired,), bug=disable_repair(), hashed=False)
         assert outcome.violations == ()
@@ -130,7 +131,8 @@ def test_overstating_member_is_backed_off_and_does_not_block_repair() -> None:
         plan = add_byzantine_member(make_lossy_plan(seed), "overstate")
         assert make_first(plan, make_members(plan)[1]).minimum_signers == _MEMBERS
         repaired = Stored(plan)
-        with_backoff, without_backoff = RequestCounter(plan), RequestCounter(plan)
+        with_backoff = RequestCounter(plan)
+        without_backoff = RequestCounter(plan)
         outcome = run_plan(plan, watchers=(repaired, with_backoff), hashed=False)
         run_plan(plan, watchers=(without_backoff,), bug=disable_backoff(), hashed=False)
         assert outcome.violations == ()

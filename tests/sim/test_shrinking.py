@@ -22,7 +22,8 @@ ROUND_MS = 15_000
 KILL = Fault("kill", START_MS + 2 * ROUND_MS, START_MS + 20 * ROUND_MS, 1, 0, ())
 SLOW = Fault("slow", START_MS + ROUND_MS, START_MS + 3 * ROUND_MS, -1, 200, ())
 LATE = Fault("loss", START_MS + 9 * ROUND_MS, START_MS + 10 * ROUND_MS, -1, 100, ())
-MORE, AGAIN = Change((0, 1, 2, 3, 4), 15), Change((0, 1, 2, 3), 15)
+MORE = Change((0, 1, 2, 3, 4), 15)
+AGAIN = Change((0, 1, 2, 3), 15)
 SCENARIO = Plan(
     seed=1, members=4, nodes=5, changes=(MORE, AGAIN), outdated=(0,), interval=15, rounds=12,
     clocks=((0, 0),) * 5, latency_ms=20, jitter_ms=0, fetch_ms=30,

@@ -155,7 +155,8 @@ def test_price_stays_in_honest_range_with_at_most_f_byzantine_members() -> None:
     one = Script(observed, byzantine=1)
     assert one.prove(one.propose(0, 1, 2, 3)) == ""
     # With more than f Byzantine members, only the deviation limit applies.
-    more, allowed = Script(observed, byzantine=2), Script(observed, byzantine=2, faulty=2)
+    more = Script(observed, byzantine=2)
+    allowed = Script(observed, byzantine=2, faulty=2)
     assert more.prove(more.propose(0, 1, 2, 3)) == ""
     assert "outside the range of honest observations [1000]" in allowed.prove(
         allowed.propose(0, 1, 2, 3)

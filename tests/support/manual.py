@@ -20,7 +20,8 @@ def read_block(
 
     `page` is relative to docs/, and `number` counts the section's blocks in `language`.
     """
-    text, flags = (DOCS / page).read_text(), re.MULTILINE | re.DOTALL
+    text = (DOCS / page).read_text()
+    flags = re.MULTILINE | re.DOTALL
     sections = re.findall(rf"^##+ {re.escape(heading)}\n(.*?)(?=^##+ |\Z)", text, flags)
     assert len(sections) == 1, f"{page} has {len(sections)} sections named {heading!r}"
     block = re.findall(rf"^```{language}\n(.*?)^```", sections[0], flags)[number]

@@ -10,7 +10,9 @@ from gossip_price.crypto import CURVE_ORDER, SignatureError, StructType
 SECRET = crypto.keccak256(b"a key")
 DIGEST = crypto.keccak256(b"something")
 SIGNATURE = crypto.sign(SECRET, DIGEST)
-R, S, V = SIGNATURE[:32], SIGNATURE[32:64], SIGNATURE[64]
+R = SIGNATURE[:32]
+S = SIGNATURE[32:64]
+V = SIGNATURE[64]
 
 
 def pack(r: int, s: int, v: int) -> bytes:

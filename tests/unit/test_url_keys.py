@@ -21,7 +21,9 @@ from support.sources.canned_server import make_response
 from support.sources.price_observer import observe
 
 KEY = "zqxjWvkp7Hgf"
-IN_USER, IN_PATH, IN_QUERY = f"http://me:{KEY}@HOST", f"http://HOST/{KEY}", f"http://HOST?k={KEY}"
+IN_USER = f"http://me:{KEY}@HOST"
+IN_PATH = f"http://HOST/{KEY}"
+IN_QUERY = f"http://HOST?k={KEY}"
 PLACES = pytest.mark.parametrize("template", [IN_USER, IN_PATH, IN_QUERY])
 
 

@@ -10,7 +10,8 @@ from gossip_price import verifier
 from gossip_price.adapters.network_file import read_network
 
 PRICE = json.loads(PRICES.read_text())["prices"][0]
-REPORT, SIGNATURES = PRICE["report"], PRICE["signatures"]
+REPORT = PRICE["report"]
+SIGNATURES = PRICE["signatures"]
 SUCCESSOR = read_network(NETWORK).epochs[0].hash.hex()
 
 

@@ -75,7 +75,8 @@ def test_the_journaled_epoch_still_guards_against_an_outdated_network_file(data)
 
 def test_migrations_apply_in_order_and_atomically(data, monkeypatch):
     schema = ("PRAGMA user_version", "SELECT sql FROM sqlite_schema")
-    before, version = query(data, *schema), max(journal_schema.MIGRATIONS) + 1
+    before = query(data, *schema)
+    version = max(journal_schema.MIGRATIONS) + 1
     monkeypatch.setitem(journal_schema.MIGRATIONS, version, ("DROP TABLE missing",))
     with pytest.raises(JournalError, match="no such table"):
         open_journal(data)

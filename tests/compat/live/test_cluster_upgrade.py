@@ -35,7 +35,8 @@ def build_images(source, tag):
     base = os.environ.get("PYTHON_IMAGE")
     options = ("--build-arg", f"PYTHON_IMAGE={base}") if base else ()
     for part in ("node", "operator"):
-        image, file = f"{images.REPOSITORY}/{part}:{tag}", f"{source}/Dockerfile.{part}"
+        image = f"{images.REPOSITORY}/{part}:{tag}"
+        file = f"{source}/Dockerfile.{part}"
         run("docker", "build", "-q", "-f", file, *options, "-t", image, str(source), deadline_s=900)
         yield image
 
@@ -70,7 +71,8 @@ def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_
     network.make_namespace()
     network.apply(manifest)
     network.wait()
-    document, identities = network.get_document(), network.read_identities()
+    document = network.get_document()
+    identities = network.read_identities()
     eventually(
         "a price is stored", lambda: verify_database(network.database, document, tmp_path)["rows"]
     )

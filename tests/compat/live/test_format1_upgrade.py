@@ -11,7 +11,8 @@ COUNTS = "SELECT (SELECT count(*) FROM format1_prices), (SELECT count(*) FROM pr
 
 
 async def test_up_stores_new_prices_and_the_pending_old_ones(empty_url, tmp_path, capsys):
-    data, log = recorded.unpack_data(tmp_path / "data"), tmp_path / "up.log"
+    data = recorded.unpack_data(tmp_path / "data")
+    log = tmp_path / "up.log"
     await recorded.restore_database(empty_url)
     expected = recorded.STORED_ROWS + recorded.PENDING_REPORTS
     database = await asyncpg.connect(empty_url)

@@ -82,7 +82,8 @@ def epochs(network: Network) -> Path:
 def responses(network: Network) -> list[Path]:
     """Every kind of price response from a current node."""
     price = network.get("prices", CURRENT_NODE)["prices"][0]
-    newest, at = price["id"], f"prices/at?pair={price['pair']}&time={price['time']}"
+    newest = price["id"]
+    at = f"prices/at?pair={price['pair']}&time={price['time']}"
     latest = "prices/latest"
     paths = "prices", f"prices/{newest}", latest, f"{latest}?pair=ETH-USD", f"{latest}?encoding=evm"
     return [download(network, path) for path in (*paths, at)]
@@ -175,7 +176,8 @@ def test_members_that_lack_support_for_bands_are_named(
 def test_clients_read_from_nodes_of_the_other_version(
     release: SourceTree, network: Network, tmp_path: Path
 ) -> None:
-    newest, state = network.get("epochs")["epochs"][-1]["hash"], tmp_path / "state.json"
+    newest = network.get("epochs")["epochs"][-1]["hash"]
+    state = tmp_path / "state.json"
     assert network.run_client(CURRENT, 0, state) == [newest] * 2
     if release.path.name in SINCE_219786A:
         assert network.run_client(release, CURRENT_NODE, state) == [newest] * 2
@@ -183,7 +185,8 @@ def test_clients_read_from_nodes_of_the_other_version(
 
 def test_both_versions_sign_and_write(network: Network) -> None:
     addresses = [network.get("status", node)["address"] for node in range(4)]
-    released, current = set(addresses[:CURRENT_NODE]), set(addresses[CURRENT_NODE:])
+    released = set(addresses[:CURRENT_NODE])
+    current = set(addresses[CURRENT_NODE:])
 
     def have_both_written() -> bool:
         writers = {row["writer"] for row in query(network.database, "TABLE prices")}

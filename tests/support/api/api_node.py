@@ -251,7 +251,8 @@ def make_diagnostic(
     kind: DiagnosticKind, network: SampleNetwork, signed: SignedReport, *, member: bytes = b""
 ) -> Diagnostic:
     """Return the diagnostic event that the state machine would emit for a report."""
-    report, document = signed.report, network.document
+    report = signed.report
+    document = network.document
     return Diagnostic(
         kind,
         epoch=report.epoch,

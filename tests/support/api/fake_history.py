@@ -71,7 +71,8 @@ class FakeHistory:
         async def candles(request: Request) -> Response:
             query = dict(request.query_params)
             self.requests.append(query)
-            pair, resolution = query["pair"], query["resolution"]
+            pair = query["pair"]
+            resolution = query["resolution"]
             if delay := self.delays.get((pair, resolution)):
                 await delay.wait()
             from_s = int(datetime.fromisoformat(query["from"]).timestamp())
@@ -85,7 +86,8 @@ class FakeHistory:
 
     def describe_candles(self, pair: str, resolution: str, from_s: int) -> Json:
         """Return the response body for /api/v1/candles."""
-        step_s, newest_s = STEPS_S[resolution], self._get_newest_s() or 0
+        step_s = STEPS_S[resolution]
+        newest_s = self._get_newest_s() or 0
         candles = []
         for start_s in range(from_s, newest_s + 1, step_s):
             if any(begin >= newest_s - start_s > end for begin, end in self.gaps):

@@ -184,7 +184,9 @@ class FakeNode:
 
     def forget_prices(self) -> None:
         """Remove all prices and rounds."""
-        self.prices, self.proven, self.rounds = [], [], []
+        self.prices = []
+        self.proven = []
+        self.rounds = []
 
     def begin_round(self, index: int) -> Json:
         """Start a round with no observations."""
@@ -292,7 +294,8 @@ class FakeNode:
         """Return the API routes."""
 
         async def prices(request: Request) -> Response:
-            pair, limit = request.query_params.get("pair"), int(request.query_params["limit"])
+            pair = request.query_params.get("pair")
+            limit = int(request.query_params["limit"])
             first = int(request.query_params.get("cursor", "0"))
             if first and self.older_problem is not None:
                 return make_problem(503, self.older_problem)
@@ -317,7 +320,8 @@ class FakeNode:
             return JSONResponse(self.describe_network())
 
         async def rounds(request: Request) -> Response:
-            pair, limit = request.query_params["pair"], int(request.query_params["limit"])
+            pair = request.query_params["pair"]
+            limit = int(request.query_params["limit"])
             known = self.rounds[:limit] if pair == self.pair else []
             return JSONResponse({"now": format_ms(self.now_ms()), "pair": pair, "rounds": known})
 
@@ -377,7 +381,8 @@ class FakeNode:
 
     def describe_network(self) -> Json:
         """Return the response body for /api/v1/network."""
-        now, count = self.now_ms(), len(self.addresses)
+        now = self.now_ms()
+        count = len(self.addresses)
         alive = count - len(self.silent)
         able = alive - len(self.cannot_sign)
         needed = self.document.minimum_signers

@@ -16,8 +16,11 @@ from support.sources.canned_server import ManualClock
 
 class RecordingMember:
     def __init__(self, directory, network, max_bytes=2**26, **app_options):
-        self.network, self.document, self._proven = network, network.document, {}
-        self.clock, self.chain = ManualClock(network.round(0) * 1000), EpochChain([self.document])
+        self.network = network
+        self.document = network.document
+        self._proven = {}
+        self.clock = ManualClock(network.round(0) * 1000)
+        self.chain = EpochChain([self.document])
         self.network_file = None
         self.recorder = EvidenceRecorder(
             EvidenceFile(directory / "journal", max_bytes),
@@ -33,7 +36,8 @@ class RecordingMember:
         self.client = connect(make_app(routes, **app_options))
 
     def emit(self, kind, index=0, member=0, **fields):
-        round_, address = self.network.round(index), self.document.addresses[member]
+        round_ = self.network.round(index)
+        address = self.document.addresses[member]
         self.site.observe(Diagnostic(kind, self.document.hash, round_, member=address, **fields))
 
     def prove(self, signed):

@@ -59,7 +59,8 @@ async def _run(file, vector, is_used):
         except ClientError as error:
             result = {"latest": "refused" if "epochs" in vector else error.reason}
         if "epochs" not in vector:
-            stream, pairs = client.stream("BTC-USD", "ETH-USD", "SOL-USD"), []
+            stream = client.stream("BTC-USD", "ETH-USD", "SOL-USD")
+            pairs = []
             while (pair := (await anext(stream)).pair) != "SOL-USD":
                 pairs.append(pair)
             await stream.aclose()

@@ -94,7 +94,8 @@ class ScriptedNode(ThreadingHTTPServer):
     def __init__(self, epochs, prices):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
-        self.epochs, self.prices = epochs, prices
+        self.epochs = epochs
+        self.prices = prices
         self.is_old_release = False
         self.faults = {}
         self.requests = Counter()

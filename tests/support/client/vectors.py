@@ -27,7 +27,9 @@ ABOUT = (
     " or the reason, and `band` its low, high and confidence. `stream` lists the accepted pairs of"
     " BTC-USD and ETH-USD."
 )
-OK, UNAVAILABLE, REFUSED = "accepted", "unavailable", "refused"
+OK = "accepted"
+UNAVAILABLE = "unavailable"
+REFUSED = "refused"
 ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 OTHER_HASH = "0x" + "11" * 32
 
@@ -85,7 +87,8 @@ def upper(text):
 
 def list_spellings(signed):
     """Yield the name, the first signature's replacement and the result for a price."""
-    signer, text = signed["signer"], signed["signature"]
+    signer = signed["signer"]
+    text = signed["signature"]
     flipped = f"{text[:66]}{ORDER - int(text[66:130], 16):064x}{55 - int(text[130:], 16):x}"
     for name, change, result in [
         ("lower-case signer", {"signer": signer.lower()}, OK),
@@ -111,9 +114,12 @@ def list_spellings(signed):
 
 def list_prices():
     """Yield the name, the replacement of ETH-USD and its result. BTC-USD follows and is valid."""
-    signatures, report, proof = ETH["signatures"], ETH["report"], ETH["proof"]
+    signatures = ETH["signatures"]
+    report = ETH["report"]
+    proof = ETH["proof"]
     digest = NEW.compute_id(NEW.report(0, prices=AMOUNTS))
-    later, blank = sign(NEW, 1)[1], {"signer": "", "signature": ""}
+    later = sign(NEW, 1)[1]
+    blank = {"signer": "", "signature": ""}
     for name, signed, result in list_spellings(signatures[0]):
         yield name, ETH | {"signatures": [signed, *signatures[1:]]}, result
     for name, field, value, result in [
@@ -200,7 +206,9 @@ def list_bands():
 
 def list_price_bodies():
     """Yield the name, the body, the result of `latest`, the pairs of `stream` and the band."""
-    base, both, round_ = BASE["prices"], ["BTC-USD", "ETH-USD"], str(NEW.round(0))
+    base = BASE["prices"]
+    both = ["BTC-USD", "ETH-USD"]
+    round_ = str(NEW.round(0))
     prices = [(*one, BAND if one[2] == OK and one[1]["band"] else None) for one in list_prices()]
     for name, price, result, band in [*prices, *list_bands()]:
         yield name, dump("prices", [price, BTC]), result, both if result == OK else both[:1], band
@@ -246,7 +254,8 @@ def sign_successor(changes):
 
 def list_epoch_bodies():
     """Yield the name, the bodies and whether the second epoch's price is accepted."""
-    handover, document = FIRST["handover"], SECOND["document"]
+    handover = FIRST["handover"]
+    document = SECOND["document"]
     members = list(document["members"])
     junk = [{"signer": str(number), "signature": ""} for number in range(9)]
     rival = list_epochs(OLD, SampleNetwork(replace(NEW.document, skew=6), (), ()))

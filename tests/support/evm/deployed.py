@@ -22,7 +22,8 @@ class Deployed:
         time: int = GENESIS_TIME,
         keeps_history: bool = False,
     ) -> None:
-        self.network, self.chain = network, Chain(time)
+        self.network = network
+        self.chain = Chain(time)
         self.address = self.chain.deploy_network(network.document, keeps_history=keeps_history)
         self.feed = self.chain.deploy_feed(self.address, network.document.pairs[0], decimals)
 

@@ -118,15 +118,14 @@ class Chain:
     @contextmanager
     def rolled_back(self) -> Iterator[None]:
         """Roll back all state changes on exit by restoring the block header and its state root."""
-        header, would_roll_back, self._will_roll_back = (
-            self._chain.header,
-            self._will_roll_back,
-            True,
-        )
+        header = self._chain.header
+        would_roll_back = self._will_roll_back
+        self._will_roll_back = True
         try:
             yield
         finally:
-            self._chain.header, self._will_roll_back = header, would_roll_back
+            self._chain.header = header
+            self._will_roll_back = would_roll_back
 
     def _apply(self, to: bytes, data: bytes) -> Any:
         used = self._chain.header.gas_used

@@ -28,7 +28,9 @@ class RpcChain:
     """
 
     def __init__(self, *, auto_mine: bool = True) -> None:
-        self.chain, self.auto_mine, self.base_fee = Chain(), auto_mine, 10 * GWEI
+        self.chain = Chain()
+        self.auto_mine = auto_mine
+        self.base_fee = 10 * GWEI
         self.balances: dict[str, int] = {}
         #: Pending transactions: (hash, fields) by (sender, nonce).
         self.pool: dict[tuple[str, int], tuple[bytes, dict[str, Any]]] = {}
@@ -47,11 +49,13 @@ class RpcChain:
                 continue
             del self.pool[key]
             self.nonces[sender] = nonce + 1
-            address, succeeded = None, True
+            address = None
+            succeeded = True
             try:
                 address, gas = self._execute(fields)
             except RevertedError:
-                gas, succeeded = self.chain.gas_used, False
+                gas = self.chain.gas_used
+                succeeded = False
             price = min(fields["maxFeePerGas"], self.base_fee + fields["maxPriorityFeePerGas"])
             self.balances[sender] -= gas * price
             self.receipts["0x" + hash_.hex()] = {
@@ -131,7 +135,8 @@ class RpcChain:
     def _eth_send_raw_transaction(self, raw: str) -> str:
         fields = decode_transaction(raw)
         sender = Account.recover_transaction(raw).lower()
-        key, hash_ = (sender, int(fields["nonce"])), keccak256(bytes(HexBytes(raw)))
+        key = (sender, int(fields["nonce"]))
+        hash_ = keccak256(bytes(HexBytes(raw)))
         before = self.pool.get(key)
         if before is not None and fields["maxFeePerGas"] * 10 < before[1]["maxFeePerGas"] * 11:
             raise RpcError("replacement transaction underpriced")

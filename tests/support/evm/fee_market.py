@@ -138,7 +138,8 @@ class FeeMarket:
 
     def advance(self):
         """Let the pusher poll, then mine a block whose fees it could not know."""
-        world, chain = self.world, self.chain
+        world = self.world
+        chain = self.chain
         world.now += BLOCK_S
         if world.now % ROUND_S < BLOCK_S:
             world.prove(self.dollars)

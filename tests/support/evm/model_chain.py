@@ -46,9 +46,12 @@ class ModelChain:
         self.now_s = now_s
         self.blocks = [Block(now_s(), contract, {})]
         self.pool: dict[tuple[str, int], Transaction] = {}
-        self.chain_id, self.auto_mine, self.gas_limit = 1337, True, 30_000_000
+        self.chain_id = 1337
+        self.auto_mine = True
+        self.gas_limit = 30_000_000
         self.base_fee: int | None = 10 * GWEI
-        self.tip, self.balance = GWEI, 10**21
+        self.tip = GWEI
+        self.balance = 10**21
         #: The lowest tips that the pool accepts and that blocks include.
         self.pool_tip_min = self.block_tip_min = 0
         #: How many blocks the endpoint is behind, and how old the state of its calls is on top.
@@ -118,7 +121,8 @@ class ModelChain:
             return {"error": {"code": -32000, "message": str(error)}}
 
     def _build(self, ignored: Collection[str] = ()) -> Block:
-        last, base_fee = self.blocks[-1], self.base_fee or 0
+        last = self.blocks[-1]
+        base_fee = self.base_fee or 0
         block = Block(self.now_s(), last.contract, dict(last.nonces))
         for (sender, nonce), one in sorted(self.pool.items()):
             tip = min(one.tip, one.fee - base_fee)
@@ -132,7 +136,8 @@ class ModelChain:
             try:
                 contract, gas = block.contract.execute(one.data, block.time)
             except RevertedError:
-                contract, gas = None, 40_000
+                contract = None
+                gas = 40_000
             succeeded = contract is not None and gas <= one.gas
             block.contract = contract if succeeded else block.contract
             receipt = {
@@ -182,7 +187,8 @@ class ModelChain:
         return self.blocks[self._find(tag, self.call_lag)]
 
     def _call(self, call: dict[str, str], tag: str) -> str:
-        block, data = self._get_state(tag), bytes.fromhex(call["data"][2:])
+        block = self._get_state(tag)
+        data = bytes.fromhex(call["data"][2:])
         if call.get("to", CONTRACT).lower() != CONTRACT:
             return "0x"
         if "to" not in call and bytes.fromhex(CONTRACT[2:]) not in data:

@@ -63,7 +63,8 @@ class ModelContract:
             raise RevertedError("EpochNotInForce")
         if round_ > time + 3600:
             raise RevertedError("NotYet")
-        answers, gas = dict(self.answers), 45_000
+        answers = dict(self.answers)
+        gas = 45_000
         start = epoch[1] if self.version > 1 else 0
         for padded, price, _ in prices:
             if not 0 < price < 2**96:

@@ -91,7 +91,8 @@ class FakeApiServer:
         live = self.objects.setdefault(key, {"metadata": {"creationTimestamp": CREATED_AT}})
         before = _copy(live.get("spec"))
         _merge(live, _copy(manifest))
-        metadata, number = live["metadata"], self.touch(live)
+        metadata = live["metadata"]
+        number = self.touch(live)
         metadata.setdefault("uid", f"uid-{number}")
         metadata["generation"] = metadata.get("generation", 0) + (before != live.get("spec"))
         wrote = {"manager": manager, "time": f"{number:09}"}

@@ -233,7 +233,8 @@ class Kubelet:
         )
 
     async def _run_pusher(self, deployment: Object) -> None:
-        name, template = deployment["metadata"]["name"], deployment["spec"]["template"]
+        name = deployment["metadata"]["name"]
+        template = deployment["spec"]["template"]
         digest = msgspec.json.encode(template).decode()
         if self._templates.get(name) != digest:
             await self._stop(name)
@@ -313,12 +314,15 @@ class Kubelet:
 
     async def _run_stateful_set(self, workload: Object, pods: dict[str, Object]) -> None:
         """Replace outdated pods only once they are ready, as the StatefulSet controller does."""
-        metadata, template = workload["metadata"], workload["spec"]["template"]
+        metadata = workload["metadata"]
+        template = workload["spec"]["template"]
         revision = hashlib.sha256(msgspec.json.encode(template)).hexdigest()[:10]
         owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "controller": True}
         owner |= {key: metadata[key] for key in ("name", "uid")}
         is_broken = template["spec"]["containers"][0]["image"] in self.broken_images
-        replicas, updated, ready = workload["spec"]["replicas"], 0, 0
+        replicas = workload["spec"]["replicas"]
+        updated = 0
+        ready = 0
         for name in (f"{metadata['name']}-{ordinal}" for ordinal in range(replicas)):
             pod = pods.get(name)
             is_ready = pod is not None and bool(pod["status"].get("conditions"))
@@ -334,7 +338,8 @@ class Kubelet:
                     labels={_REVISION: revision},
                     ownerReferences=[owner],
                 )
-                is_ready, is_new = not is_broken, True
+                is_ready = not is_broken
+                is_new = True
             updated += is_new
             ready += is_ready
         counts = {"replicas": replicas, "updatedReplicas": updated, "readyReplicas": ready}

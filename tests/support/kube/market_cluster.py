@@ -47,7 +47,8 @@ class MarketCluster(PricingCluster):
                 self.query(number)
 
     def run_round(self):
-        epoch, votes = self.chain.get_current(self.now_s), Counter()
+        epoch = self.chain.get_current(self.now_s)
+        votes = Counter()
         for number in self.list_members():
             if f"eth-node-{number}" not in self.down:
                 self.query(number)

@@ -24,7 +24,8 @@ class Guide:
     def __init__(
         self, directory: Path, kubeconfig: Path, namespace: str, name: str = "prices"
     ) -> None:
-        self._directory, self._name = directory, name
+        self._directory = directory
+        self._name = name
         self._environ = os.environ | {
             "KUBECONFIG": str(shutil.copy(kubeconfig, directory / f"kubeconfig-{namespace}")),
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",

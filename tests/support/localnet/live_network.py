@@ -137,7 +137,8 @@ class LiveNetwork:
         """
 
         def is_enough(events: list[Event]) -> bool:
-            early, late = events[:after], events[after:]
+            early = events[:after]
+            late = events[after:]
             return len(self.get_rounds("stored", late) - self.get_rounds("stored", early)) >= count
 
         self.wait_for(is_enough, f"{count} stored rounds")

@@ -41,7 +41,9 @@ class Members:
         self._server = _Server(("127.0.0.1", 0), Handler)
         threading.Thread(target=self._server.serve_forever, daemon=True).start()
         self.feed = f"http://127.0.0.1:{self._server.server_port}"
-        self.folder, self.processes, self._port = folder, {}, find_free_ports(8)
+        self.folder = folder
+        self.processes = {}
+        self._port = find_free_ports(8)
         self.urls = [f"http://127.0.0.1:{self._port + 4 + number}" for number in range(4)]
         self.http = httpx.Client(trust_env=False)
         run_command("network", "new", "--data", str(folder), *options).check_returncode()
@@ -53,7 +55,8 @@ class Members:
         self.folders = [by_peer[peer] for peer in self._peers]
 
     def start(self, index, sources, **variables):
-        own, first = self.folders[index], f"/ip4/127.0.0.1/tcp/{self._port}/p2p/{self._peers[0]}"
+        own = self.folders[index]
+        first = f"/ip4/127.0.0.1/tcp/{self._port}/p2p/{self._peers[0]}"
         variables |= {
             "GP_SOURCES": json.dumps(sources),
             "GP_NETWORK_FILE": str(self.folder / "network.json"),
@@ -73,7 +76,8 @@ class Members:
 
     def wait_for(self, index, path, condition=bool, parse=json.loads):
         """Return a member's parsed response as soon as it meets the condition."""
-        end, found = time.monotonic() + DEADLINE_S, None
+        end = time.monotonic() + DEADLINE_S
+        found = None
         while time.monotonic() < end:
             with suppress(httpx.HTTPError):
                 found = parse(self.http.get(self.urls[index] + path).raise_for_status().text)

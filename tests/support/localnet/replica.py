@@ -72,7 +72,8 @@ class Replica:
         self, path: str, is_done: Callable[[httpx.Response], Any] = lambda got: got.is_success
     ) -> httpx.Response:
         """Poll `path` until the response satisfies `is_done`, and return it."""
-        end, text = time.monotonic() + DEADLINE_S, ""
+        end = time.monotonic() + DEADLINE_S
+        text = ""
         with httpx.Client(base_url=self.url, timeout=DEADLINE_S, trust_env=False) as client:
             while time.monotonic() < end:
                 with suppress(httpx.TransportError):

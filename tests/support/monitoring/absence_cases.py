@@ -13,7 +13,9 @@ import yaml
 from support.monitoring.real_prometheus import run_promtool
 
 DAY: Final = 24 * 60
-UP, DOWN, GONE = "up", "down", "gone"
+UP = "up"
+DOWN = "down"
+GONE = "gone"
 
 Labels = Mapping[str, str]
 

@@ -47,7 +47,8 @@ def read_panel(
     values = {}
     for target in PANELS[title]["targets"]:
         for series in prometheus.query(fill_variables(target["expr"], job, pairs)):
-            name, labels = target["legendFormat"], series["metric"]
+            name = target["legendFormat"]
+            labels = series["metric"]
             for label, value in labels.items():
                 name = name.replace(f"{{{{{label}}}}}", value)
             if target["format"] == "table":

@@ -11,7 +11,8 @@ from typing import Final
 
 NODES: Final = "0123"
 PUSHER: Final = "base"
-START, END = 5, 30
+START = 5
+END = 30
 NEVER: Final = END + 1
 
 
@@ -50,7 +51,8 @@ class Outage:
             yield "push_price_age_max_seconds", "", 240
             pushed = self.find_newest(minute, "feed", "chain")
             yield "push_price_age_seconds", 'pair="ETH-USD"', 60 * (minute - pushed)
-            has_chain, has_nodes = not self.has("chain", minute), self.list_signers(minute)
+            has_chain = not self.has("chain", minute)
+            has_nodes = self.list_signers(minute)
             problems = {
                 "rpc_unavailable": not has_chain,
                 "nodes_unavailable": has_chain and not has_nodes,

@@ -24,7 +24,8 @@ _LAST = [
 
 def find_uninhibited(alerts: Sequence[Labels], directory: Path) -> list[Labels]:
     """Send firing alerts to a new Alertmanager, and return those that it would notify."""
-    config, address = directory / "alertmanager.yaml", f"127.0.0.1:{find_free_ports(1)}"
+    config = directory / "alertmanager.yaml"
+    address = f"127.0.0.1:{find_free_ports(1)}"
     config.write_text(format_files()["inhibit-rules.yaml"] + _ROUTE)
     process = subprocess.Popen(
         [
@@ -37,7 +38,8 @@ def find_uninhibited(alerts: Sequence[Labels], directory: Path) -> list[Labels]:
         ],
         cwd=ROOT,  # The copy from scripts/check-test-tools finds its templates from here.
     )
-    url, deadline = f"http://{address}/api/v2/alerts", time.monotonic() + 60
+    url = f"http://{address}/api/v2/alerts"
+    deadline = time.monotonic() + 60
     try:
         with httpx.Client(trust_env=False, timeout=30) as client:
             while True:

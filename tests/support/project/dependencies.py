@@ -21,7 +21,8 @@ def list_declared(extras):
 
 def resolve(extras):
     """Return the names of the direct and transitive requirements."""
-    pending, seen = list_declared(extras), set()
+    pending = list_declared(extras)
+    seen = set()
     while pending:
         requirement = pending.pop()
         name = canonicalize_name(requirement.name)

@@ -214,7 +214,8 @@ class World(simulated.World):
         self, place: tuple[int, str], chain: EpochChain, clock: SimulatedClock,
         journal_created_ms: int, secret: bytes,
     ) -> Node:  # fmt: skip
-        journal, signer = FakeJournal(journal_created_ms), KeySigner(secret)
+        journal = FakeJournal(journal_created_ms)
+        signer = KeySigner(secret)
         return Node(*place, chain=chain, clock=clock, journal=journal, signer=signer)
 
     def make_server(self, write_ms: tuple[int, int]) -> RecordingServer:
@@ -241,7 +242,8 @@ class World(simulated.World):
 
         `network` is the heartbeat's epoch (default: the network that the world was created with).
         """
-        peer, network = self.nodes[index], network or self.network
+        peer = self.nodes[index]
+        network = network or self.network
         all_bits = (1 << len(network.signing_secrets)) - 1
         open_ = encode_open([(network.compute_id(signed.report), all_bits)])
         self.gossip_handlers[index] = lambda author, data: None

@@ -24,7 +24,8 @@ class Service:
     url: str
 
     def __init__(self, latency_s: float = 0, error_rate: float = 0) -> None:
-        self.latency_s, self.error_rate = latency_s, error_rate
+        self.latency_s = latency_s
+        self.error_rate = error_rate
         self.scripted: list[Response] = []
         self.requests = self.errors = 0
         self._rng = random.Random(1)  # noqa: S311  # only chooses the failing requests

@@ -71,7 +71,8 @@ class CannedServer:
     @asynccontextmanager
     async def start(cls, certificate: Path | None = None) -> AsyncIterator[CannedServer]:
         """Run the server for the duration of the block, with TLS if a certificate is given."""
-        canned, context = cls(), None
+        canned = cls()
+        context = None
         if certificate is not None:
             context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
             context.load_cert_chain(certificate)

@@ -114,7 +114,8 @@ class World:
         self.inspect = lambda _node: None
         #: The name and time of each request above a limit, and the peak use of each limit.
         self.throttled, self.peaks = [], defaultdict(float)
-        self._arrivals, self._buckets = defaultdict(deque), defaultdict(lambda: (0, 0))
+        self._arrivals = defaultdict(deque)
+        self._buckets = defaultdict(lambda: (0, 0))
 
     def run(self, members, pairs, end_s, deviation_bp=100):
         """Let the members observe the rounds before `end_s`."""
@@ -166,7 +167,8 @@ class World:
                     tasks.create_task(observe(node, round_))
 
     def _admit(self, name):
-        venue, arrivals = VENUES[name], self._arrivals[name]
+        venue = VENUES[name]
+        arrivals = self._arrivals[name]
         if name in _BURSTS:
             level, at_s = self._buckets[name]
             level = max(0, level - (now_s() - at_s) * venue.requests / venue.window_s) + 1
@@ -184,16 +186,20 @@ class World:
     async def _respond(self, request):
         if request.url.host in self.providers:
             return await self._respond_rpc(request)
-        name, member, latency_s = _NAMES[request.url.host], _MEMBER.get(), self.draw_latency_s()
+        name = _NAMES[request.url.host]
+        member = _MEMBER.get()
+        latency_s = self.draw_latency_s()
         member.requests[name].append(now_s())
         await asyncio.sleep(latency_s)
         fault = self.fault(name, now_s())
         if not self._admit(name):
-            status, body = 429, "too many requests"
+            status = 429
+            body = "too many requests"
         elif fault in ERRORS:
             status, body = ERRORS[fault]
         else:
-            tickers, target = self.list_tickers(name, now_s()), unquote(request.url.raw_path)
+            tickers = self.list_tickers(name, now_s())
+            target = unquote(request.url.raw_path)
             status, body, coins = wire_formats.respond(name, target, tickers, START_S + now_s())
             if fault == "hanging":
                 await asyncio.sleep(60)
@@ -238,8 +244,11 @@ class _Socket:
 
     def __init__(self, world, name):
         self.transport = self
-        self._world, self._name, self._member = world, name, _MEMBER.get()
-        self._sent, self._frames = {}, deque()
+        self._world = world
+        self._name = name
+        self._member = _MEMBER.get()
+        self._sent = {}
+        self._frames = deque()
 
     def abort(self):
         self._sent.clear()
@@ -256,7 +265,8 @@ class _Socket:
         return self._frames.popleft().encode()
 
     def _publish(self):
-        world, name = self._world, self._name
+        world = self._world
+        name = self._name
         fault = world.fault(name, now_s())
         if fault == "closed":
             raise ConnectionResetError

@@ -180,7 +180,8 @@ def respond(name, target, tickers, now_s):
         if len(coins) < len(asked) and (error := _UNKNOWN.get(name, (400, '"unknown market"'))):
             return *error, []
         if name in _SINGLES:
-            row, table = _SINGLES[name], "$ROWS"
+            row = _SINGLES[name]
+            table = "$ROWS"
     rows = ",".join(_fill(row, _spell(name, coin), tickers[coin], now_s) for coin in coins)
     return 200, _fill(table, "", now_s=now_s).replace("$ROWS", rows), coins
 

@@ -23,7 +23,8 @@ def plan_chain(first: SampleNetwork, *joining: SampleNetwork, **wanted: Any) -> 
         for one in (first, *joining)
         for address, secret in zip(one.document.addresses, one.signing_secrets, strict=True)
     }
-    goal, chain = replace(first.document, **wanted), [first]
+    goal = replace(first.document, **wanted)
+    chain = [first]
     while step := plan_next(
         last := chain[-1].document, goal, is_proven=True, now_s=last.start
     ).document:
@@ -84,7 +85,8 @@ def hash_of(network: SampleNetwork) -> str:
 
 _NEW = make_network(4, seed="new")
 CHAIN = plan_chain(make_network(4), _NEW, members=_NEW.document.members)
-OLD, NEW = CHAIN[0], CHAIN[-1]
+OLD = CHAIN[0]
+NEW = CHAIN[-1]
 EPOCHS = list_chain(CHAIN)
 #: A round half an hour after the rotation.
 NOW = NEW.round(120)

@@ -12,7 +12,8 @@ from gossip_price.adapters.evidence.file import EvidenceError, EvidenceFile
 from gossip_price.adapters.journal import volume
 from support.journal.journal_cases import make_proven, open_journal
 
-KIB, MIB = 2**10, 2**20
+KIB = 2**10
+MIB = 2**20
 
 
 def make_body(round_, size=KIB):
@@ -110,7 +111,8 @@ def test_journal_drops_nothing_for_space_that_evidence_holds(tmp_path, monkeypat
 def test_journal_deletes_evidence_only_if_its_reserve_is_not_enough(tmp_path, failures, is_kept):
     fill(EvidenceFile(tmp_path / "j", MIB), range(20))
     full = sqlite3.OperationalError("database or disk is full")
-    full.sqlite_errorcode, errors = sqlite3.SQLITE_FULL, [full] * failures
+    full.sqlite_errorcode = sqlite3.SQLITE_FULL
+    errors = [full] * failures
 
     def write():
         with journal.transaction():

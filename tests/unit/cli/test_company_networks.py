@@ -86,7 +86,8 @@ class Handler(BaseHTTPRequestHandler):
 @contextmanager
 def serve(certificate=None):
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        server.requests, server.is_broken = [], False
+        server.requests = []
+        server.is_broken = False
         server.url = f"{'https' if certificate else 'http'}://127.0.0.1:{server.server_port}"
         server.login_url = server.url.replace("//", f"//{LOGIN}@")
         if certificate:
@@ -209,7 +210,8 @@ async def test_variable_pins_the_ca_of_chains_and_the_python_client(node, public
     with serve(public) as other, closing(BoundedProvider(other.url)) as provider:
         with pytest.raises(RpcError, match=CA_FIX):
             provider.make_request("eth_chainId", [])
-        pinned, refused = Node(node.url, 1, 30), Node(other.url, 2, 30)
+        pinned = Node(node.url, 1, 30)
+        refused = Node(other.url, 2, 30)
         assert await pinned.get_prices([PAIR])
         with pytest.raises(NodeError, match=CA_FIX):
             await refused.get_prices([PAIR])

@@ -121,7 +121,8 @@ def test_refused_abbreviation_names_the_option_to_use(line, advice, capsys):
 
 def test_each_concept_has_one_spelling(parsers):
     for command, action in list_options(parsers):
-        name, where = action.option_strings[0], (command, action.option_strings)
+        name = action.option_strings[0]
+        where = (command, action.option_strings)
         if re.match(r"PAIRS?\b(?!\[)", action.metavar or ""):
             assert re.fullmatch("--(retired-)?pairs|--(add|remove)-(pair|band)", name), where
             assert action.metavar.startswith("PAIR,…"), where
@@ -225,7 +226,8 @@ def test_malformed_days_are_refused(text):
 @pytest.mark.parametrize("line", ["verify", "export -", "migrate", "compact"])
 @pytest.mark.parametrize("source", ["variable", "file", "missing file"])
 def test_database_comes_from_the_environment(line, source, tmp_path, monkeypatch, capsys):
-    url, file = "mysql://me:hunter2@127.0.0.1/prices", tmp_path / "url"
+    url = "mysql://me:hunter2@127.0.0.1/prices"
+    file = tmp_path / "url"
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("GP_DATABASEURL", url if source == "variable" else "")
     monkeypatch.setenv("GP_DATABASEURL_FILE", str(file))

@@ -218,7 +218,8 @@ def test_suggested_decimals_fit_pyths_price(price, decimals, suggested) -> None:
 
 
 def test_pull_feed_joins_an_existing_contract(run_deploy, capsys) -> None:
-    chain, networks = FailingChain(0), [BANDED, BANDED.follow(start_index=1)]
+    chain = FailingChain(0)
+    networks = [BANDED, BANDED.follow(start_index=1)]
     address = chain.chain.deploy_network(BANDED.document)
     options = "--contract", address, "--pull-feed", f"eth-usd:6=0x{ID}", "--grid", "1m"
     assert run_deploy(chain, *options, networks=networks) == 0
@@ -258,7 +259,8 @@ class QuietChain(FailingChain):
 
     def __init__(self) -> None:
         super().__init__(0)
-        self.auto_mine, self.base_fee = False, 7
+        self.auto_mine = False
+        self.base_fee = 7
 
     def _eth_max_priority_fee_per_gas(self) -> str:
         if any(one["maxPriorityFeePerGas"] >= 10 * GWEI for _, one in self.pool.values()):

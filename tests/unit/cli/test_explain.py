@@ -10,7 +10,8 @@ from gossip_price import cli
 from gossip_price.formats.evidence import PATH
 from support.api.canned_node import run_node
 
-ROUND, AT = 1_800_000_000, "&time=2027-01-15T08%3A00%3A00Z"
+ROUND = 1_800_000_000
+AT = "&time=2027-01-15T08%3A00%3A00Z"
 VIEW = {
     "notice": "",
     "summary": "ignored",

@@ -64,7 +64,8 @@ def describe(world: World) -> Responses:
 def change_responses(change: Change) -> Responses:
     """Return the responses of a healthy network with `change` applied."""
     responses = copy.deepcopy(HEALTHY_RESPONSES)
-    network, status = responses["/api/v1/network"], responses["/api/v1/status"]
+    network = responses["/api/v1/network"]
+    status = responses["/api/v1/status"]
     change(network, status)
     status["degraded"] = find_degraded(network)
     return responses

@@ -27,7 +27,8 @@ Push = Callable[..., tuple[int, str]]
 class Endpoint(HTTPServer):
     """Answers every request with `status`, and with `body` after inserting the request's path."""
 
-    status, body = 200, ""
+    status = 200
+    body = ""
     #: How many of the next requests get no response.
     disconnects = 0
 
@@ -97,7 +98,8 @@ def dry_run(tmp_path: Path, endpoint: Endpoint, capsys, monkeypatch) -> Push:
 def test_failing_endpoint_fails_a_dry_run_without_leaking_its_key(
     dry_run: Push, endpoint: Endpoint, tmp_path: Path, status: int, body: str, cause: str
 ) -> None:
-    endpoint.status, endpoint.body = status, body
+    endpoint.status = status
+    endpoint.body = body
     (tmp_path / "url").write_text(f"{endpoint.url}\n")
     code, output = dry_run("--chain-file", str(tmp_path / "url"))
     assert (code, cause in output) == (1, True), output
@@ -139,7 +141,8 @@ def test_bad_option_is_a_usage_error_that_quotes_no_url(
 def test_handovers_only_and_retired_pairs_reach_the_pusher(
     dry_run: Push, endpoint: Endpoint, monkeypatch
 ) -> None:
-    endpoint.status, endpoint.body = 401, ""
+    endpoint.status = 401
+    endpoint.body = ""
     monkeypatch.setattr(push, "Pusher", spy := Mock(wraps=push.Pusher))
     dry_run("--chain", endpoint.url, "--handovers-only", "--retired-pairs", "btc-usd,SOL-USD")
     assert spy.call_args.args[3].handovers_only
@@ -147,7 +150,9 @@ def test_handovers_only_and_retired_pairs_reach_the_pusher(
 
 
 def test_request_is_repeated_once_after_a_disconnect(endpoint: Endpoint) -> None:
-    endpoint.status, endpoint.body, endpoint.disconnects = 200, '{"result": "0x1"}', 3
+    endpoint.status = 200
+    endpoint.body = '{"result": "0x1"}'
+    endpoint.disconnects = 3
     with closing(BoundedProvider(endpoint.url)) as provider:
         with pytest.raises(rpc_errors.RpcError):
             provider.make_request("eth_chainId", [])

@@ -211,7 +211,8 @@ def test_warns_of_a_rate_limit_and_a_high_max_deviation(monkeypatch, tmp_path, c
 def test_source_that_stays_too_slow_fails(
     monkeypatch, tmp_path, capsys, *, interval, again_s, code
 ):
-    exchanges, delays_s = Exchanges(monkeypatch), iter([2, again_s])
+    exchanges = Exchanges(monkeypatch)
+    delays_s = iter([2, again_s])
     exchanges.reply = lambda _url: exchanges.advance(next(delays_s)) or {"p": 3}
     monkeypatch.setattr("gossip_price.config.price_source.SystemClock", lambda: exchanges.clock)
     source = {"name": "far", "url": "https://far.example/", "path": ["p"]}

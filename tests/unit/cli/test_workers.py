@@ -62,7 +62,8 @@ def test_error_in_any_process_follows_the_results_before_it(count):
 
 
 def test_reading_ahead_is_bounded_and_closing_stops_the_workers():
-    source, before = itertools.count(), set(multiprocessing.active_children())
+    source = itertools.count()
+    before = set(multiprocessing.active_children())
     with closing(map_in_order(abs, source, 2)) as results:
         assert list(itertools.islice(results, 50)) == list(range(50))
         assert set(multiprocessing.active_children()) - before

@@ -59,7 +59,8 @@ def follow_response(node, route):
 @pytest.mark.parametrize("tamper", [strip, exchange])
 def test_faster_node_cannot_take_the_band_away(connect, serve, way, prolong, tamper, is_required):
     price = sign(way[0], 10)["ETH-USD"]
-    fast, slow = serve(list_epochs(*way), [tamper(price)]), serve(list_epochs(*way), [price])
+    fast = serve(list_epochs(*way), [tamper(price)])
+    slow = serve(list_epochs(*way), [price])
     for route in ("latest", "stream"):
         slow.faults[route] = follow_response(fast, route)
     client = connect(fast, slow, require_band=is_required)
@@ -70,7 +71,8 @@ def test_faster_node_cannot_take_the_band_away(connect, serve, way, prolong, tam
 
 def test_required_band_skips_rounds_without_one_and_fails_closed(connect, serve, way):
     eighth, ninth, tenth = (sign(way[0], index)["ETH-USD"] for index in (8, 9, 10))
-    stripping, late = serve(list_epochs(*way), [strip(tenth)]), serve(list_epochs(*way), [eighth])
+    stripping = serve(list_epochs(*way), [strip(tenth)])
+    late = serve(list_epochs(*way), [eighth])
     client = connect(stripping, late, require_band=True, max_age=600)
     assert client.latest("ETH-USD").round == way[0].round(8)
     stream = client.stream("ETH-USD")

@@ -90,7 +90,8 @@ def test_oversized_document_is_refused(connect, honest, way, now):
 
 
 def test_rival_before_the_pinned_epoch_is_ignored(connect, rival, honest, way, state, advance):
-    listed, rival.epochs = rival.epochs, honest.epochs
+    listed = rival.epochs
+    rival.epochs = honest.epochs
     first = connect(rival, honest, state=state)
     first.latest("ETH-USD")
     in_memory = connect(rival, honest)

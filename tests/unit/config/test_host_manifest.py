@@ -133,7 +133,8 @@ def test_secret_stays_in_its_directory() -> None:
 
 
 def test_own_sources_need_no_secret_of_the_manifest(caplog: pytest.LogCaptureFixture) -> None:
-    manifest, given = read(price={"sources": [PAID]}), MEMBER | {"GP_SOURCES": [SOURCE]}
+    manifest = read(price={"sources": [PAID]})
+    given = MEMBER | {"GP_SOURCES": [SOURCE]}
     assert manifest.load_settings(given).sources[0].headers == ()
     manifest.log_unused(given)
     assert take_warnings(caplog) == [

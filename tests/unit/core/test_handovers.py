@@ -34,7 +34,8 @@ class Member:
         network: SampleNetwork = FIRST,
         handovers: tuple[ev.HandoverRecord, ...] = (),
     ) -> None:
-        self.index, self.network = index, network
+        self.index = index
+        self.network = network
         self.effects = StepEffects()
         self.handovers = Handovers(
             network.document.addresses[index],

@@ -121,7 +121,8 @@ def test_only_a_newer_heartbeat_changes_presence(
 ) -> None:
     assert tracker.receive_heartbeat([1, 0, 1, 1], 7, boot=5_000)
     tracker.beat()
-    before, changes = tracker.describe(), tracker.presence.changes
+    before = tracker.describe()
+    changes = tracker.presence.changes
     assert tracker.receive_heartbeat([9, 0, 9, 9], sequence, boot=boot) is is_newer
     assert (tracker.describe() != before) is is_newer
     assert (tracker.presence.changes > changes) is is_newer

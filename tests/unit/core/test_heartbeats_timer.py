@@ -110,7 +110,8 @@ def test_repeated_readvertising_does_not_postpone_the_heartbeat() -> None:
 
 
 def test_waiting_heartbeat_is_sent_alone_if_no_observation_comes() -> None:
-    timer, start_ms = make_quiet(), QUIET_MS + 4_900
+    timer = make_quiet()
+    start_ms = QUIET_MS + 4_900
     timer.announce_report(b"member", 1, 4, QUIET_MS)
     timer.wait_for_observation(make_network(4, interval=5, settle=30).document, start_ms, QUIET_MS)
     assert not timer.is_due(start_ms - 1, is_all_signed=True, can_piggyback=True)

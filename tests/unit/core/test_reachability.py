@@ -20,7 +20,8 @@ from gossip_price.proofs.types import Now
 STILL_HEARD = HEARTBEAT_MISSED
 #: Old enough that the member counts as not received and all peers have had time to report it.
 NOT_HEARD = HEARTBEAT_MISSED + HEARTBEAT_MISSED_LATE + 1
-SILENT, NEVER = HEARTBEAT_MISSED + 1, None
+SILENT = HEARTBEAT_MISSED + 1
+NEVER = None
 
 
 def make(

@@ -25,7 +25,8 @@ def make_tally() -> Tally:
 
 
 def test_report_diagnostic_includes_all_known_report_fields() -> None:
-    effects, tally = StepEffects(), make_tally()
+    effects = StepEffects()
+    tally = make_tally()
     effects.emit_report_diagnostic(DiagnosticKind.COSIGNED, tally)
     tally.learn_prices(SIGNED, Now(0, 0))
     effects.emit_report_diagnostic(

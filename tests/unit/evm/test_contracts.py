@@ -44,7 +44,8 @@ def sign(network: SampleNetwork, pair: str, price: int, index: int = 0) -> Store
 
 def test_pairs_can_be_updated_together_or_separately() -> None:
     network = make_network(4, pairs=("BTC-USD", "ETH-USD", "SOL-USD"))
-    deployed, rows = Deployed(network), network.rows(network.signed(1))
+    deployed = Deployed(network)
+    rows = network.rows(network.signed(1))
     deployed.update(rows[2])
     deployed.update(*rows)
     for row in rows:

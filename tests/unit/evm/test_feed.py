@@ -15,17 +15,20 @@ ROUND_GETTERS = ("getAnswer(uint256)", "getTimestamp(uint256)")
 
 
 def read_older_getters(deployed: Deployed, round_id: int) -> list[int]:
-    call, feed = deployed.chain.call, deployed.feed
+    call = deployed.chain.call
+    feed = deployed.feed
     latest = [call(feed, getter)[0] for getter in LATEST_GETTERS]
     return latest + [call(feed, getter, round_id)[0] for getter in ROUND_GETTERS]
 
 
 def test_serves_the_latest_price() -> None:
     deployed = Deployed()
-    call, feed = deployed.chain.call, deployed.feed
+    call = deployed.chain.call
+    feed = deployed.feed
     for index, price in enumerate((2_500_123_456_789 * 10**9, 2_400 * 10**18, 10**18)):
         deployed.update(*NETWORK.rows(NETWORK.signed(index, price)))
-        round_, answer = NETWORK.round(index), price // 10**10
+        round_ = NETWORK.round(index)
+        answer = price // 10**10
         assert call(feed, "latestRoundData()") == [round_, answer, round_, round_, round_]
         assert deployed.read(round_) == (round_, answer)
         assert read_older_getters(deployed, round_) == [round_, answer, round_, answer, round_]
@@ -47,7 +50,8 @@ def test_without_a_price_round_data_reverts_and_older_getters_return_zero() -> N
 def test_round_id_minus_one_walks_back_through_the_kept_prices(
     keeps_history: bool, kept: int
 ) -> None:
-    deployed, stored = Deployed(keeps_history=keeps_history), []
+    deployed = Deployed(keeps_history=keeps_history)
+    stored = []
     for index in (0, 1, 5, 240, 241):
         deployed.push(NETWORK, index, 100 + index)
         stored.insert(0, (NETWORK.round(index), (100 + index) * DOLLAR))

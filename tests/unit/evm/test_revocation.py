@@ -21,7 +21,8 @@ THIRD = SECOND.follow(start_index=10, seed="c")
 
 def plan_epochs(first: SampleNetwork, keys: SampleNetwork, **changes) -> list[SampleNetwork]:
     """Return the epochs by which the planner makes `changes`. `keys` holds any new members."""
-    wanted, epochs = replace(first.document, **changes), [first]
+    wanted = replace(first.document, **changes)
+    epochs = [first]
     secrets = {
         address: secret
         for network in (first, keys)

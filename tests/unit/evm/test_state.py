@@ -15,7 +15,8 @@ ADDRESS = "0x" + 40 * "1"
 
 @pytest.mark.parametrize("version", [1, 2])
 def test_one_call_reads_epochs_and_prices(version: int) -> None:
-    chain, document = Chain(), NETWORK.document
+    chain = Chain()
+    document = NETWORK.document
     contract = (chain.deploy_released_network, chain.deploy_network)[version - 1](document)
     row = NETWORK.rows(NETWORK.signed(3))[1]
     chain.send(contract, encode_update(document, [row], dict(row.signatures)))
@@ -56,9 +57,11 @@ def test_other_output_is_refused(output: bytes) -> None:
 
 
 def test_answer_has_the_time_of_a_block_that_is_before_its_round() -> None:
-    chain, document = Chain(time=NETWORK.round(3) - 3000), NETWORK.document
+    chain = Chain(time=NETWORK.round(3) - 3000)
+    document = NETWORK.document
     contract = chain.deploy_network(document)
-    row, stored_at = NETWORK.rows(NETWORK.signed(3))[1], chain.time
+    row = NETWORK.rows(NETWORK.signed(3))[1]
+    stored_at = chain.time
     chain.send(contract, encode_update(document, [row], dict(row.signatures)))
     (call,) = list_state_calls(contract, 3, [], [row.pair])
     answer = call.decode(chain.run(call.to, call.data)).answers[row.pair]

@@ -126,7 +126,8 @@ def test_client_trusts_the_active_epoch_and_streams_a_pair_that_is_priced(
     changed = LocalNetwork(file, network.bootstrap_peer_id, network.bootstrap_key, network.nodes)
     start = Start(changed, LAYOUT, Path("/data"), URL, "live")
     for active, pair in ((first, "ETH-USD"), (second, "ADA-USD")):
-        now, trust = active.start, f"0x{active.hash.hex()}"
+        now = active.start
+        trust = f"0x{active.hash.hex()}"
         assert f"trusted hash {trust}" in make_lines(start, now)
         assert make_fields(start, now)["trusted_hash"] == trust
         *_, code = shlex.split(make_client_command(start, now))

@@ -230,7 +230,8 @@ def test_replaces_terminal_control_characters(terminal: Terminal) -> None:
 
 
 def test_uses_colour_only_on_a_terminal() -> None:
-    plain, coloured = Terminal(), Terminal(tty=True)
+    plain = Terminal()
+    coloured = Terminal(tty=True)
     for terminal in (plain, coloured):
         terminal.log.log_event("died", "node-1 died", style="yellow")
     assert plain.lines == ["22:15:00  node-1 died"]

@@ -102,7 +102,8 @@ def test_same_seed_and_second_give_same_price() -> None:
 def test_price_changes_less_than_10_basis_points_per_second() -> None:
     walk = Walk(seed=7)
     for second in WEEK:
-        now, then = walk.compute_value("ETH", second), walk.compute_value("ETH", second + 1)
+        now = walk.compute_value("ETH", second)
+        then = walk.compute_value("ETH", second + 1)
         assert abs(then / now - 1) < Decimal("0.001")
 
 

@@ -122,7 +122,8 @@ async def test_users_proxy_is_used_and_passed_to_nodes(server: CannedServer) -> 
 async def test_users_proxy_file_replaces_the_manifests_proxy(
     server: CannedServer, tmp_path: Path
 ) -> None:
-    url, file = "http://prices.invalid/p", tmp_path / "proxy"
+    url = "http://prices.invalid/p"
+    file = tmp_path / "proxy"
     server.serve(url, make_response('{"p": "3000.5"}'))
     file.write_text(server.url)
     sources = [{"name": "outside", "url": url, "path": ["p"]}]

@@ -85,7 +85,8 @@ def test_preset_parses_the_documented_response(name: str) -> None:
 
 @pytest.mark.parametrize("name", [name for name, source in PRESETS.items() if source.single])
 def test_single_pair_endpoint_matches_the_all_markets_response(name: str) -> None:
-    source, pair = PRESETS[name], KNOWN[name].pair
+    source = PRESETS[name]
+    pair = KNOWN[name].pair
     url, (reading,) = source.expand(pair)
     assert "eth" in url.lower()
     assert urlsplit(url).netloc == urlsplit(source.url).netloc
@@ -105,7 +106,8 @@ def test_stream_message_matches_the_http_response(name: str) -> None:
     message, market, reading = source.stream.expand(source, "ETH-USD")
     assert json.loads(message) == json.loads(sent)
     assert ParsedResponse(received).find_text(source.stream.market_path) == market
-    streamed, requested = parse(received, reading, source), read(name, "ETH-USD")
+    streamed = parse(received, reading, source)
+    requested = read(name, "ETH-USD")
     assert streamed.time_ms == (requested.time_ms or 1790680413012)  # Kraken dates only its stream
     assert (streamed.price, streamed.volume) == (requested.price, requested.volume)
 
@@ -142,7 +144,8 @@ async def test_rejected_pair_is_looked_up_in_all_markets_only_twice(refusal: byt
 
 
 async def test_failing_source_backs_off_to_one_all_markets_request_per_minute() -> None:
-    refusal, clock = make_response("", status="403 Forbidden"), ManualClock(0)
+    refusal = make_response("", status="403 Forbidden")
+    clock = ManualClock(0)
     async with CannedServer.start() as server:
         single = Single(server.serve("/one", refusal))
         source = Source("venue", server.serve("/all", refusal), ("{pair}",), single=single)

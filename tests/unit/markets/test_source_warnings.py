@@ -14,7 +14,8 @@ from support.sources.preset_world import Member, World, make_ticker
 from support.sources.rpc_provider import Provider, compute_rate, make_chain_source, make_market
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
-USD, USDT = ["kraken", "bitstamp", "gemini"], ["binance", "okx", "kucoin"]
+USD = ["kraken", "bitstamp", "gemini"]
+USDT = ["binance", "okx", "kucoin"]
 MINORITY = "ETH-USD: minSources is {} of {} sources, so a minority can set the price"
 BAND = "ETH-USD: a band from fewer than three sources"
 
@@ -73,9 +74,11 @@ def test_examples_give_no_warning(path):
 
 
 async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monkeypatch, caplog):
-    exchanges, pairs = Exchanges(monkeypatch), ["ETH-USD", "BB-USD", "AA-USD"]
+    exchanges = Exchanges(monkeypatch)
+    pairs = ["ETH-USD", "BB-USD", "AA-USD"]
     sources = [{"name": name, "url": f"https://{name}/", "path": ["{pair}"]} for name in "abc"]
-    node, bodies = exchanges.start_node(*sources, min_sources=2), {}
+    node = exchanges.start_node(*sources, min_sources=2)
+    bodies = {}
     exchanges.reply = lambda url: bodies.get(url.host, dict.fromkeys(pairs, 1))
     for bodies["c"] in ({"ETH-USD": 1}, (404, ""), {"ETH-USD": 1}):
         await node.observe(pairs, 20)

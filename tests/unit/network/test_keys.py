@@ -138,7 +138,8 @@ def test_keys_new_and_keys_show_print_the_same_public_values(
     made = capsys.readouterr().out
     assert run(["keys", "show", "--folder", str(directory)]) == 0
     assert capsys.readouterr().out == made
-    signing, identity = read_key(directory / "signing.key"), read_key(directory / "identity.key")
+    signing = read_key(directory / "signing.key")
+    identity = read_key(directory / "identity.key")
     assert signing != identity
     assert format_address(get_address(signing)) in made
     assert compute_peer_id(identity) in made
@@ -236,7 +237,8 @@ def test_network_new_with_keep_leaves_an_existing_network_unchanged(
 ) -> None:
     command = ["network", "new", "--keep", "--folder", str(tmp_path)]
     assert run(command) == 0
-    before, message = (tmp_path / "network.json").read_bytes(), capsys.readouterr().out
+    before = (tmp_path / "network.json").read_bytes()
+    message = capsys.readouterr().out
     assert run(command) == 0
     assert (tmp_path / "network.json").read_bytes() == before
     assert capsys.readouterr().out == message

@@ -98,7 +98,8 @@ def test_safe_path_exists_for_every_change_of_up_to_two_members(count: int) -> N
 def test_no_shorter_path_exists(count: int) -> None:
     """Compare with a brute-force search over intermediate thresholds, rosters and f."""
     for members, changed in list_steps(count):
-        before, wanted = quorum(members), quorum(changed)
+        before = quorum(members)
+        wanted = quorum(changed)
         path = plan_path(before, wanted)
         assert_live(before, path)
         assert len(path) == count_fewest(before, wanted), (before, wanted)
@@ -123,7 +124,8 @@ def count_fewest(before: Quorum, wanted: Quorum) -> int:
         shared = old.minimum_signers + new.minimum_signers - len(old.members | new.members)
         return shared > max(old.faulty, new.faulty)
 
-    reached, steps = {before}, 1
+    reached = {before}
+    steps = 1
     while not any(overlaps(here, wanted) for here in reached):
         reached = {step for step in between if any(overlaps(here, step) for here in reached)}
         steps += 1
@@ -164,7 +166,8 @@ def test_change_follows_the_expected_path(case: str) -> None:
 
 @pytest.mark.parametrize(("count", "grown"), [(4, 40), (40, 4), (30, 60)])
 def test_large_change_is_planned_in_batches(count: int, grown: int) -> None:
-    before, wanted = quorum(roster(count)), quorum(roster(grown))
+    before = quorum(roster(count))
+    wanted = quorum(roster(grown))
     path = plan_path(before, wanted)
     assert path[-1] == wanted
     assert_safe(before, path)
@@ -191,7 +194,8 @@ SIX = make_network(6, interval=15, network_id=FOUR.document.network_id)
 
 
 def test_plan_next_extends_the_chain_until_the_target_is_reached() -> None:
-    chain, now_s = EpochChain([FOUR.document]), NOW
+    chain = EpochChain([FOUR.document])
+    now_s = NOW
     while (plan := plan_next(chain.newest, SIX.document, is_proven=True, now_s=now_s)).document:
         assert plan.document.start >= now_s + 180
         chain = EpochChain([*chain.documents, plan.document])
@@ -252,7 +256,8 @@ def test_rarely_aligned_intervals_get_a_bridging_epoch(
     target = msgspec.structs.replace(document, interval=wanted)
     steps = plan_steps(document, target)
     assert [step.interval for step in steps] == ([wanted] if between is None else [between, wanted])
-    chain, now_s = EpochChain([document]), NOW
+    chain = EpochChain([document])
+    now_s = NOW
     while (plan := plan_next(chain.newest, target, is_proven=True, now_s=now_s)).document:
         chain = EpochChain([*chain.documents, plan.document])
         now_s = plan.document.start

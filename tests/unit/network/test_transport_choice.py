@@ -59,7 +59,8 @@ def test_up_can_change_the_transport_of_an_existing_network(tmp_path: Path) -> N
 
 
 def test_up_uses_the_manifest_unless_the_option_is_given(tmp_path: Path) -> None:
-    file, data = tmp_path / "network.yaml", tmp_path / "data"
+    file = tmp_path / "network.yaml"
+    data = tmp_path / "data"
     file.write_text(json.dumps(make_resource({"transport": "PyLibp2p"})))
     assert list_local_variables(data, "-f", str(file)) == 5 * [LIBRARY]
     assert list_local_variables(data, "-f", str(file), "--transport", "builtin") == 5 * [None]

@@ -36,7 +36,8 @@ def test_text_without_a_secret_is_unchanged() -> None:
 
 
 def test_run_of_backslashes_is_shortened_and_does_not_shield_a_key() -> None:
-    run, kept = "\\" * 3000, "\\" * 64
+    run = "\\" * 3000
+    kept = "\\" * 64
     assert redact_url(f"{run} zq{run}xj{run}Key", "https://h/zqxjKey") == f"{kept} ***"
 
 

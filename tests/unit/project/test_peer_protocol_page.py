@@ -26,7 +26,8 @@ from gossip_price.core.limits import MESSAGE_BYTES_MAX, SYNC_REQUEST_BYTES_MAX
 DOCS = Path(__file__).parents[3] / "docs"
 PAGE = " ".join((DOCS / "peer-protocol.md").read_text().split())
 TUNING = Tuning()
-KIB, MIB = 2**10, 2**20
+KIB = 2**10
+MIB = 2**20
 
 
 def test_the_example_names_follow_from_their_form_and_match_the_code() -> None:

@@ -242,7 +242,8 @@ def test_previously_verified_signatures_are_not_verified_again(
 
 def test_a_verified_report_does_not_vouch_for_another_price() -> None:
     assert verify_price(GOOD, DOCUMENT)
-    replace, other = msgspec.structs.replace, read_row(claim(make_rows(index=1)[1]))
+    replace = msgspec.structs.replace
+    other = read_row(claim(make_rows(index=1)[1]))
     assert find_reason(replace(GOOD, signatures=GOOD.signatures[:2])) == "few_signers"
     assert find_reason(replace(GOOD, id=other.id)) == "wrong_id"
     assert find_reason(replace(GOOD, proof=GOOD.proof[1:])) == "wrong_root"

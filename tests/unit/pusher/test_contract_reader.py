@@ -19,10 +19,12 @@ class Calls:
     url = ""
 
     def __init__(self, *, needs_recipient: bool = False) -> None:
-        self.chain, self._needs_recipient = Chain(), needs_recipient
+        self.chain = Chain()
+        self._needs_recipient = needs_recipient
 
     def make_request(self, method: str, params: list) -> dict:
-        to, data = params[0].get("to"), bytes.fromhex(params[0]["data"][2:])
+        to = params[0].get("to")
+        data = bytes.fromhex(params[0]["data"][2:])
         if to is None and self._needs_recipient:
             return {"error": {"code": -32602, "message": "missing recipient"}}
         try:
@@ -35,7 +37,8 @@ class Calls:
 def test_reads_the_oldest_and_newest_version(version: int, needs_recipient: bool) -> None:
     calls = Calls(needs_recipient=needs_recipient)
     deploy = calls.chain.deploy_network if version == 3 else calls.chain.deploy_released_network
-    address, rows = deploy(NETWORK.document), NETWORK.rows(NETWORK.signed())
+    address = deploy(NETWORK.document)
+    rows = NETWORK.rows(NETWORK.signed())
     calls.chain.send(address, encode_update(NETWORK.document, rows, dict(rows[0].signatures)))
     reader = ContractReader(Rpc(calls), address)
     state = reader.read([TERMS], [PAIR], "latest")

@@ -37,7 +37,8 @@ def test_node_that_still_serves_the_future_round_blocks_no_other(world: PushWorl
 
 
 def test_refused_round_does_not_delay_the_next_after_the_correction(world: PushWorld) -> None:
-    pusher, world.ahead_s = world.start(), HOURS_8
+    pusher = world.start()
+    world.ahead_s = HOURS_8
     for _ in range(8):  # the backoff grows to minutes
         world.prove(1)
         world.run(pusher, seconds=120)
@@ -49,7 +50,8 @@ def test_refused_round_does_not_delay_the_next_after_the_correction(world: PushW
 
 
 def test_known_round_is_not_sent_after_the_correction(world: PushWorld) -> None:
-    pusher, world.ahead_s = world.start(standby_s=10), 600
+    pusher = world.start(standby_s=10)
+    world.ahead_s = 600
     world.prove(1)
     world.run(pusher)
     world.ahead_s = 0
@@ -58,7 +60,9 @@ def test_known_round_is_not_sent_after_the_correction(world: PushWorld) -> None:
 
 
 def test_pending_round_is_replaced_at_once_after_the_correction(world: PushWorld) -> None:
-    pusher, world.ahead_s, world.chain.auto_mine = world.start(), 600, False
+    pusher = world.start()
+    world.ahead_s = 600
+    world.chain.auto_mine = False
     world.prove(1)
     world.run(pusher)
     world.ahead_s = 0
@@ -69,7 +73,8 @@ def test_pending_round_is_replaced_at_once_after_the_correction(world: PushWorld
 
 
 def test_accepted_round_is_reported_until_its_time(world: PushWorld) -> None:
-    pusher, world.ahead_s = world.start(), 600
+    pusher = world.start()
+    world.ahead_s = 600
     world.prove(1)
     world.run(pusher, 2)
     world.ahead_s = 0
@@ -81,7 +86,8 @@ def test_accepted_round_is_reported_until_its_time(world: PushWorld) -> None:
 
 
 def test_idle_pusher_follows_the_chains_clock_if_its_own_is_behind(world: PushWorld) -> None:
-    pusher, world.ahead_s = world.start(), -600
+    pusher = world.start()
+    world.ahead_s = -600
     world.run(pusher, 2)
     world.now += 20
     world.chain.mine()
@@ -91,7 +97,9 @@ def test_idle_pusher_follows_the_chains_clock_if_its_own_is_behind(world: PushWo
 
 
 async def test_open_stream_continues_with_earlier_rounds(make_world) -> None:
-    world, loop, woken = make_world(), asyncio.get_running_loop(), asyncio.Event()
+    world = make_world()
+    loop = asyncio.get_running_loop()
+    woken = asyncio.Event()
 
     async def send_events() -> AsyncIterator[bytes]:
         for ahead_s, dollars in ((HOURS_8, 1), (0, 3000)):

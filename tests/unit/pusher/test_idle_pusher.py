@@ -49,7 +49,9 @@ def test_waiting_for_the_nodes_is_idle(world: PushWorld) -> None:
 
 
 def test_empty_wallet_on_a_legacy_chain_is_idle(world: PushWorld, idle: Pusher) -> None:
-    world.chain.base_fee, world.chain.tip, world.chain.balance = None, GWEI, 1
+    world.chain.base_fee = None
+    world.chain.tip = GWEI
+    world.chain.balance = 1
     assert count_daily_credits(world, idle) < 1_000_000
     assert world.run(idle) == {"insufficient_funds"}
 
@@ -67,7 +69,8 @@ def test_sends_the_same_at_the_same_time_as_without_idling(make_world, monkeypat
     def play(idle_s: int) -> tuple[list[tuple[int, bytes]], int]:
         monkeypatch.setattr(pusher_module, "IDLE_S", idle_s)
         world, moves = make_world(), random.Random(1)  # noqa: S311  seeded, for repeatable runs
-        pusher, dollars = world.start(heartbeat_s=60), 3000
+        pusher = world.start(heartbeat_s=60)
+        dollars = 3000
         for index in range(24):
             dollars += moves.choice([0, 0, 0, 1, -1, 20])
             world.prove(dollars)

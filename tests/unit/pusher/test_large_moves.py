@@ -98,8 +98,10 @@ def test_higher_limit_is_a_limit_too(world: PushWorld) -> None:
 def test_large_move_replaces_a_transaction_at_the_normal_limit_at_once(
     world: PushWorld, waited_s: int
 ) -> None:
-    chain, pusher = world.chain, start(world)
-    chain.auto_mine, chain.base_fee = False, 95 * GWEI
+    chain = world.chain
+    pusher = start(world)
+    chain.auto_mine = False
+    chain.base_fee = 95 * GWEI
     move(world, 3030)
     world.run(pusher)
     assert ("fee_limit" in world.run(pusher, seconds=waited_s)) is bool(waited_s)
@@ -112,7 +114,8 @@ def test_large_move_replaces_a_transaction_at_the_normal_limit_at_once(
 
 
 def test_large_move_waits_for_the_receipt_of_a_mined_transaction(world: PushWorld) -> None:
-    chain, pusher = world.chain, start(world)
+    chain = world.chain
+    pusher = start(world)
     chain.base_fee = 95 * GWEI
     move(world, 3030)
     world.run(pusher)
@@ -125,7 +128,8 @@ def test_large_move_waits_for_the_receipt_of_a_mined_transaction(world: PushWorl
 
 
 def test_pool_that_refuses_the_normal_limit_is_offered_more(world: PushWorld) -> None:
-    world.chain.base_fee, world.chain.pool_tip_min = 10 * GWEI, 150 * GWEI
+    world.chain.base_fee = 10 * GWEI
+    world.chain.pool_tip_min = 150 * GWEI
     move(world, FALLEN)
     assert (world.run(start(world), 2), read(world)) == (set(), [FALLEN, FALLEN])
 
@@ -143,7 +147,8 @@ def test_pool_that_refuses_both_limits_is_not_flooded(world: PushWorld) -> None:
 def test_dropped_transaction_is_repeated_only_while_the_move_lasts(
     world: PushWorld, dollars: int, is_repeated: bool
 ) -> None:
-    chain, pusher = world.chain, start(world)
+    chain = world.chain
+    pusher = start(world)
     chain.auto_mine = False
     move(world, FALLEN)
     world.run(pusher)
@@ -170,14 +175,18 @@ def test_handover_pays_more_only_if_a_large_move_needs_it(
 
 def test_wallet_that_cannot_pay_the_higher_limit_is_reported_early(world: PushWorld) -> None:
     world.chain.balance = 30_000 * LARGE_FEE_MAX
-    plain, pusher = world.start(), start(world)
+    plain = world.start()
+    pusher = start(world)
     assert world.run(plain) == world.run(pusher) == set()
     assert (set(plain.status.warnings), set(pusher.status.warnings)) == (set(), {"low_balance"})
 
 
 def test_large_move_pays_a_suggested_tip_that_only_its_limit_permits(world: PushWorld) -> None:
-    chain, pusher = world.chain, start(world)
-    chain.base_fee, chain.tip, chain.block_tip_min = 7, 500 * GWEI, 500 * GWEI
+    chain = world.chain
+    pusher = start(world)
+    chain.base_fee = 7
+    chain.tip = 500 * GWEI
+    chain.block_tip_min = 500 * GWEI
     move(world, 3030)
     world.run(pusher)
     move(world, 3030, FALLEN)
@@ -186,8 +195,11 @@ def test_large_move_pays_a_suggested_tip_that_only_its_limit_permits(world: Push
 
 
 def test_low_tip_of_a_large_move_rises_each_minute_beyond_the_normal_limit(world) -> None:
-    chain, pusher = world.chain, start(world)
-    chain.base_fee, chain.tip, chain.block_tip_min = 7, 2 * LARGE_FEE_MAX, 150 * GWEI
+    chain = world.chain
+    pusher = start(world)
+    chain.base_fee = 7
+    chain.tip = 2 * LARGE_FEE_MAX
+    chain.block_tip_min = 150 * GWEI
     move(world, FALLEN)
     world.run(pusher, 10, 1)
     assert len({one.hash for one in chain.received}) == 1

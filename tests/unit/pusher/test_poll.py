@@ -174,7 +174,8 @@ def test_follows_neither_of_two_signed_successors(world: PushWorld) -> None:
 
 
 def test_reports_a_signed_successor_that_cannot_follow(world: PushWorld) -> None:
-    first, members = world.active, make_network(4, seed="others").document.members
+    first = world.active
+    members = make_network(4, seed="others").document.members
     following = world.hand_over(60, members=members)
     pusher = world.start()
     assert world.run(pusher, 2) == {"epoch_conflict"}

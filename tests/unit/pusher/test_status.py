@@ -58,7 +58,8 @@ FAILURES: dict[str, Callable[[PushWorld], object]] = {
 @pytest.mark.parametrize("reason", FAILURES)
 def test_dry_run_log_and_metrics_agree(world: PushWorld, reason: str, caplog) -> None:
     FAILURES[reason](world)
-    dry, pusher = world.start(chain_id=1337), world.start(chain_id=1337)
+    dry = world.start(chain_id=1337)
+    pusher = world.start(chain_id=1337)
     dry.plan()
     assert set(dry.status.problems) == {reason}
     assert not world.chain.received
@@ -161,7 +162,8 @@ def test_loop_backs_off_from_a_failing_endpoint(world: PushWorld) -> None:
 
 
 def test_closed_idle_connection_to_a_node_is_no_problem(world: PushWorld) -> None:
-    respond, closes = world.respond, cycle([True, False])
+    respond = world.respond
+    closes = cycle([True, False])
 
     def close_or_respond(request: httpx.Request) -> httpx.Response:
         if next(closes):
@@ -180,8 +182,11 @@ def test_node_credentials_are_not_reported(world: PushWorld) -> None:
 
 
 async def test_stream_wakes_the_reader_while_another_node_hangs(tmp_path: Path) -> None:
-    network, loop, woken = make_network(4), asyncio.get_running_loop(), asyncio.Event()
-    node, writers = ApiNode(network, tmp_path), []
+    network = make_network(4)
+    loop = asyncio.get_running_loop()
+    woken = asyncio.Event()
+    node = ApiNode(network, tmp_path)
+    writers = []
     silent = await asyncio.start_server(lambda _, writer: writers.append(writer), "127.0.0.1", 0)
     async with node.serve() as url, asyncio.timeout(60):
         urls = [f"http://127.0.0.1:{silent.sockets[0].getsockname()[1]}", url]

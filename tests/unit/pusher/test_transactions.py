@@ -30,18 +30,23 @@ def test_stuck_transaction_is_replaced_with_newest_price_and_higher_fee(world: P
 
 @pytest.mark.parametrize("seconds", [15, 3600])
 def test_transaction_dropped_at_the_fee_limit_is_resent(world: PushWorld, seconds: int) -> None:
-    chain, pusher = world.chain, world.start()
-    chain.auto_mine, chain.base_fee = False, 95 * GWEI
+    chain = world.chain
+    pusher = world.start()
+    chain.auto_mine = False
+    chain.base_fee = 95 * GWEI
     world.run(pusher)
     assert chain.pool.popitem()[1].fee == FEE_MAX
-    chain.auto_mine, chain.base_fee = True, GWEI
+    chain.auto_mine = True
+    chain.base_fee = GWEI
     world.run(pusher, seconds=seconds)
     assert world.dollars() == 3000
 
 
 def test_transaction_stuck_at_the_fee_limit_is_reported_until_mined(world: PushWorld) -> None:
-    chain, pusher = world.chain, world.start()
-    chain.auto_mine, chain.base_fee = False, 95 * GWEI
+    chain = world.chain
+    pusher = world.start()
+    chain.auto_mine = False
+    chain.base_fee = 95 * GWEI
     assert world.run(pusher, 20) == {"stuck", "fee_limit"}
     assert max(one.fee for one in chain.received) == FEE_MAX
     chain.mine()
@@ -87,7 +92,8 @@ def test_send_without_a_response_is_tracked_and_repeated(world: PushWorld, has_a
 
 
 def test_endpoint_that_takes_no_transactions_is_reported_and_raises_no_fee(world) -> None:
-    chain, pusher = world.chain, world.start()
+    chain = world.chain
+    pusher = world.start()
     chain.fail("eth_sendRawTransaction", "service unavailable")
     assert world.run(pusher) == {"rpc_unavailable"}
     for _ in range(15):
@@ -100,7 +106,8 @@ def test_endpoint_that_takes_no_transactions_is_reported_and_raises_no_fee(world
 
 
 def test_fee_rises_slowly_while_the_chain_is_halted(world: PushWorld) -> None:
-    chain, pusher = world.chain, world.start()
+    chain = world.chain
+    pusher = world.start()
     chain.auto_mine = False
     world.run(pusher, 60, STUCK_S)
     assert max(one.tip for one in chain.received) < 4 * GWEI
@@ -112,7 +119,8 @@ def test_fee_rises_slowly_while_the_chain_is_halted(world: PushWorld) -> None:
 
 
 def test_continues_after_someone_else_used_the_nonce(world: PushWorld) -> None:
-    chain, pusher = world.chain, world.start()
+    chain = world.chain
+    pusher = world.start()
     chain.auto_mine = False
     world.run(pusher)
     chain.pool.clear()
@@ -165,8 +173,10 @@ def test_single_call_gets_its_estimate_whatever_the_caps(
     make_world, block_gas, accepted_gas
 ) -> None:
     world = make_world(name_pairs(2))
-    chain, following = world.chain, world.hand_over(3600)
-    chain.gas_limit, chain.transaction_gas_max = block_gas, accepted_gas
+    chain = world.chain
+    following = world.hand_over(3600)
+    chain.gas_limit = block_gas
+    chain.transaction_gas_max = accepted_gas
     chain.overrides["eth_estimateGas"] = lambda *_: hex(42_000_000)
     world.prove(3000)
     assert not world.run(world.start(), 4)
@@ -254,7 +264,8 @@ def test_pusher_that_lost_a_race_lets_the_other_go_first(world: PushWorld) -> No
 
 
 def test_standby_pusher_pays_only_when_the_primary_stops(world: PushWorld) -> None:
-    primary, standby = world.start(1), world.start(2, standby_s=30)
+    primary = world.start(1)
+    standby = world.start(2, standby_s=30)
     for index in range(6):
         world.prove(3000 + 100 * index)
         standby.poll()
@@ -281,7 +292,8 @@ def test_submitting_old_prices_does_not_hold_off_a_standby_pusher(world: PushWor
 @pytest.mark.parametrize("base_fee", [None, 0, 7, 50 * GWEI])
 def test_suggestion_above_the_limit_is_replaced_by_a_low_tip(world: PushWorld, base_fee) -> None:
     chain = world.chain
-    chain.base_fee, chain.tip = base_fee, 500 * GWEI
+    chain.base_fee = base_fee
+    chain.tip = 500 * GWEI
     chain.balance = 200_000 * ((base_fee or 0) + 4 * GWEI)
     assert (world.run(world.start(), 2), world.dollars()) == (set(), 3000)
     assert [0 < one.tip < 4 * GWEI for one in chain.received] == [True]
@@ -290,8 +302,10 @@ def test_suggestion_above_the_limit_is_replaced_by_a_low_tip(world: PushWorld, b
 @pytest.mark.parametrize("base_fee", [None, 7, 20 * GWEI, 50 * GWEI, 95 * GWEI])
 @pytest.mark.parametrize("excess", [0, 1])
 def test_low_tip_rises_to_the_limit_and_is_reported_until_mined(world, base_fee, excess) -> None:
-    chain, pusher = world.chain, world.start(heartbeat_s=3600)
-    chain.base_fee, chain.tip = base_fee, 500 * GWEI
+    chain = world.chain
+    pusher = world.start(heartbeat_s=3600)
+    chain.base_fee = base_fee
+    chain.tip = 500 * GWEI
     chain.block_tip_min = FEE_MAX - (base_fee or 0) + excess
     for minute in range(11):
         is_waiting = minute > 0 and not world.dollars()

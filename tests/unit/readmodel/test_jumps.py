@@ -25,7 +25,8 @@ class JumpLog:
     def prove(self, index: int, btc: int, eth: int) -> list[dict[str, object]]:
         """Prove round `index` with these prices, and return the fields that were logged."""
         self._caplog.clear()
-        prices, round_ = (btc * ONE, eth * ONE), NETWORK.round(index)
+        prices = (btc * ONE, eth * ONE)
+        round_ = NETWORK.round(index)
         self.jumps.observe(
             Diagnostic(
                 DiagnosticKind.PROVEN, epoch=NETWORK.document.hash, round=round_, prices=prices

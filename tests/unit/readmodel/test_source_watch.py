@@ -18,7 +18,8 @@ PAIRS = make_sample_pairs(25)
 @pytest.fixture
 def run(monkeypatch):
     """Return a function that runs a round in which source c has this price, and a and b have 1."""
-    exchanges, watch = Exchanges(monkeypatch), SourceWatch()
+    exchanges = Exchanges(monkeypatch)
+    watch = SourceWatch()
     paths = {"path": ["{base}", "b"], "bidPath": ["{base}", "b"], "askPath": ["{base}", "a"]}
     source = exchanges.start_node(
         *({"name": name, "url": f"http://127.0.0.1/{name}", **paths} for name in "abc")
@@ -31,7 +32,8 @@ def run(monkeypatch):
 
         exchanges.reply = reply
         exchanges.advance(seconds)
-        prices, now_s = await source.observe(PAIRS, 5), exchanges.clock.wall_ms // 1000
+        prices = await source.observe(PAIRS, 5)
+        now_s = exchanges.clock.wall_ms // 1000
         watch.track(now_s, source.outcome)
         watch.compare(now_s, source.outcome, [one.price for one in prices])
         return [

@@ -48,7 +48,8 @@ def test_check_needs_no_cluster(
 
 def test_damage_is_either_reported_or_harmless(tmp_path: Path) -> None:
     path = save(tmp_path / "eth.zip", [make_raw()])
-    raw, saved = path.read_bytes(), read_archive(path)
+    raw = path.read_bytes()
+    saved = read_archive(path)
     for at in range(0, len(raw), 3):
         path.write_bytes(raw[:at])
         with pytest.raises(RecoveryError, match="damaged"):
@@ -180,7 +181,8 @@ def test_archive_that_a_restore_would_refuse_is_not_written(tmp_path: Path) -> N
 
 def test_manifests_of_kubectl_and_a_dump_override_the_archive(tmp_path: Path) -> None:
     objects = list_objects()
-    archive, network_id = save(tmp_path / "eth.zip", objects), objects[0]["status"]["networkId"]
+    archive = save(tmp_path / "eth.zip", objects)
+    network_id = objects[0]["status"]["networkId"]
     objects[0]["spec"] = {"networkId": network_id, "nodes": {"count": 4}}
     # kubectl does not quote an ID, which PyYAML takes for a number.
     text = yaml.safe_dump({"items": objects}).replace(f"'{network_id}'", network_id)

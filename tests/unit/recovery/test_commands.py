@@ -180,7 +180,8 @@ def test_restore_neither_runs_keys_twice_nor_overwrites(cluster: Listed, capsys:
         cluster.objects = deepcopy(live)
         assert run(RESTORE) == 1
         assert expected in capsys.readouterr().err
-    cluster.objects, cluster.uid = [], "cluster-b"
+    cluster.objects = []
+    cluster.uid = "cluster-b"
     assert run(RESTORE) == 1
     assert "pass --original-stopped" in capsys.readouterr().err
     assert run([*RESTORE, "--database-only"]) == 1
@@ -192,7 +193,9 @@ def test_original_that_cannot_be_looked_for_needs_a_confirmation(
     cluster: Listed, capsys: Capture, uid: str | None, may_search: bool
 ) -> None:
     save(Path("eth.zip"), ours := list_objects())
-    cluster.objects, cluster.uid, cluster.may_search = ours, uid, may_search
+    cluster.objects = ours
+    cluster.uid = uid
+    cluster.may_search = may_search
     assert run(RESTORE) == 1
     assert "pass --original-stopped" in capsys.readouterr().err
     assert run([*RESTORE, "--original-stopped"]) == 1
@@ -279,7 +282,8 @@ class Changed:
         save(Path("eth.zip"), self.read(live))
         change(live)
         asyncio.run(live.finish())
-        self.objects, self.epochs = self.read(live), live.chain.documents
+        self.objects = self.read(live)
+        self.epochs = live.chain.documents
         self.network = next(one for one in self.objects if one["kind"] == "PriceNetwork")
         Path("eth.yaml").write_text(json.dumps(self.network))
         Path("network.json").write_bytes(NetworkFile(self.epochs).encode())

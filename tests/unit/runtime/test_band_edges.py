@@ -33,7 +33,8 @@ EDGE = re.compile(f"{LOW}|{HIGH}")
 #: More pairs than a response for all pairs allows, but only with the edges.
 OTHERS = tuple(f"P{number:02}-USD" for number in range(63))
 NETWORK = make_network(4, pairs=(PAIR, HIGH, LOW, *OTHERS))
-DOCUMENT, LAST = NETWORK.document, OTHERS[-1]
+DOCUMENT = NETWORK.document
+LAST = OTHERS[-1]
 ME = DOCUMENT.addresses[0]
 
 

@@ -55,7 +55,8 @@ def settle(node: WiredNode, *indices: int, has_rare: bool = False) -> None:
 
 
 def set_clock(node: WiredNode, index: int, seconds: int = 0) -> None:
-    before, node.wall_ms = node.wall_ms, (NETWORK.round(index) + seconds) * 1000
+    before = node.wall_ms
+    node.wall_ms = (NETWORK.round(index) + seconds) * 1000
     node.observe(Diagnostic(DiagnosticKind.CLOCK_STEPPED, ms=node.wall_ms - before))
 
 
@@ -201,7 +202,8 @@ async def test_event_id_from_the_future_gives_a_gap_and_then_new_rounds(node: Wi
 
 async def test_deviations_and_jumps_follow_the_correction(node: WiredNode) -> None:
     set_clock(node, 2)
-    jumps, member = node.site.get_jumps()[ETH], NETWORK.document.addresses[0]
+    jumps = node.site.get_jumps()[ETH]
+    member = NETWORK.document.addresses[0]
     about: Any = {"epoch": NETWORK.document.hash, "round": NETWORK.round(2), "member": member}
     node.observe(Diagnostic(DiagnosticKind.OBSERVED, prices=(3 * 10**18, 0), **about))
     settle(node, 2)

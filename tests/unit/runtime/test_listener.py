@@ -10,7 +10,8 @@ from support.api.api_node import connect
 from support.protocol.networks import PAIR, make_network
 
 DOCUMENT = make_network(4).document
-MEMBER, OTHER = DOCUMENT.members[0].peer_id, "16Uiu2listener"
+MEMBER = DOCUMENT.members[0].peer_id
+OTHER = "16Uiu2listener"
 
 
 class Listener:

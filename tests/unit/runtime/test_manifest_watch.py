@@ -41,8 +41,12 @@ class Member:
     """The source `old` quotes 1 for every pair, and `new` quotes 2."""
 
     def __init__(self, url, caplog):
-        self.url, self.caplog, self.path = url, caplog, Path("etc/manifest.yaml").absolute()
-        self.chain, self.now_s, self.sources = EpochChain([FIRST.document]), START, []
+        self.url = url
+        self.caplog = caplog
+        self.path = Path("etc/manifest.yaml").absolute()
+        self.chain = EpochChain([FIRST.document])
+        self.now_s = START
+        self.sources = []
         self.path.parent.mkdir()
         Path("any").write_text("any")
         self.write()
@@ -145,13 +149,15 @@ async def test_unchanged_sources_keep_their_state(member):
 async def test_new_source_is_warmed_up_and_the_old_one_closed(member, monkeypatch):
     member.start()
     member.write("new", PAIRS)
-    member.chain, member.now_s = BOTH, START + 52
+    member.chain = BOTH
+    member.now_s = START + 52
     member.poll()
     old, new = member.sources
     async with asyncio.timeout(30):
         while not new.seen:  # noqa: ASYNC110  # the switch has no event for this
             await asyncio.sleep(0.01)
-        closed, close = asyncio.Event(), old.aclose
+        closed = asyncio.Event()
+        close = old.aclose
         monkeypatch.setattr(old, "aclose", lambda: (closed.set(), close())[1])
         await member.observe(START + 60)
         member.poll()
@@ -208,7 +214,8 @@ def adopt(member, epoch):
 
 
 def start_with_both_pairs(member, pairs=PAIRS, **spec):
-    member.chain, member.now_s = BOTH, START + 60
+    member.chain = BOTH
+    member.now_s = START + 60
     member.write("old", pairs, **spec)
     member.start()
 
@@ -257,7 +264,8 @@ async def test_removed_pair_keeps_its_source_and_band_through_an_intermediate_ep
     assert await member.observe(START + 165) == [2, 1]
     assert await member.observe(START + 180) == [2]
     assert member.find_problems() == []
-    old, closed = member.sources[0], asyncio.Event()
+    old = member.sources[0]
+    closed = asyncio.Event()
     close = old.aclose
     old.aclose = lambda: (closed.set(), close())[1]
     await member.observe(START + 300)

@@ -56,7 +56,8 @@ def spread(links: Links, true_ms: int = NOW_MS) -> list[tuple[int, int]]:
 
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.__name__)
 def test_broadcast_matches_routing_each_link_separately(fault: Callable[[Links], None]) -> None:
-    broadcast, one_by_one = make_links(fault), make_links(fault)
+    broadcast = make_links(fault)
+    one_by_one = make_links(fault)
     for _ in range(20):
         assert spread(broadcast) == sorted(
             (receiver, delay_ms)
@@ -84,7 +85,8 @@ def test_broadcast_receivers_and_delays(
 
 
 def test_loss_and_duplication_match_their_rates() -> None:
-    lossy, copying = make_links(lose), make_links(copy)
+    lossy = make_links(lose)
+    copying = make_links(copy)
     assert 500 < sum(len(spread(lossy)) for _ in range(100)) < 620
     assert 980 < sum(len(spread(copying)) for _ in range(100)) < 1_100
 

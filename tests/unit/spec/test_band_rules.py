@@ -86,7 +86,8 @@ def test_pyth_feeds_may_name_a_future_pair_or_band(given):
 
 
 def test_bands_count_towards_the_limit_on_pairs():
-    pairs, nodes = [ETH, *make_sample_pairs(300)[-248:]], {"count": 200}
+    pairs = [ETH, *make_sample_pairs(300)[-248:]]
+    nodes = {"count": 200}
     assert len(parse(pairs=pairs[:-1], nodes=nodes).pairs) == 250
     with pytest.raises(
         SpecError, match=r"251 pairs \(a band counts as two more pairs\).*at most 250"

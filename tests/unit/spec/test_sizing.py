@@ -152,7 +152,8 @@ def test_supplied_network_file_defines_the_shape() -> None:
 
 def test_operator_warns_once_per_generation_and_stays_ready() -> None:
     inputs = make_inputs({"postgres": {"managed": {"storage": {"size": "50Mi"}}}})
-    desired, now = make_desired(inputs), START + 100
+    desired = make_desired(inputs)
+    now = START + 100
     observed = observe_running(desired)
     view = View("eth", 1, START, inputs.spec, observed, make_plan(desired, observed, now))
     status = compute_status(view, now)

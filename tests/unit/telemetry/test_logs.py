@@ -40,7 +40,9 @@ class Mono:
 def stream() -> Iterator[io.StringIO]:
     """Yield an output stream, and restore the logging configuration afterwards."""
     root = logging.getLogger()
-    handlers, level, show = root.handlers[:], root.level, warnings.showwarning
+    handlers = root.handlers[:]
+    level = root.level
+    show = warnings.showwarning
     yield io.StringIO()
     logging.captureWarnings(False)
     warnings.showwarning = show

@@ -19,7 +19,8 @@ KINDS = ("OBSERVED", "PROVEN", "SETTLED", "STORED")
 
 
 def test_gauges_show_the_first_round_after_the_correction() -> None:
-    now, registry = AHEAD, CollectorRegistry()
+    now = AHEAD
+    registry = CollectorRegistry()
     metrics = NodeMetrics(registry, [DOCUMENT], me=ME, wall_s=lambda: now)
     backlog = BacklogCollector(lambda: Backlog(0, 0, 0, 0, AHEAD), lambda: now)
     registry.register(backlog)

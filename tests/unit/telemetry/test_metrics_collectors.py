@@ -121,13 +121,16 @@ def test_database_size_is_absent_until_it_is_measured() -> None:
     get = show(StorageCollector(lambda: status)).get_sample_value
     assert get("gossip_price_database_size_bytes") is None
     assert get("gossip_price_maintenance_blocked", {"reason": "old_node"}) == 0
-    status.database_bytes, status.blocked, status.retention_lag_s = 7, "old_node", 60
+    status.database_bytes = 7
+    status.blocked = "old_node"
+    status.retention_lag_s = 60
     assert get("gossip_price_database_size_bytes") == 7
     assert get("gossip_price_maintenance_blocked", {"reason": "old_node"}) == 1
     assert get("gossip_price_maintenance_blocked", {"reason": "old_schema"}) == 0
     assert get("gossip_price_maintenance_lag_seconds", {"task": "retention"}) == 60
     assert get("gossip_price_maintenance_lag_seconds", {"task": "compaction"}) == 0
-    status.retention_held_s, status.repairs = 86_400, {"candles": 2}
+    status.retention_held_s = 86_400
+    status.repairs = {"candles": 2}
     assert get("gossip_price_retention_held_seconds") == 86_400
     assert get("gossip_price_derived_repairs_total", {"table": "candles"}) == 2
     assert get("gossip_price_derived_repairs_total", {"table": "packed_ids"}) == 0

@@ -28,7 +28,8 @@ def sign(index, high):
 
 def sign_band(low, high):
     """Return ETH-USD with edges that a quorum has signed, although they may be out of range."""
-    names, dollars = ("ETH-USD", *name_edges("ETH-USD")), (100, low, high)
+    names = ("ETH-USD", *name_edges("ETH-USD"))
+    dollars = (100, low, high)
     leaves = [compute_leaf(name, one * 10**18) for name, one in zip(names, dollars, strict=True)]
     edges = hash_pair(*leaves[1:])
     report = Report(NETWORK.document.hash, NETWORK.round(0), hash_pair(leaves[0], edges))
@@ -46,10 +47,12 @@ def sign_band(low, high):
     }
 
 
-PRICES, LATER = sign(0, 1020), sign(1, 1040)
+PRICES = sign(0, 1020)
+LATER = sign(1, 1040)
 ETH = PRICES["ETH-USD"]
 BAND = ETH["band"] | {"confidence": "2.5"}
-LOW, HIGH = BAND["low"], BAND["high"]
+LOW = BAND["low"]
+HIGH = BAND["high"]
 CASES = [
     (ETH | {"band": band}, result)
     for band, result in [

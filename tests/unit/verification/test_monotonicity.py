@@ -120,7 +120,8 @@ def test_an_unsigned_format_1_successor_does_not_hide_signed_handovers() -> None
 
 
 def test_a_derived_successor_does_not_hide_later_format_1_epochs() -> None:
-    first, third = FORMAT1[0], follow_format1(FORMAT1[1])
+    first = FORMAT1[0]
+    third = follow_format1(FORMAT1[1])
     epochs: Epochs = dict.fromkeys([*FORMAT1, third])
     for known in (epochs, epochs | {first.successor: None}):
         with pytest.raises(UnprovenError, match="epoch_left"):

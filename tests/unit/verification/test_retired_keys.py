@@ -77,7 +77,9 @@ def sign_twice(signers: int) -> Json:
     return make_entry(OLD, handover=handover)
 
 
-LEFT, RETIRED, CONFLICT = "epoch_left", "epoch_retired", "epoch_conflict"
+LEFT = "epoch_left"
+RETIRED = "epoch_retired"
+CONFLICT = "epoch_conflict"
 CASES = {
     "honest price after a full rotation": Case(HONEST, OK, OK),
     "brief proven price": Case(BRIEF | {"state": "proven"}, OK, OK),

@@ -29,8 +29,10 @@ from support.verification.rotation import (
 )
 from support.verification.verifiers import ACCEPTED, Question, ask_javascript, ask_python
 
-CONFLICT, UNTRUSTED = "epoch_conflict", "epoch_untrusted"
-VALID, RIVAL = make_rival(OLD, 2), make_rival(OLD, 3)
+CONFLICT = "epoch_conflict"
+UNTRUSTED = "epoch_untrusted"
+VALID = make_rival(OLD, 2)
+RIVAL = make_rival(OLD, 3)
 INVALID = list_invalid_successors(OLD, NEW)
 BY_NON_MEMBERS = sign_digest(compute_handover_digest(OLD.document, VALID.document), NEW)
 

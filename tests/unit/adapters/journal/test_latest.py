@@ -52,7 +52,8 @@ def write_as_older_release(path: Path, records: list[ProvenRecord]) -> None:
 @pytest.mark.parametrize("seed", range(5))
 def test_latest_report_matches_a_scan_in_any_order_of_arrival(tmp_path: Path, seed: int) -> None:
     rng = random.Random(seed)  # noqa: S311 - a seed, not a secret
-    epochs, written = (EPOCH, make_id(2)), []
+    epochs = (EPOCH, make_id(2))
+    written = []
     with closing(open_journal(tmp_path / "journal")) as journal:
         for number in range(30):
             prices = [rng.choice((0, 0, 256)) for _ in range(4)]

@@ -58,7 +58,9 @@ def connect() -> tuple[Channel, Socket, Any, bytearray]:
     theirs.start_handshake()
     theirs.read_message(ours.write_message())
     ours.read_message(theirs.write_message())
-    channel, socket, received = Channel(), Socket(), bytearray()
+    channel = Channel()
+    socket = Socket()
+    received = bytearray()
     channel.connection_made(socket)
     ciphers = ours.noise_protocol
     channel.start_encryption(ciphers.cipher_state_encrypt.k, ciphers.cipher_state_decrypt.k)
@@ -94,7 +96,8 @@ def test_invalid_message_closes_the_channel(fault: str) -> None:
 
 
 async def test_unauthenticated_input_is_bounded() -> None:
-    channel, socket = Channel(), Socket()
+    channel = Channel()
+    socket = Socket()
     channel.connection_made(socket)
     assert len(channel.get_buffer(-1)) == UNAUTHENTICATED_BYTES_MAX
     feed(channel, b"\xff" * UNAUTHENTICATED_BYTES_MAX, UNAUTHENTICATED_BYTES_MAX)

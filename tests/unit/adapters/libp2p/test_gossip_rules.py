@@ -43,7 +43,8 @@ def test_validly_signed_message_of_the_wrong_form_is_dropped(changes: dict[str, 
 
 
 def test_forgery_is_dropped_and_does_not_displace_the_real_message() -> None:
-    rules, forged = make_rules(), sign()
+    rules = make_rules()
+    forged = sign()
     forged.data = b"altered"
     assert [rules.validate(one, "forwarder") for one in (forged, sign())] == [None, AUTHOR.peer]
 

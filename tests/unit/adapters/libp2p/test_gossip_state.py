@@ -93,7 +93,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Any:
 
 
 def test_id_is_requested_from_three_peers_a_second(clock: Any) -> None:
-    cache, ihaves = MessageCache(), [SimpleNamespace(messageIDs=[b"id", b"id", b"seen"])]
+    cache = MessageCache()
+    ihaves = [SimpleNamespace(messageIDs=[b"id", b"id", b"seen"])]
     requests = [cache.request(peer, ihaves, {b"seen"}) for peer in "aabcd"]
     assert requests == [[b"id"], [], [b"id"], [b"id"], []]
     clock.now_s = 1.1
@@ -101,7 +102,8 @@ def test_id_is_requested_from_three_peers_a_second(clock: Any) -> None:
 
 
 def test_cached_message_is_served_once_to_each_peer_until_it_expires(clock: Any) -> None:
-    cache, iwants = MessageCache(), [SimpleNamespace(messageIDs=[b"0"])]
+    cache = MessageCache()
+    iwants = [SimpleNamespace(messageIDs=[b"0"])]
     served = []
     for now_s, peer in ((0, "a"), (1, "a"), (6, "b"), (7, "c")):
         clock.now_s = now_s

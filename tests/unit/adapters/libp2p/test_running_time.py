@@ -16,7 +16,8 @@ async def test_suspension_does_not_count_towards_timeout(
 ) -> None:
     """On resumption every timer is due, but the result has not been delivered yet."""
     loop = asyncio.get_running_loop()
-    time_s, suspended_s = loop.time, 0
+    time_s = loop.time
+    suspended_s = 0
     monkeypatch.setattr(loop, "time", lambda: time_s() + suspended_s)
     result: asyncio.Future[str] = loop.create_future()
 

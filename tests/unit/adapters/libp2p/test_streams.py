@@ -19,7 +19,10 @@ from gossip_price.adapters.libp2p.builtin.yamux import (
 from gossip_price.adapters.libp2p.limits import WINDOW_BYTES, ProtocolError
 
 DATA, WINDOW, PING, GO_AWAY = range(4)
-SYN, ACK, FIN, RST = 1, 2, 4, 8
+SYN = 1
+ACK = 2
+FIN = 4
+RST = 8
 
 
 def frame(kind: int, flags: int, stream: int, length: int, body: bytes = b"") -> bytes:
@@ -40,7 +43,8 @@ class FakeChannel:
         self.written = b""
 
     def attach(self, on_data: Callable[[bytes], None], on_closed: Callable[[str], None]) -> None:
-        self.feed, self._on_closed = on_data, on_closed
+        self.feed = on_data
+        self._on_closed = on_closed
 
     def write(self, data: bytes) -> None:
         if self.reason is None:
@@ -53,7 +57,8 @@ class FakeChannel:
         self._on_closed(reason)
 
     def take_written(self) -> bytes:
-        written, self.written = self.written, b""
+        written = self.written
+        self.written = b""
         return written
 
 

@@ -260,7 +260,8 @@ def test_process_suspension_is_not_charged_to_the_peer() -> None:
         def pause_reading(self) -> None:
             self.is_paused = True
 
-    channel, ours = Channel(), Socket()
+    channel = Channel()
+    ours = Socket()
     channel.connection_made(ours)
     channel.charge(3600.0)
     assert not ours.is_paused

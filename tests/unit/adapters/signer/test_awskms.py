@@ -85,7 +85,8 @@ async def test_each_failure_is_one_attempt_and_names_its_cause(kms, connect):
 
 async def test_stuck_requests_are_limited_and_do_not_delay_the_exit(kms, connect, monkeypatch):
     monkeypatch.setattr(awskms, "THREADS", 2)
-    signer, before = await connect(kms.add_key(SECRET)), set(threading.enumerate())
+    signer = await connect(kms.add_key(SECRET))
+    before = set(threading.enumerate())
     released = threading.Event()
     monkeypatch.setattr(kms, "answer", lambda _: released.wait(30) and kms.make_error())
     monkeypatch.setattr(remote, "TIMEOUT_S", 0.05)
@@ -118,7 +119,8 @@ async def test_unusable_key_is_refused_at_startup(kms, connect):
 async def test_credentials_file_wins_and_is_reread_after_a_rejection(
     kms, connect, tmp_path, monkeypatch
 ):
-    path, text = tmp_path / "c", "[default]\naws_access_key_id={}\naws_secret_access_key=zqxj\n"
+    path = tmp_path / "c"
+    text = "[default]\naws_access_key_id={}\naws_secret_access_key=zqxj\n"
     uri = f"{kms.add_key(SECRET)}&credentials-file={path}"
     with pytest.raises(SignerSetupError, match=r"credentials-file .*No such file"):
         await connect(uri)

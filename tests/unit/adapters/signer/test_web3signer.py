@@ -16,7 +16,8 @@ from gossip_price.ports import SignerError
 from support.signers.fake_web3signer import FakeWeb3Signer
 from support.sources.certificates import make_certificate, make_private_ca_certificates
 
-SECRET, OTHER = 32 * b"\7", 32 * b"\1"
+SECRET = 32 * b"\7"
+OTHER = 32 * b"\1"
 ADDRESS = crypto.get_address(SECRET)
 SIGNATURE = crypto.sign(SECRET, crypto.keccak256(b"data"))
 

@@ -281,7 +281,8 @@ async def test_delisting_after_a_wide_or_dead_market_does_not_leave_the_rate_to_
 
 
 async def test_source_raises_the_floor_only_if_it_lists_the_pair_or_once_did(server):
-    both, other = {PAIR: 1, "BTC-USD": 1}, {"BTC-USD": 1}
+    both = {PAIR: 1, "BTC-USD": 1}
+    other = {"BTC-USD": 1}
     observer = make_observer(*(serve(server, name, both) for name in "abc"))
     for markets, floor_bp in ((other, 5), (both, 5), (other, 50)):
         serve(server, "c", markets)

@@ -110,7 +110,8 @@ async def test_call_selects_its_price_and_time(monkeypatch, reply, fields, price
 
 
 async def test_band_of_a_contract_rate_is_its_floor(monkeypatch) -> None:
-    exchanges, replies = Exchanges(monkeypatch), iter([*HEAD, {"result": f"0x{10**18:064x}"}])
+    exchanges = Exchanges(monkeypatch)
+    replies = iter([*HEAD, {"result": f"0x{10**18:064x}"}])
     exchanges.reply = lambda _url: next(replies)
     pairs = ("WSTETH-STETH", *name_edges("WSTETH-STETH"))
     seen = await exchanges.start_node(make_source(), pairs=pairs).observe(pairs, 5)
@@ -146,7 +147,8 @@ async def test_failed_chain_does_not_lower_the_minimum_for_exchanges(
 async def test_contract_lowers_the_minimum_unless_it_is_an_outlier_or_the_pair_has_its_own(
     monkeypatch: pytest.MonkeyPatch, rate: int, limits: dict, *, has_price: bool
 ) -> None:
-    exchanges, rpc = Exchanges(monkeypatch), iter([*HEAD, {"result": f"0x{rate * 10**18:064x}"}])
+    exchanges = Exchanges(monkeypatch)
+    rpc = iter([*HEAD, {"result": f"0x{rate * 10**18:064x}"}])
     replies = {"c.example": lambda: (404, ""), "rpc.example": lambda: next(rpc)}
     exchanges.reply = lambda url: replies.get(url.host, lambda: {"p": 1})()
     node = exchanges.start_node(

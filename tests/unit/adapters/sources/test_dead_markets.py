@@ -152,7 +152,8 @@ async def test_row_that_never_changes_under_a_current_timestamp_is_stale(
 ) -> None:
     row = {"symbol": "ETHUSDT", "lastPrice": 3, "bidPrice": 3, "askPrice": 3.01, "volume": 9}
     exchanges.reply = lambda _url: row | {"closeTime": exchanges.clock.wall_ms}
-    node, reasons = exchanges.start_node("mexc"), []
+    node = exchanges.start_node("mexc")
+    reasons = []
     for round_ in range(9):
         row["volume"] += round_ == 8
         reasons += [one.reason for one in await node.observe(["ETH-USDT"], 20)]
@@ -201,7 +202,8 @@ CUSTOM = {"name": "own", "url": "https://own.example/", "path": ["pair={base}USD
 async def test_table_is_stale_while_none_of_its_prices_changes(
     exchanges: Exchanges, source, make_table, pairs, fresh_rounds
 ) -> None:
-    node, reasons = exchanges.start_node(source), []
+    node = exchanges.start_node(source)
+    reasons = []
     # The requested stablecoins never change. Another market does, after the first six rounds.
     for other in [11] * 6 + list(range(12, 18)):
         table = make_table(other, exchanges.clock.wall_ms // 1_000)

@@ -29,12 +29,14 @@ class Endpoint:
     """Answers after `latency_s`. A function or method first gets its `errors`."""
 
     def __init__(self):
-        self.latency_s, self.errors = 0.05, {}
+        self.latency_s = 0.05
+        self.errors = {}
 
     async def respond(self, request):
         await asyncio.sleep(self.latency_s)
         call = json.loads(request.content)
-        name, result = call["method"], "0x1"
+        name = call["method"]
+        result = "0x1"
         if name == "eth_getBlockByNumber":
             result = {"number": "0x1", "timestamp": hex(int(asyncio.get_running_loop().time()))}
         if name == "eth_call":
@@ -57,7 +59,8 @@ class Endpoint:
         }
 
         async def main(loop):
-            timing, seen = Timing.from_interval(5), []
+            timing = Timing.from_interval(5)
+            seen = []
             node = make_observer(
                 parse_source(source), clock=loop, sleep=asyncio.sleep, get_timing=lambda: timing
             )

@@ -16,7 +16,9 @@ from support.sources.wire_formats import VENUES
 
 COINS = ["ETH", *(f"C{number}" for number in range(20))]
 PAIRS = [f"{coin}-USD" for coin in COINS]
-ETH, RATE, COINBASE = "ETH-USD", "USDT-USD", "coinbase-exchange"
+ETH = "ETH-USD"
+RATE = "USDT-USD"
+COINBASE = "coinbase-exchange"
 STREAMING = [name for name in VENUES if VENUES[name].stream_host]
 
 

@@ -110,7 +110,8 @@ def test_asset_is_requested_under_the_sources_symbol(name: str, pair: str, marke
 
 @pytest.mark.parametrize("name", ALIASES)
 def test_no_two_symbols_reach_the_same_market(name: str) -> None:
-    source, owners = PRESETS[name], {}
+    source = PRESETS[name]
+    owners = {}
     spellings = [one for theirs in ALIASES[name].values() for one in theirs.split("|")]
     for symbol in {*ALIASES[name], *spellings}:
         if source.find_exclusion(f"{symbol}-BTC") is None:

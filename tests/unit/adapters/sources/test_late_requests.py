@@ -59,10 +59,8 @@ class Distant:
         """Return the first pair's price, or failure, in rounds with a deadline of 0.9 s."""
 
         async def main(loop):
-            node, seen = (
-                make_observer(source, clock=loop, sleep=asyncio.sleep, may_stream=False),
-                [],
-            )
+            node = make_observer(source, clock=loop, sleep=asyncio.sleep, may_stream=False)
+            seen = []
             for start_s in starts_s:
                 await asyncio.sleep(start_s + 0.01 - loop.time())
                 seen.append((await node.observe(pairs, 0.9, 0.9))[0])

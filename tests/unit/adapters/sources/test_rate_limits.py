@@ -59,7 +59,8 @@ async def test_nodes_behind_one_address_share_the_limit(
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PRESETS)
 async def test_retries_stay_within_a_quarter_of_the_limit(exchanges: Exchanges, name: str) -> None:
-    limit, sent_ms = PRESETS[name].limit, []
+    limit = PRESETS[name].limit
+    sent_ms = []
     exchanges.reply = lambda _url: sent_ms.append(exchanges.clock.mono_ms) or (503, "busy")
     node = exchanges.start_node(name)
     for _ in range(25):
@@ -103,7 +104,8 @@ async def test_throttling_without_retry_after_backs_off_across_rounds(
 
 def test_backoff_is_capped_and_the_share_recovers() -> None:
     clock = ManualClock(0)
-    throttle, pauses = Throttle(RateLimit(4, 60), clock), []
+    throttle = Throttle(RateLimit(4, 60), clock)
+    pauses = []
     for _ in range(8):
         throttle.record_failure(SourceError("http_429", ""))
         throttle.record_failure(SourceError("http_429", "a concurrent request"))
@@ -122,7 +124,8 @@ def test_backoff_is_capped_and_the_share_recovers() -> None:
 
 async def test_reused_price_expires_with_its_timestamp(exchanges: Exchanges) -> None:
     exchanges.reply = lambda _url: {"ethereum": {"usd": 2650, "last_updated_at": NOW_S - 150}}
-    node, reasons = exchanges.start_node("coingecko"), []
+    node = exchanges.start_node("coingecko")
+    reasons = []
     for _ in range(3):
         reasons += [one.reason for one in await node.observe(["ETH-USD"], 20)]
         exchanges.advance(20)

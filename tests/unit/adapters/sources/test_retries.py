@@ -46,7 +46,8 @@ async def test_outage_of_the_only_source_is_survived_within_its_rate_limit(
 
 
 async def test_retries_end_at_the_last_deadline_and_a_probe_gives_up_early(exchanges) -> None:
-    start_ms, node = exchanges.clock.mono_ms, exchanges.start_node(make_source("a"))
+    start_ms = exchanges.clock.mono_ms
+    node = exchanges.start_node(make_source("a"))
     assert (await node.observe(["ETH-USD"], *DEADLINES))[0].reason == "http_5xx"
     assert 16_000 <= exchanges.clock.mono_ms - start_ms < 18_000
     exchanges.urls.clear()
@@ -55,7 +56,8 @@ async def test_retries_end_at_the_last_deadline_and_a_probe_gives_up_early(excha
 
 
 async def test_retry_waits_for_a_budget_that_returns_in_time(exchanges: Exchanges) -> None:
-    end_ms, ticker = exchanges.clock.mono_ms + 2_000, {"symbol": "ETHUSDT", "lastPrice": 3}
+    end_ms = exchanges.clock.mono_ms + 2_000
+    ticker = {"symbol": "ETHUSDT", "lastPrice": 3}
     ticker["closeTime"] = exchanges.clock.wall_ms
     exchanges.reply = lambda _url: (503, "") if exchanges.clock.mono_ms < end_ms else ticker
     assert (await exchanges.start_node("mexc").observe(["ETH-USDT"], *DEADLINES))[0].price
@@ -63,7 +65,8 @@ async def test_retry_waits_for_a_budget_that_returns_in_time(exchanges: Exchange
 
 
 async def test_error_body_of_an_earlier_long_round_does_not_stop_retries(exchanges) -> None:
-    replies, node = iter([{"error": "busy"}] * 4), exchanges.start_node(make_source("a"))
+    replies = iter([{"error": "busy"}] * 4)
+    node = exchanges.start_node(make_source("a"))
     exchanges.reply = lambda _url: next(replies, {"p": 3})
     assert not (await node.probe(["ETH-USD"], 5))[0].price
     exchanges.advance(600)
@@ -108,7 +111,8 @@ async def test_source_of_a_conversion_rate_is_retried_until_two_agree(exchanges)
             return 503, ""
         return {"p": 1} if url.path == "/USDT" else {"p": 3_000}
 
-    exchanges.reply, only_rate = reply, {"exclude": ["ETH"]}
+    exchanges.reply = reply
+    only_rate = {"exclude": ["ETH"]}
     tether = [make_source(name) | {"quotes": {"USD": "USDT"}} for name in "ab"]
     rates = [make_source(name) | only_rate for name in ("usd", "late")]
     node = exchanges.start_node(*tether, *rates, min_sources=2)

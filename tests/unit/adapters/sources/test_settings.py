@@ -133,7 +133,8 @@ async def test_members_poll_in_the_same_round_whenever_they_started(exchanges) -
         now_s = exchanges.clock.wall_ms // 1_000
         return {"EUR": {"p": now_s % 86_400 + 1}, "JPY": {}, "t": now_s}
 
-    exchanges.reply, pairs = reply, ["EUR-USD", "ETH-USD"]
+    exchanges.reply = reply
+    pairs = ["EUR-USD", "ETH-USD"]
     exchanges.advance(-NOW_S % 86_400 + 1_200)
     sources = [make_source(pollInterval="1h", **SLOW)]
     early, late = (start_node(exchanges, pairs, sources) for _ in range(2))
@@ -169,7 +170,8 @@ async def test_poll_that_fails_for_one_pair_is_repeated_with_backoff(exchanges, 
     exchanges.advance(-NOW_S % 86_400)
     slow = {"timePath": ["t"], "maxAge": "3d", "pollInterval": "1d"}
     source = make_source(url="https://a.example/{base}", path=["p"], **slow)
-    node, good = start_node(exchanges, ["EUR-USD"], [source]), {"p": 1, "t": NOW_S}
+    node = start_node(exchanges, ["EUR-USD"], [source])
+    good = {"p": 1, "t": NOW_S}
     exchanges.reply = lambda url: good if url.path == "/EUR" else failure
     assert [await observe() for _ in range(60)] == [[1, 0]] * 60
     assert 5 < sum(url.path == "/EUR" for url in exchanges.urls) < 15
@@ -190,7 +192,8 @@ async def test_polled_price_that_expires_is_polled_again(exchanges) -> None:
 async def test_book_of_a_slow_source_may_stay_unchanged_for_its_max_age(exchanges) -> None:
     exchanges.reply = lambda _url: {"EUR": {"p": 1}, "t": exchanges.clock.wall_ms // 1_000}
     book = dict.fromkeys(("bidPath", "askPath"), ("{base}", "p"))
-    node, reasons = start_node(exchanges, ["EUR-USD"], [make_source(**book, **SLOW)]), []
+    node = start_node(exchanges, ["EUR-USD"], [make_source(**book, **SLOW)])
+    reasons = []
     for _ in range(3):
         reasons += [one.reason for one in await node.observe(["EUR-USD"], 20)]
         exchanges.advance(7_000)

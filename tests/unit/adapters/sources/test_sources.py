@@ -89,7 +89,8 @@ async def test_unlisted_pair_is_omitted_from_batches_for_an_hour(
     server: CannedServer,
 ) -> None:
     refusal = make_response('{"code":-1121,"msg":"Invalid symbol."}', status="400 Bad Request")
-    btc, eth = '{"s": "BTCUSD", "p": 60000}', '{"s": "ETHUSD", "p": 3000}'
+    btc = '{"s": "BTCUSD", "p": 60000}'
+    eth = '{"s": "ETHUSD", "p": 3000}'
     server.serve("/t?x=1&s=BTCUSD,ETHUSD,FOOUSD", refusal)
     others = ", ".join(btc.replace("USD", quote) for quote in ("EUR", "GBP", "JPY"))
     server.serve("/t?x=1", make_response(f"[{btc}, {eth}, {others}]"))

@@ -25,7 +25,8 @@ from support.sources.canned_server import CannedServer, ManualClock, make_respon
 from support.sources.certificates import make_private_ca_certificates
 from support.sources.price_observer import NOW_S, ONE, make_observer
 
-REQUESTED, STREAMED = 3000, 3001
+REQUESTED = 3000
+STREAMED = 3001
 PAIRS = ("ETH-USD", "BTC-USD")
 TABLE = json.dumps(dict.fromkeys([*PAIRS, "ETH-USDT"], REQUESTED) | {"USDT-USD": 1})
 

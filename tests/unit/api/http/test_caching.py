@@ -25,7 +25,8 @@ from support.api.summary_node import SummaryNode
 from support.protocol.networks import make_network
 
 NETWORK = make_network(4, pairs=("BTC-USD", "ETH-USD", "SOL-USD"))
-FIRST, SECOND = NETWORK.signed(0, prices=(1, 2, 3)), NETWORK.signed(1, prices=(4, 5, 6))
+FIRST = NETWORK.signed(0, prices=(1, 2, 3))
+SECOND = NETWORK.signed(1, prices=(4, 5, 6))
 BY_ID = f"prices/0x{NETWORK.rows(FIRST)[0].id.hex()}"
 AT = f"prices/at?pair=ETH-USD&time={format_s(NETWORK.round(0))}"
 IDENTITY = {"accept-encoding": "identity"}
@@ -143,7 +144,8 @@ async def test_follows_a_corrected_clock_and_varies_on_prefer(
 async def test_no_cache_can_serve_a_price_beyond_max_age(
     node: ApiNode, client: httpx.AsyncClient
 ) -> None:
-    path, limit_ms = "prices/latest?maxAge=10.5", NETWORK.round(0) * 1000 + 10_500
+    path = "prices/latest?maxAge=10.5"
+    limit_ms = NETWORK.round(0) * 1000 + 10_500
     node.wall_ms = limit_ms - 5_000
     headers = (await client.get(path)).headers
     assert headers["cache-control"] == "max-age=1, stale-while-revalidate=0, must-revalidate"
@@ -198,7 +200,9 @@ class Builder:
     """Builds bodies of `size` bytes while `may_finish` is set, and counts its calls."""
 
     def __init__(self, size: int = 10) -> None:
-        self.size, self.calls, self.may_finish = size, 0, asyncio.Event()
+        self.size = size
+        self.calls = 0
+        self.may_finish = asyncio.Event()
         self.may_finish.set()
 
     async def __call__(self) -> Built:
@@ -208,7 +212,8 @@ class Builder:
 
 
 async def test_concurrent_misses_share_a_build_and_equal_content_shares_a_body() -> None:
-    cache, build = BodyCache(100_000), Builder()
+    cache = BodyCache(100_000)
+    build = Builder()
     found = await asyncio.gather(*(cache.get(b"", one, build) for one in (1, 1, 1, 2, 2)))
     assert build.calls == 2
     assert all(one is found[0] for one in found)
@@ -217,7 +222,9 @@ async def test_concurrent_misses_share_a_build_and_equal_content_shares_a_body()
 async def test_stalled_or_cancelled_build_does_not_block_others(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    cache, stalled, build = BodyCache(100_000), Builder(), Builder()
+    cache = BodyCache(100_000)
+    stalled = Builder()
+    build = Builder()
     stalled.may_finish.clear()
     first = asyncio.create_task(cache.get(b"", 1, stalled))
     second = asyncio.create_task(cache.get(b"", 1, build))
@@ -230,7 +237,8 @@ async def test_stalled_or_cancelled_build_does_not_block_others(
 
 
 async def test_varied_queries_neither_grow_the_cache_nor_evict_a_body_in_demand() -> None:
-    cache, hot = BodyCache(100_000), Builder()
+    cache = BodyCache(100_000)
+    hot = Builder()
     for number in range(100):
         await cache.get(b"hot", 1, hot)
         await cache.get(b"%d" % number, 1, Builder(number * 700))

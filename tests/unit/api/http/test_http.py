@@ -345,7 +345,8 @@ async def test_accepted_connections_send_without_delay(
 async def test_an_idle_server_sets_no_timer(
     health: FakeHealth, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    loop, timers = asyncio.get_running_loop(), list[asyncio.TimerHandle]()
+    loop = asyncio.get_running_loop()
+    timers = list[asyncio.TimerHandle]()
     call_at = loop.call_at
 
     def diagnostic(*args: Any, **named: Any) -> asyncio.TimerHandle:

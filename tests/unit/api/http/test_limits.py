@@ -85,7 +85,8 @@ async def test_price_streams_have_their_own_slots_and_one_client_cannot_take_all
     monkeypatch.setattr(pacing, "REQUESTS_MAX", 1)
     monkeypatch.setattr(rate_limit, "BURST", 3)
     monkeypatch.setattr(rate_limit, "BURST_S", 0)
-    opened, closing = asyncio.Semaphore(0), asyncio.Event()
+    opened = asyncio.Semaphore(0)
+    closing = asyncio.Event()
 
     async def events():
         opened.release()

@@ -108,7 +108,8 @@ async def test_generated_client_reads_every_json_route(
         response = await plain.get(url + "openapi.json")
     await asyncio.to_thread(generate, response.content, tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
-    document, now = response.json(), datetime.now(UTC)
+    document = response.json()
+    now = datetime.now(UTC)
     (row,) = NETWORK.rows(REPORT)
     needed: dict[str, dict[str, Any]] = {
         "get_price": {"id": "0x" + row.id.hex()},

@@ -137,7 +137,8 @@ async def test_pages_have_each_price_once_and_edges_only_for_export(
     ]
     rows.sort(key=lambda row: (row.report.round, row.id), reverse=True)
     for limit in (1, 5):
-        query, ids = {"limit": limit}, []
+        query = {"limit": limit}
+        ids = []
         while query.get("cursor", "") is not None:
             page = (await get(node, "", {"prefer": prefer}, **query)).json()
             ids += [one["id"] for one in page["prices"]]

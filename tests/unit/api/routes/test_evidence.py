@@ -118,7 +118,8 @@ async def test_route_is_rate_limited(tmp_path):
 
 
 async def test_stalled_disk_blocks_no_event_and_is_reported(tmp_path, monkeypatch, caplog):
-    member, disk = RecordingMember(tmp_path, NETWORK), threading.Event()
+    member = RecordingMember(tmp_path, NETWORK)
+    disk = threading.Event()
     monkeypatch.setattr(member.recorder.file, "append", lambda _entries: disk.wait(30))
     write = asyncio.create_task(member.recorder.flush())
     await asyncio.sleep(0)

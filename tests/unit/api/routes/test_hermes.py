@@ -222,7 +222,8 @@ async def test_a_time_has_exactly_the_first_round_from_then_on(node):
     for index in (0, 1, 4):
         prove_next(node, index)
     node.wall_ms -= 1  # The last round has not started.
-    start, later = NETWORK.round(0), NEXT.round(0)
+    start = NETWORK.round(0)
+    later = NEXT.round(0)
     served = {0: start, start: start, start + 16: start + 30, later - 14: later}
     for time_s, round_ in (served | {later + 1: later + 20}).items():
         response = await get(node, time_s, ETH)

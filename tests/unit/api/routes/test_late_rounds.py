@@ -13,8 +13,10 @@ from support.api.api_node import ApiNode, connect
 from support.protocol.networks import PRICE, START, make_network
 
 NETWORK = make_network(4, interval=1, pairs=("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW"))
-PRICES, PAIR = "/api/v1/prices", "pair=ETH-USD"
-HERMES, FEED = "/hermes/v2/updates/price", f"ids[]={make_pyth_feed('ETH-USD').id.hex()}"
+PRICES = "/api/v1/prices"
+PAIR = "pair=ETH-USD"
+HERMES = "/hermes/v2/updates/price"
+FEED = f"ids[]={make_pyth_feed('ETH-USD').id.hex()}"
 
 
 def sign(index):
@@ -37,9 +39,11 @@ def node(tmp_path):
 
 
 async def test_gap_is_neither_final_nor_cached_and_is_filled_later(node):
-    at, hermes = f"{PRICES}/at?{PAIR}&time={format_s(START + 1)}", f"{HERMES}/{START + 1}?{FEED}"
+    at = f"{PRICES}/at?{PAIR}&time={format_s(START + 1)}"
+    hermes = f"{HERMES}/{START + 1}?{FEED}"
     async with connect(node.make_app()) as client:
-        before, missing = await client.get(at), await client.get(hermes)
+        before = await client.get(at)
+        missing = await client.get(hermes)
         assert (list_rounds(before.json()), before.json()["final"]) == ([0], False)
         assert "max-age=1" in before.headers["cache-control"].split(", ")
         assert (missing.status_code, missing.headers["cache-control"]) == (404, "no-store")

@@ -68,7 +68,8 @@ def lose_journal(node: ApiNode, directory: Path, index: int) -> None:
 
 def count_reads(node: ApiNode, monkeypatch: pytest.MonkeyPatch) -> list[object]:
     """Return a list that collects the reports which the node reads from its journal in order."""
-    read_newest, seen = node.journal.read_newest, list[object]()
+    read_newest = node.journal.read_newest
+    seen = list[object]()
 
     def read(*values: Any) -> Any:
         seen.extend(rows := read_newest(*values))

@@ -33,7 +33,8 @@ class Listener:
 
     def __init__(self, app: Any, query: str) -> None:
         self.chunks: asyncio.Queue[bytes] = asyncio.Queue()
-        self.is_reading, self.has_left = asyncio.Event(), asyncio.Event()
+        self.is_reading = asyncio.Event()
+        self.has_left = asyncio.Event()
         self.is_reading.set()
         self.is_blocked = asyncio.Event()
         self.overruns = 0
@@ -124,7 +125,8 @@ async def test_streams_current_then_newer_prices_and_ends_at_shutdown(node: ApiN
 
 def record_calls(monkeypatch: pytest.MonkeyPatch, owner: type, name: str) -> list[Any]:
     """Return a list that receives the first argument of each call of a method."""
-    calls, method = [], getattr(owner, name)
+    calls = []
+    method = getattr(owner, name)
 
     def record(self: Any, *arguments: Any) -> Any:
         calls.append(arguments[0])
@@ -205,7 +207,8 @@ async def test_follows_an_epoch_that_renames_a_pair(node: ApiNode) -> None:
     )
     app = node.make_app()
     async with listen(app) as every, listen(app, f"pair={BTC},{ETH}") as named:
-        node.chain, node.network = EpochChain([document, second.document]), second
+        node.chain = EpochChain([document, second.document])
+        node.network = second
         node.prove(second.signed(0))
         assert await every.read_rounds() == {ETH: 2, "XBT-USD": 2}
         assert await named.read_rounds() == {ETH: 2}
@@ -273,7 +276,8 @@ async def test_work_depends_on_the_distinct_requests_and_not_on_the_subscribers(
     node: ApiNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node.prove(make_report(0))
-    app, queries = node.make_app(), ["", f"pair={ETH}", f"pair={ETH}&maxAge=99"] * 5
+    app = node.make_app()
+    queries = ["", f"pair={ETH}", f"pair={ETH}&maxAge=99"] * 5
     async with AsyncExitStack() as stack:
         listeners = [await stack.enter_async_context(listen(app, one)) for one in queries]
         for listener in listeners:
@@ -288,7 +292,8 @@ async def test_work_depends_on_the_distinct_requests_and_not_on_the_subscribers(
 
 
 async def test_subscribers_with_other_options_get_their_own_events(node: ApiNode) -> None:
-    app, queries = node.make_app(), ("", "brief=true", "encoding=evm")
+    app = node.make_app()
+    queries = ("", "brief=true", "encoding=evm")
     async with AsyncExitStack() as stack:
         listeners = [await stack.enter_async_context(listen(app, one)) for one in queries]
         await settle_tasks()
@@ -304,14 +309,16 @@ async def test_streams_that_open_together_share_a_search(
     node.table.add(*NETWORK.rows(make_report(5)))
     node.wall_ms = NETWORK.round(7) * 1000
     node.restart()
-    is_answered, read_page = asyncio.Event(), node.table.read_page
+    is_answered = asyncio.Event()
+    read_page = node.table.read_page
 
     async def read_slowly(*arguments: Any) -> Any:
         await is_answered.wait()
         return await read_page(*arguments)
 
     monkeypatch.setattr(node.table, "read_page", read_slowly)
-    app, query = node.make_app(), f"pair={ETH}"
+    app = node.make_app()
+    query = f"pair={ETH}"
     async with listen(app, query) as first, listen(app, query) as second:
         await settle_tasks()
         is_answered.set()
@@ -334,8 +341,10 @@ async def test_subscribers_share_events_of_at_most_100_prices(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     network = make_network(4, pairs=tuple(f"P{number:03}-USD" for number in range(130)))
-    node, made = ApiNode(network, tmp_path), record_calls(monkeypatch, ProvenReport, "make_price")
-    app, query = node.make_app(), "brief=true&encoding=evm"
+    node = ApiNode(network, tmp_path)
+    made = record_calls(monkeypatch, ProvenReport, "make_price")
+    app = node.make_app()
+    query = "brief=true&encoding=evm"
     async with listen(app, query) as first, listen(app, query) as second:
         await settle_tasks()
         node.prove(network.signed(0))

@@ -18,7 +18,8 @@ from support.protocol.networks import PRICE, make_network
 
 BTC, ETH = PAIRS = ("BTC-USD", "ETH-USD")
 NETWORK = make_network(4, pairs=PAIRS)
-LATEST, EPOCHS = "/api/v1/prices/latest", "/api/v1/epochs"
+LATEST = "/api/v1/prices/latest"
+EPOCHS = "/api/v1/epochs"
 
 
 @pytest.fixture
@@ -31,7 +32,8 @@ def node(tmp_path: Path) -> Iterator[ApiNode]:
 async def read_states(client: httpx.AsyncClient, **query: Any) -> list[tuple[int, str]]:
     """Return the round index and state of each latest price."""
     prices = (await client.get(LATEST, params=query)).raise_for_status().json()["prices"]
-    first, interval = NETWORK.round(0), NETWORK.document.interval
+    first = NETWORK.round(0)
+    interval = NETWORK.document.interval
     return [((one["report"]["round"] - first) // interval, one["state"]) for one in prices]
 
 
@@ -55,7 +57,8 @@ async def test_proven_price_is_served_from_memory_and_equals_the_settled_one(nod
 
 async def test_proven_price_gains_later_signatures(node: ApiNode) -> None:
     node.prove(NETWORK.signed(0))
-    client, query = connect(node.make_app()), {"state": "proven", "pair": ETH}
+    client = connect(node.make_app())
+    query = {"state": "proven", "pair": ETH}
     assert len((await client.get(LATEST, params=query)).json()["signatures"]) == 3
     record = NETWORK.record(NETWORK.signed(0, members=(0, 1, 2, 3)))
     node.proven_memory[record.id] = record
@@ -134,7 +137,8 @@ async def test_brief_omits_only_the_document_and_unsigned_metadata(node: ApiNode
 
 async def test_price_id_finds_an_unsettled_price_only_on_request(node: ApiNode) -> None:
     node.prove(signed := NETWORK.signed(0), NETWORK.signed(1, prices=(0, PRICE)))
-    client, path = connect(node.make_app()), "/api/v1/prices/0x" + NETWORK.rows(signed)[1].id.hex()
+    client = connect(node.make_app())
+    path = "/api/v1/prices/0x" + NETWORK.rows(signed)[1].id.hex()
     assert "add state=proven" in (await client.get(path)).json()["detail"]
     assert (await client.get("/api/v1/prices/0x" + "00" * 32 + "?state=proven")).status_code == 404
     node.table.is_up = False
@@ -181,7 +185,8 @@ async def test_epochs_etag_changes_with_a_handover_while_the_database_is_down(
 
 async def test_epochs_are_partial_until_the_database_supplies_the_oldest(node: ApiNode) -> None:
     node.chain = EpochChain([NETWORK.follow(start_index=10).document])
-    node.table.epochs, node.table.is_up = {NETWORK.document: ()}, False
+    node.table.epochs = {NETWORK.document: ()}
+    node.table.is_up = False
     client = connect(node.make_app())
     body = (await client.get(EPOCHS)).json()
     assert (len(body["epochs"]), body["partial"]) == (1, True)

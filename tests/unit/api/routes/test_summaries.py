@@ -17,7 +17,9 @@ from gossip_price.readmodel.candles import RESOLUTIONS, window
 from support.api.summary_node import SummaryNode, compute_candles, format_time, format_units
 from support.protocol.networks import PRICE, START, make_network
 
-BTC, ETH, UNPRICED = "BTC-ETH", "ETH-USD", "XRP-USD"
+BTC = "BTC-ETH"
+ETH = "ETH-USD"
+UNPRICED = "XRP-USD"
 NETWORK = make_network(1, pairs=(BTC, ETH, UNPRICED))
 POINTS = [(NETWORK.round(index), PRICE + index * 7 % 11) for index in range(40)]
 #: BTC has a price only in the first round.

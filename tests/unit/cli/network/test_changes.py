@@ -28,7 +28,8 @@ CHOSEN = replace(
 def carry_out(epochs: list[Document], change: Change) -> list[Document]:
     """Repeat the request, as its user does, until its last epoch is appended."""
     while True:
-        target, now_s = find_target(epochs, change).document, epochs[-1].start + 1
+        target = find_target(epochs, change).document
+        now_s = epochs[-1].start + 1
         plan = plan_next(epochs[-1], target, is_proven=True, now_s=now_s, is_resumable=True)
         assert plan.document is not None
         epochs = [*EpochChain([*epochs, plan.document]).documents]

@@ -493,7 +493,8 @@ def test_proposer_and_reviewers_see_the_impact_on_consumers(file, capsys):
     ],
 )
 def test_url_refuses_a_file_that_is_behind_or_conflicts(file, capsys, number, problem, expected):
-    responses, before = describe_upgraded_network(), file.read_text()
+    responses = describe_upgraded_network()
+    before = file.read_text()
     status = responses["/api/v1/status"]
     if number:
         status["epoch"] = {"number": number, "hash": "0x" + "07" * 32}

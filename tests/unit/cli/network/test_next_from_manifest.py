@@ -23,7 +23,8 @@ ETH, BTC = ({"name": name, "band": True} for name in ("ETH-USD", "BTC-USD"))
 @pytest.fixture
 def adopt(tmp_path):
     """Return a function that runs the command, and gives its exit code and the newest epoch."""
-    file, manifest = tmp_path / "network.json", tmp_path / "manifest.yaml"
+    file = tmp_path / "network.json"
+    manifest = tmp_path / "manifest.yaml"
     write_network(file, NetworkFile((FIRST,)))
 
     def adopt(spec, *options):

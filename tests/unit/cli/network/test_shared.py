@@ -135,7 +135,8 @@ def test_private_key_is_refused_and_not_printed(value: str) -> None:
 
 
 def test_fingerprint_covers_epochs_and_peers_but_not_their_order() -> None:
-    epochs, ids = (make_network(4).document,), (A.peer_id, B.peer_id)
+    epochs = (make_network(4).document,)
+    ids = (A.peer_id, B.peer_id)
     files = [
         NetworkFile(epochs),
         NetworkFile(epochs, Peers(listeners=ids)),

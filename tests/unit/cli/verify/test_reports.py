@@ -104,7 +104,8 @@ def test_json_cell_of_another_type_is_refused(column, cell, table, compare, tmp_
 
 
 def test_json_rows_with_other_columns_or_notations_are_not_joined(table, compare, tmp_path):
-    path, round_ = tmp_path / "changed.jsonl", table[7]["round"]
+    path = tmp_path / "changed.jsonl"
+    round_ = table[7]["round"]
     lines = save(path, table).read_text().replace(f'"{round_}"', round_).splitlines()
     lines[7] = lines[7].replace(f": {round_}", f": {round_}.{'0' * 200}")
     path.write_text("\n".join(lines))
@@ -155,7 +156,8 @@ def make_columns(pairs, amounts, report=None):
 
 @pytest.mark.parametrize("suffix", ["csv", "jsonl", "parquet"])
 def test_whole_report_is_parsed_once(suffix, tmp_path, capsys, monkeypatch):
-    parsed, read_row = [], files.read_row
+    parsed = []
+    read_row = files.read_row
     monkeypatch.setattr(files, "read_row", lambda row: parsed.append(row) or read_row(row))
     path = write(tmp_path / f"prices.{suffix}", ROWS, EPOCHS)
     assert verify(capsys, path, *TRUST) == (0, len(ROWS), set())

@@ -15,7 +15,8 @@ NETWORK = make_network(4, pairs=("BTC-USD", "ETH-USD"))
 ROUND = NETWORK.round(2)
 FIRST, SECOND, THIRD, FOURTH = get_leaders(NETWORK, 2)
 DELAY_MS = NETWORK.document.fallback_delay * 1000
-FETCH_MS, LINK_MS = 100, 10
+FETCH_MS = 100
+LINK_MS = 10
 #: The time to a proof if no member waits: a fetch, and links for observation, proposal and vote.
 PROMPT_MS = FETCH_MS + 3 * LINK_MS
 
@@ -83,7 +84,8 @@ def test_member_whose_messages_are_forwarded_is_absent_for_one_round_only():
 
 
 def test_member_that_only_observes_or_only_votes_is_present():
-    observer, voter = start(until=NETWORK.round(1) - 1), start(until=NETWORK.round(1) - 1)
+    observer = start(until=NETWORK.round(1) - 1)
+    voter = start(until=NETWORK.round(1) - 1)
     observer.nodes[FIRST].journal.full = True
     voter.stop(FIRST)
     voter.run_until(NETWORK.round(1) + 8)

@@ -181,7 +181,8 @@ def classify(
     row: StoredRow, chain: EpochChain = CHAIN, **changes: str | None
 ) -> tuple[RowStatus, str]:
     """Classify a row during round 11, with round 10 as the newest stored round."""
-    claim, now = replace(make_claim(row), **changes), Now(NETWORK.round(11) * 1000, 0)
+    claim = replace(make_claim(row), **changes)
+    now = Now(NETWORK.round(11) * 1000, 0)
     classified = classify_unknown(claim, chain, frozenset({1}), NETWORK.round(10), now)
     return classified.status, classified.reason
 

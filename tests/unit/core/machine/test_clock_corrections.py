@@ -127,7 +127,8 @@ def test_one_clock_that_is_ahead_prunes_nothing() -> None:
     world = World(NETWORK)
     world.run_until(START + 50)
     journal = world.nodes[VICTIM].journal
-    votes, proven = dict(journal.votes), set(journal.proven)
+    votes = dict(journal.votes)
+    proven = set(journal.proven)
     set_clock(world, YEAR_S, restart=True)
     world.run_until(START + 70)
     assert journal.votes == votes

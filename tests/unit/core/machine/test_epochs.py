@@ -174,7 +174,8 @@ def test_fetch_for_the_old_epochs_pairs_is_not_used_in_the_new_epoch() -> None:
     announce(world, EpochChain([FOUR, after]), (0,))
     world.run_until(START + 74)
     seen = [one for data in world.nodes[0].published for one in decode(data).observations]
-    last, before = seen[-1], seen[-2]
+    last = seen[-1]
+    before = seen[-2]
     assert (last.epoch, last.round, unpack_prices(last.prices)) == (
         after.hash, START + 60, (PRICE, PRICE),
     )  # fmt: skip

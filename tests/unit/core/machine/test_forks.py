@@ -49,7 +49,8 @@ def store(world, before, after, signatures=None):
 def describe(world, index):
     """Return the member's `/api/v1/network` response."""
     node = world.nodes[index]
-    now, machine = world.now(node), node.stepper.machine
+    now = world.now(node)
+    machine = node.stepper.machine
     presences = machine.describe_presence(now)
     adoption = machine.describe_adoption(presences, now)
     is_active = adoption.newest.start * 1000 <= now.wall_ms
@@ -104,7 +105,8 @@ def test_every_member_sees_who_has_adopted_a_pending_epoch():
 
 
 def test_silent_and_joining_members_are_unknown():
-    world, larger = start(), FIRST.follow(start_index=40, members=5)
+    world = start()
+    larger = FIRST.follow(start_index=40, members=5)
     adopt(world, range(4), FIRST, larger)
     wait(world, 1)
     world.kill(3)
@@ -320,7 +322,8 @@ def test_stored_handover_without_a_valid_quorum_is_ignored(signatures):
 
 
 def test_rival_from_an_older_epoch_is_ignored():
-    world, third = start(), KEPT.follow(start_index=4)
+    world = start()
+    third = KEPT.follow(start_index=4)
     world.run_until(START + 400)
     store(world, FIRST, RIVAL)
     restore(world, (0,), FIRST, KEPT, third)

@@ -274,7 +274,8 @@ def test_nearly_due_heartbeat_shares_an_outgoing_envelope(
     is_one_dead: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """With all members up, the heartbeat follows the round, so there is no envelope to share."""
-    messages, beats = [], []
+    messages = []
+    beats = []
     for early_ms in (0, HEARTBEAT_EARLY_MS):
         monkeypatch.setattr(heartbeats, "HEARTBEAT_EARLY_MS", early_ms)
         world = World(make_network(4), alive=range(3 if is_one_dead else 4))

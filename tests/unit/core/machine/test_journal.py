@@ -62,7 +62,8 @@ def count_iterations(network: SampleNetwork, index: int) -> tuple[int, int]:
 
 
 NETWORK = make_network(4)
-PROPOSER, COSIGNER = get_leaders(NETWORK, 0)[0], get_leaders(NETWORK, 0)[2]
+PROPOSER = get_leaders(NETWORK, 0)[0]
+COSIGNER = get_leaders(NETWORK, 0)[2]
 
 
 @pytest.mark.slow

@@ -141,7 +141,8 @@ def test_stored_rounds_beyond_one_page_are_read_before_their_time():
 @pytest.mark.parametrize("is_packed", [False, True], ids=["rows", "packed"])
 @pytest.mark.parametrize("fault", ["few signers", "other round", "retired epoch"])
 def test_unproven_rows_do_not_stop_a_round(fault, is_packed):
-    chain, network = None, NETWORK
+    chain = None
+    network = NETWORK
     signed = NETWORK.signed(0, PRICE + 1, (0, 1))
     if fault == "other round":
         signed = replace(FIRST, signatures=NETWORK.signed(1, PRICE + 1).signatures)

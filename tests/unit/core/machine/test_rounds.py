@@ -89,7 +89,8 @@ def test_round_sends_n_observations_one_proposal_and_the_remaining_votes() -> No
 
 
 def test_fetch_carries_the_epochs_max_deviation(monkeypatch: pytest.MonkeyPatch) -> None:
-    world, fetches = World(make_network(4, max_deviation=150)), []
+    world = World(make_network(4, max_deviation=150))
+    fetches = []
     monkeypatch.setattr(world, "_fetch", lambda _node, effect, _moment: fetches.append(effect))
     world.run_until(START + 1)
     assert [one.max_deviation_bp for one in fetches] == 4 * [150]
@@ -293,7 +294,8 @@ def test_member_that_has_voted_does_not_wake_for_its_own_slot() -> None:
     leaders = get_leaders(network, 0)
     world = World(network)
     for slot in (1, 2, 3):
-        node, slot_s = world.nodes[leaders[slot]], START + (slot + 1) * 50
+        node = world.nodes[leaders[slot]]
+        slot_s = START + (slot + 1) * 50
         world.run_until(slot_s - 0.1)
         before = node.iterations_run
         world.run_until(slot_s + 0.1)
@@ -564,7 +566,8 @@ def test_postponed_settle_time_causes_no_extra_wakeup() -> None:
     node = world.nodes[0]
     (proven,) = node.get_diagnostics(DiagnosticKind.PROVEN)
     assert proven.count < node.get_diagnostics(DiagnosticKind.COSIGNED)[-1].count == 7
-    iterations, beats = node.iterations_run, len(node.published)
+    iterations = node.iterations_run
+    beats = len(node.published)
     world.run_until(START + 40)
     assert len(node.get_diagnostics(DiagnosticKind.SETTLED)) == 1
     assert node.iterations_run - iterations == len(node.published) - beats + 1
@@ -665,7 +668,8 @@ def test_due_work_runs_once_per_batch_of_events(
     first, own, *others, _ = get_leaders(network, 0)
     world = World(network, alive=[own])
     world.run_until(START + 1)
-    node, proposal = world.nodes[own], network.signed(members=(first,))
+    node = world.nodes[own]
+    proposal = network.signed(members=(first,))
     passes: list[Now] = []
     advance = Machine._advance
 

@@ -67,7 +67,8 @@ def test_last_round_of_an_epoch_is_proven_in_the_next(interval: int) -> None:
         previous="0x" + first.hash.hex(),
         start=network.round(1),
     )
-    chain, alive = EpochChain([first, second.document]), list_last_quorum(network)
+    chain = EpochChain([first, second.document])
+    alive = list_last_quorum(network)
     world = World(network, alive=alive, chain=chain, start_s=START - 3)
     world.run_until(START + 6.5)
     assert START in list_proven(world.nodes[alive[0]])

@@ -46,7 +46,8 @@ def test_every_member_signs_every_round_despite_errors() -> None:
 
 def test_failing_signer_is_reported_and_not_counted_until_it_recovers() -> None:
     world, services = make_world()
-    node, peer = world.nodes[2], world.nodes[0]
+    node = world.nodes[2]
+    peer = world.nodes[0]
     machine = node.stepper.machine
     world.run_until(START + 5)
     services[2].refused = tuple(Purpose)
@@ -124,7 +125,8 @@ def test_shutdown_waits_for_at_most_one_timeout_of_a_hanging_signer(
 ) -> None:
     world, services = make_world()
     world.run_until(START - 1)
-    services[1].refused, services[1].latency_ms = tuple(Purpose), 10_000
+    services[1].refused = tuple(Purpose)
+    services[1].latency_ms = 10_000
     world.run_until(START + close_s)
     world.close(1)
     world.run_until(START + close_s + wait_s + 0.5)

@@ -17,7 +17,8 @@ from gossip_price.core.storage.write_queue import Settled, WriteQueue
 from gossip_price.proofs.types import Now
 from support.protocol.networks import PRICE, START, SampleNetwork, make_network
 
-ME, OTHER = b"m" * 20, b"o" * 20
+ME = b"m" * 20
+OTHER = b"o" * 20
 STORE = b"S" * 32
 NETWORK = make_network(4)
 
@@ -164,7 +165,9 @@ def test_rejected_batch_is_bisected_down_to_one_report() -> None:
     queue = make_queue()
     for settled in REPORTS[:8]:
         queue.add(settled, at(4_000))
-    poison, written, refusals = IDS[5], set(), 0
+    poison = IDS[5]
+    written = set()
+    refusals = 0
     while ids := take(queue, 9_000):
         if poison in ids:
             refusals += 1

@@ -92,7 +92,8 @@ class Requester:
 
 def test_requests_only_differing_hours_and_missing_reports() -> None:
     missing = [MORNING[7], MORNING[8], MORNING[50]]
-    requester, other = Requester(set(MORNING) - {*missing}), make_days(MORNING)
+    requester = Requester(set(MORNING) - {*missing})
+    other = make_days(MORNING)
     requester.start_search("a", other)
     hours = [TODAY * HOURS + place // 6 for place in (7, 50)]
     ids = [keccak256(b"%d" % round_) for round_ in missing]
@@ -125,7 +126,8 @@ def test_days_are_compared_only_if_they_cover_the_same_rounds() -> None:
 
 
 def test_searches_each_day_at_one_peer_newest_first() -> None:
-    requester, other = Requester([]), make_days(MORNING, YESTERDAY)
+    requester = Requester([])
+    other = make_days(MORNING, YESTERDAY)
     peers = [f"peer {number}" for number in range(SEARCHES_MAX + 1)]
     for peer in peers:
         assert not requester.receive_heartbeat(peer, other)
@@ -155,7 +157,8 @@ def test_request_waits_while_the_peer_has_another_in_flight() -> None:
 
 
 def test_reports_omitted_from_a_response_are_requested_again() -> None:
-    requester, other = Requester([]), make_days(MORNING[:6])
+    requester = Requester([])
+    other = make_days(MORNING[:6])
     requester.start_search("a", other)
     assert requester.next_request() == ("a", HoursRequest(TODAY))
     requester.catchup.take_hours("a", other.list_hours(TODAY), requester.days, requester.now_ms)
@@ -168,7 +171,8 @@ def test_reports_omitted_from_a_response_are_requested_again() -> None:
 
 
 def test_backs_off_from_a_peer_that_withholds_listed_reports() -> None:
-    requester, byzantine = Requester([]), make_days(MORNING)
+    requester = Requester([])
+    byzantine = make_days(MORNING)
     waits = []
     for _ in range(9):
         began_ms = requester.now_ms
@@ -183,7 +187,8 @@ def test_backs_off_from_a_peer_that_withholds_listed_reports() -> None:
 
 
 def test_successful_search_resets_the_backoff() -> None:
-    requester, other = Requester([]), make_days(MORNING)
+    requester = Requester([])
+    other = make_days(MORNING)
     for delivers in (False, False, False, True):
         requester.now_ms += 60 * SEARCH_BACKOFF_MS
         requester.start_search("a", other)
@@ -200,7 +205,8 @@ def test_successful_search_resets_the_backoff() -> None:
 
 @pytest.mark.parametrize("is_peer_fault", [False, True])
 def test_failed_request_causes_backoff_only_if_the_peer_is_at_fault(*, is_peer_fault: bool) -> None:
-    requester, other = Requester([]), make_days(MORNING)
+    requester = Requester([])
+    other = make_days(MORNING)
     requester.start_search("a", other)
     requester.next_request()
     requester.catchup.take_failure("a", requester.now_ms, is_peer_fault=is_peer_fault)
@@ -211,7 +217,8 @@ def test_failed_request_causes_backoff_only_if_the_peer_is_at_fault(*, is_peer_f
 
 
 def test_removed_member_is_forgotten_after_its_search_ends() -> None:
-    requester, other = Requester([]), make_days(MORNING)
+    requester = Requester([])
+    other = make_days(MORNING)
     requester.start_search("a", other)
     requester.catchup.forget_all_but(frozenset())
     assert requester.search("a", other)

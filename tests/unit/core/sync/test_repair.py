@@ -12,7 +12,8 @@ from gossip_price.core.limits import (
 )
 from gossip_price.core.sync.repair import Repair
 
-ONE, TWO = b"1" * 32, b"2" * 32
+ONE = b"1" * 32
+TWO = b"2" * 32
 
 
 def lack_all(_id: bytes, bits: int) -> int:

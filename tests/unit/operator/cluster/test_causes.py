@@ -61,7 +61,8 @@ def test_unseen_member_is_recognised_in_the_older_wording() -> None:
 
 
 def test_only_quoted_problems_contribute_their_causes() -> None:
-    dns, blocked = Problem("a", Cause.DNS), Problem("b", Cause.BLOCKED)
+    dns = Problem("a", Cause.DNS)
+    blocked = Problem("b", Cause.BLOCKED)
     assert join_node_problems({0: dns, 1: blocked, 2: blocked}, 1) == Problem(
         "nodes 1, 2: b; node 0: other problems", Cause.BLOCKED
     )

@@ -17,7 +17,8 @@ NO_IMAGE = (
     'Back-off pulling image "x:9": ErrImagePull: failed to pull and unpack image "docker.io/x:9":'
     ' failed to resolve reference "docker.io/x:9": pull access denied'
 )
-OLD, NEW = "2026-12-24T10:00:00Z", "2026-12-24T10:05:00Z"
+OLD = "2026-12-24T10:00:00Z"
+NEW = "2026-12-24T10:05:00Z"
 
 
 def make_pod(

@@ -25,10 +25,12 @@ from support.kube.operator_cases import (
 from support.kube.pusher_cases import make_pusher, make_pusher_secret
 
 NOW = START + 100
-OLD, NEW = "node:old", "node:new"
+OLD = "node:old"
+NEW = "node:new"
 ETH = {"name": "ETH-USD", "band": True}
 BAND = {"pairs": [ETH]}
-PLAIN, BANDED = ("ETH-USD",), ("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW")
+PLAIN = ("ETH-USD",)
+BANDED = ("ETH-USD", "ETH-USDHIGH", "ETH-USDLOW")
 
 
 def observe(upgraded, before=None):

@@ -294,7 +294,8 @@ def test_mistyped_node_count_can_be_corrected(wrong_count: int, running: int, co
         for n, one in observed.nodes.items()
     }
     wanted = make_desired(make_inputs({"nodes": {"count": count}}, identities=wrong_count))
-    observed, now = replace(observed, nodes=nodes), NOW
+    observed = replace(observed, nodes=nodes)
+    now = NOW
     for _ in range(200):
         assert observed.file is not None
         known = observed.file.epochs[-1].epoch

@@ -22,10 +22,12 @@ from support.kube.operator_cases import (
 )
 
 NOW = START + 100
-NEW, OLD = DEFAULTS.node_image, "ghcr.io/gossip-price/node:a0bdc29"
+NEW = DEFAULTS.node_image
+OLD = "ghcr.io/gossip-price/node:a0bdc29"
 PAIRS = {"pairs": ["ETH-USD", "S-USD"]}
 BEFORE = make_desired(make_inputs())
-UNCHANGED, ACTIVATED = (1, ("ETH-USD",)), (2, ("ETH-USD", "S-USD"))
+UNCHANGED = (1, ("ETH-USD",))
+ACTIVATED = (2, ("ETH-USD", "S-USD"))
 
 
 def observe(upgraded: int, **changes: Any) -> Observed:

@@ -15,8 +15,10 @@ from gossip_price_operator.process.logs import configure_logs
 @pytest.fixture
 def stream() -> Iterator[io.StringIO]:
     """Yield a stream and restore the logging configuration afterwards."""
-    root, kopf = logging.getLogger(), logging.getLogger("kopf")
-    handlers, level = root.handlers[:], root.level
+    root = logging.getLogger()
+    kopf = logging.getLogger("kopf")
+    handlers = root.handlers[:]
+    level = root.level
     yield io.StringIO()
     root.handlers[:] = handlers
     root.setLevel(level)

@@ -31,8 +31,12 @@ class Server:
     """Answers every request with `status` and `body`, and then ends the response or hangs."""
 
     def __init__(self):
-        self.status, self.body, self.headers, self.hangs = 200, b"", {}, False
-        self.accepted, self.resynced = [], []
+        self.status = 200
+        self.body = b""
+        self.headers = {}
+        self.hangs = False
+        self.accepted = []
+        self.resynced = []
         self.health = WatchHealth(["a", "b"], self.resynced.append)
         self.watch = self.health.watches["a", "secrets"]
 
@@ -59,7 +63,8 @@ async def read_events(reply):
 
 @pytest.fixture
 async def server():
-    server, app = Server(), web.Application()
+    server = Server()
+    app = web.Application()
     app.router.add_get("/{path:.*}", server.respond)
     async with TestServer(app) as running, aiohttp.ClientSession() as session:
         server.url = str(running.make_url("/behind/a/gateway"))
@@ -96,7 +101,8 @@ async def test_only_metadata_is_requested(server):
     ],
 )
 async def test_failed_list_looks_like_a_lost_connection(server, status, body, problem):
-    server.status, server.body = status, body
+    server.status = status
+    server.body = body
     with pytest.raises(aiohttp.ClientConnectionError):
         await server.request(LIST)
     assert problem in server.watch.problem
@@ -123,9 +129,11 @@ async def test_broken_stream_is_down_until_it_delivers(server, monkeypatch, body
     with monkeypatch.context() as patch:
         patch.setattr(watch_session, "_STREAM_MIN_S", 3_600)
         patch.setattr(watch_session, "SILENCE_MAX_S", 0.01 if body is None else 60)
-        server.body, server.hangs = body or b"", body is None
+        server.body = body or b""
+        server.hangs = body is None
         assert await server.read_stream() == [GONE]
-    server.body, server.hangs = encode(EVENT), False
+    server.body = encode(EVENT)
+    server.hangs = False
     reply = await server.request(STREAM)
     assert problem in server.watch.problem
     assert await read_events(reply) == [EVENT]
@@ -143,7 +151,8 @@ async def test_expired_resource_version_is_no_failure_but_causes_one_resync(serv
 
 
 async def test_retry_waits_for_retry_after(server, monkeypatch):
-    server.status, server.headers = 429, {"Retry-After": "45"}
+    server.status = 429
+    server.headers = {"Retry-After": "45"}
     assert await server.read_stream() == [GONE]
     slept = []
 
@@ -157,10 +166,12 @@ async def test_retry_waits_for_retry_after(server, monkeypatch):
 
 
 async def test_rejected_credentials_reach_kopf_and_new_login_ends_open_streams(server):
-    server.body, server.hangs = encode(EVENT), True
+    server.body = encode(EVENT)
+    server.hangs = True
     lines = (await server.request(STREAM)).content.iter_chunked(1)
     await anext(lines)
-    server.status, server.hangs = 401, False
+    server.status = 401
+    server.hangs = False
     assert (await server.request("/api/v1/namespaces/b/secrets")).status == 401
     await server.session.close()
     assert [line async for line in lines] == []
@@ -169,7 +180,8 @@ async def test_rejected_credentials_reach_kopf_and_new_login_ends_open_streams(s
 
 def test_watch_that_fails_for_an_hour_backs_off_and_is_never_dead(clock):
     health = WatchHealth(["a", "b"], lambda _namespace: None)
-    watch, pauses = health.watches["b", "jobs"], []
+    watch = health.watches["b", "jobs"]
+    pauses = []
     while clock.now_s < 3_600:
         watch.record_request()
         watch.record_failure("403 no Role")
@@ -193,7 +205,8 @@ def test_no_regular_wait_counts_as_dead():
 
 
 def test_metric_exists_from_startup_and_shows_dead_watches(clock):
-    health, registry = WatchHealth([], print), make_registry()
+    health = WatchHealth([], print)
+    registry = make_registry()
     OperatorMetrics(registry).show_watches(health)
 
     def read():

@@ -17,7 +17,8 @@ from gossip_price_operator.reconcile.work_queue import Slot
 from support.kube.fake_api_server import FakeCluster
 from support.kube.operator_cases import START, make_inputs
 
-HOUR, DAY = 3600, 86_400
+HOUR = 3600
+DAY = 86_400
 FOREIGN = {"ownerReferences": [], "labels": {}, "annotations": {}, "managedFields": []}
 FAILED = {"conditions": [{"type": "Failed", "status": "True", "message": "too many retries"}]}
 
@@ -174,7 +175,8 @@ async def test_failure_is_reported_until_a_dump_succeeds_and_the_time_outlives_i
 
     assert "Job a: too many retries" in await check("BackupFailed", "a", start, **FAILED)
     await check("BackupFailed", "b", start + 1, active=1)
-    done, success = [{"type": "Complete", "status": "True"}], format_time(start + 2)
+    done = [{"type": "Complete", "status": "True"}]
+    success = format_time(start + 2)
     await check("Succeeded", "b", start + 1, conditions=done, completionTime=success)
     del cluster.server.objects[k.JOB, "b"], cluster.server.objects[k.JOB, "a"]
     cluster.now_s = start + 2 + HOUR + 900

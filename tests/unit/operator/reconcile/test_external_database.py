@@ -177,7 +177,8 @@ async def test_network_of_an_earlier_release_changes_only_on_request(pem: str) -
     spec = cluster.server.objects[k.NETWORK, "eth"]["spec"]
     spec["postgres"] = {"external": {"secretName": "pg-app", "key": "uri"}}
     await cluster.start()
-    files, jobs = read_files(cluster), cluster.server.find(k.JOB)
+    files = read_files(cluster)
+    jobs = cluster.server.find(k.JOB)
     spec["postgres"] = {"cloudNativePG": {"clusterName": "pg"}}
     assert (await cluster.reconcile(3)).is_ready
     assert (list_restarts(cluster), cluster.server.find(k.JOB)) == ([], jobs)

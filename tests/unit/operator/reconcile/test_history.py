@@ -16,7 +16,8 @@ from gossip_price_operator.status.history import RESTORE_GRACE_S
 from support.kube.fake_api_server import CREATED_AT, FakeApiServer, FakeCluster
 from support.kube.operator_cases import make_health
 
-DATABASE, DUMPS = "eth-postgres", "eth-backup"
+DATABASE = "eth-postgres"
+DUMPS = "eth-backup"
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +43,8 @@ async def check(cluster: FakeCluster, *stores: str | None) -> str:
     health = make_health(cluster.now_s)
     cluster.health = {n: replace(health, store_id=store) for n, store in enumerate(stores)}
     cluster.memory = Memory()
-    outcome, condition = await cluster.reconcile(), cluster.conditions["HistoryIntact"]
+    outcome = await cluster.reconcile()
+    condition = cluster.conditions["HistoryIntact"]
     assert outcome.is_history_lost == (condition["status"] == "False")
     return str(condition["reason"])
 
@@ -129,7 +131,8 @@ async def test_new_passwords_wait_for_the_rescue_of_the_volume(cluster: FakeClus
 
 async def test_unready_pod_of_an_old_revision_keeps_its_claim(cluster: FakeCluster) -> None:
     server = cluster.server.change(k.STATEFUL_SET, DATABASE, status={"updateRevision": "new"})
-    pod, name = server["spec"]["template"], f"{DATABASE}-0"
+    pod = server["spec"]["template"]
+    name = f"{DATABASE}-0"
     pod["metadata"] |= {"name": name, "ownerReferences": [{"uid": server["metadata"]["uid"]}]}
     cluster.server.change(k.POD, name, **pod, status={})
     terminate(cluster, DATABASE)

@@ -25,7 +25,8 @@ from support.kube.operator_cases import (
 )
 from support.kube.pusher_cases import make_pusher, make_pusher_secret
 
-OLD, NEW = "node:old", "node:new"
+OLD = "node:old"
+NEW = "node:new"
 SOURCE = {"name": "own", "url": "https://prices.example/{pair}", "path": ["price"]}
 PLAIN = {"price": {"sources": [SOURCE]}}
 SCALED = {"price": {"sources": [SOURCE | {"scale": "0.001"}]}}
@@ -221,7 +222,8 @@ def plan_pairs(
 
 def test_added_pair_waits_until_every_node_has_the_settings() -> None:
     old = Wait("SettingsUnsupported", "", is_stalled=True)
-    held, added = ("ETH-USD",), ("BTC-USD", "ETH-USD")
+    held = ("ETH-USD",)
+    added = ("BTC-USD", "ETH-USD")
     reasons = ["PairsPending", old.reason]
     assert plan_pairs(PLAIN, SCALED | BOTH, image_waits={None: old}) == (held, reasons)
     assert plan_pairs(PLAIN, SCALED | BOTH, 3) == (held, ["PairsPending", "RollingOut"])

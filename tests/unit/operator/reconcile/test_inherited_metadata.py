@@ -27,7 +27,8 @@ def find(value: Any, *keys: str) -> Iterator[Any]:
 
 
 def test_every_object_and_template_inherits_and_no_selector_or_network_file_changes() -> None:
-    inputs, given = CASES["everything"], GIVEN["everything"]
+    inputs = CASES["everything"]
+    given = GIVEN["everything"]
     manifests = render_all(inputs)
     jobs = [make_first_dump(inputs, "", ""), make_image_check(inputs, inputs.spec.nodes, "image")]
     for metadata in find([*manifests, *jobs], "metadata"):

@@ -84,7 +84,8 @@ async def test_supplied_file_needs_the_expected_id_and_existing_keys() -> None:
 
 
 async def test_status_remembers_the_network_after_all_its_objects_are_lost() -> None:
-    cluster, other = FakeCluster(), FakeCluster()
+    cluster = FakeCluster()
+    other = FakeCluster()
     await cluster.start()
     await other.start()
     known = str(get_id(cluster))
@@ -118,7 +119,8 @@ async def test_retained_objects_without_their_record_stall(kind: Kind, text: str
 async def test_epochs_that_await_garbage_collection(is_restored: bool) -> None:
     """A deleted network's epochs are not adopted, but a restored copy shows what the user wants."""
     spec = {"deletionPolicy": "Delete"}
-    cluster, raw = FakeCluster(spec), make_raw(spec=spec)
+    cluster = FakeCluster(spec)
+    raw = make_raw(spec=spec)
     await cluster.start()
     deleted = get_id(cluster)
     keep_only(cluster, k.CONFIG_MAP)

@@ -20,9 +20,12 @@ PLAIN = make_spec([ETH], make_source(), make_source("b"))
 
 def make_rules(base, others=(ETH,)):
     """Return specs that give a pair each kind of rule, and the pair's only right prices."""
-    pair, a, b = f"{base}-USD", make_source(), make_source("b")
+    pair = f"{base}-USD"
+    a = make_source()
+    b = make_source("b")
     real, alias = {"TOK": (50, "TOKEN2"), "OLD": (30, "OLD2")}[base]
-    pairs, aliased = [*others, pair], {"aliases": {base: alias}}
+    pairs = [*others, pair]
+    aliased = {"aliases": {base: alias}}
     own = make_source("own", url=f"http://127.0.0.1/own/{alias}-{{quote}}", scale="0.01")
     derived = {pair: [f"{base}-ETH", ETH]}
     return {
@@ -218,7 +221,8 @@ def test_removed_pair_is_excluded_where_its_quote_would_change(before, after, ex
         spec = make_spec([pair], CONVERTED, make_source("b"))
         return make_desired(make_inputs(spec | {"price": spec["price"] | price}))
 
-    running, wanted = make(ETH, before), make("TOK-USD", after)
+    running = make(ETH, before)
+    wanted = make("TOK-USD", after)
     kept = keep_rules(
         wanted.spec, running.pricing, wanted.pricing, removed=[ETH], staying=["TOK-USD"]
     )

@@ -36,7 +36,8 @@ def fail(cluster: FakeCluster, workload: str, age_s: int, *messages: str, **cont
     """Make a workload's pod unready since `age_s`, with one event per message, oldest first."""
     cluster.down.add(workload)
     cluster.settle()
-    component, since = workload.split("-")[1], format_time(cluster.now_s - age_s)
+    component = workload.split("-")[1]
+    since = format_time(cluster.now_s - age_s)
     status = {"name": component, "state": {"running": {"startedAt": since}}, **container}
     labels = names.make_selector("eth", component)
     pod = cluster.server.change(
@@ -114,7 +115,8 @@ async def test_node_is_explained_by_its_probe_unless_it_reports_a_problem(
 async def test_events_cost_at_most_one_request(
     cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    requests, listed = [], cluster.server.list
+    requests = []
+    listed = cluster.server.list
 
     async def record(kind: k.Kind, namespace: str, labels: str = "", fields: str = "") -> Any:
         if "Unhealthy" in fields:

@@ -135,7 +135,8 @@ async def test_unusable_pusher_is_not_started(
 
 
 async def test_secret_from_a_utf16_file_is_read_as_the_pusher_reads_it() -> None:
-    cluster, secret = await start(), make_pusher_secret()
+    cluster = await start()
+    secret = make_pusher_secret()
     secret["data"]["url"] = base64.b64encode(f"{URL}\r\n".encode("utf-16")).decode()
     cluster.server.put(secret, manager="kubectl")
     await cluster.reconcile()
@@ -218,7 +219,8 @@ async def test_rejected_write_affects_only_the_pusher(name: str, state: tuple[st
 
 async def test_problems_warnings_and_silence_are_told_apart() -> None:
     cluster = await start()
-    poor, old = Blocker("WalletEmpty", "fund it"), Blocker("ContractOutdated", "replace it")
+    poor = Blocker("WalletEmpty", "fund it")
+    old = Blocker("ContractOutdated", "replace it")
     for health, state, text in (
         (PusherHealth((poor,), (old,)), ("False", "WalletEmpty"), "base: fund it"),
         (PusherHealth((Blocker("Ready", "no"),)), ("False", "Ready"), "0 of 1"),

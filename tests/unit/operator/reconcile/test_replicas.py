@@ -30,7 +30,8 @@ from support.sources.certificates import make_certificate
 
 NAME = "eth-replicas"
 TWO = {"readReplicas": {"count": 2}}
-WRITER, READER = "postgresql://w:p@pg.signers.svc/prices", "postgresql://r:q@standby:6432/prices"
+WRITER = "postgresql://w:p@pg.signers.svc/prices"
+READER = "postgresql://r:q@standby:6432/prices"
 
 
 async def start(**spec: Any) -> FakeCluster:
@@ -95,7 +96,8 @@ def read_route(cluster: FakeCluster) -> tuple[str, list[str]]:
 
 async def test_replicas_are_admitted_scaled_and_removed_without_touching_members() -> None:
     cluster = await start()
-    before, epochs = set(cluster.server.objects), read_file(cluster).epochs
+    before = set(cluster.server.objects)
+    epochs = read_file(cluster).epochs
     for count in (2, 3, 1):
         await change(cluster, readReplicas={"count": count})
         assert read_state(cluster) == ("True", "Ready")

@@ -58,7 +58,8 @@ async def test_healthy_rollout_needs_no_round_but_waits_for_each_report():
     await cluster.run()
     assert cluster.restarts == [[0]]
     assert "report of prices from node 0" in cluster.conditions["Reconciling"]["message"]
-    cluster.starting, cluster.silent = set(), {1}
+    cluster.starting = set()
+    cluster.silent = {1}
     await cluster.run()
     assert cluster.restarts == [[0], [1]]
     cluster.silent.clear()

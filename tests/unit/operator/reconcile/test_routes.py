@@ -117,7 +117,8 @@ async def test_missing_gateway_api_is_reported_and_the_ingress_works() -> None:
 async def test_missing_permissions_affect_only_the_route(
     spec: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    cluster, denied = FakeCluster(spec), []
+    cluster = FakeCluster(spec)
+    denied = []
     get = cluster.server.get
 
     async def deny(kind: Kind, namespace: str, name: str) -> Manifest | None:

@@ -87,7 +87,8 @@ async def test_moving_a_key_to_a_signer_restarts_one_node_and_needs_no_epoch(
     assert len(cluster.chain.documents) == 1
     changed = [write for write in cluster.server.writes if "eth-node" in write]
     assert changed == ["apply Deployment eth-node-1"]
-    variables, pod = cluster.get_variables(1), cluster.get_pod(1)
+    variables = cluster.get_variables(1)
+    pod = cluster.get_pod(1)
     assert variables["GP_SIGNER"] == expected
     assert variables["GP_JOURNAL_FILE"].endswith("/journal.sqlite")
     assert "GP_SIGNINGKEY_FILE" not in variables

@@ -22,10 +22,9 @@ from gossip_price_operator.model.rotation import RECENT_EPOCHS, list_addresses
 from gossip_price_operator.model.values import Identity, Inputs, Manifest, Wait
 from gossip_price_operator.reconcile.identity_waits import (
     make_lost_bootstrap_wait,
-    make_lost_entry_wait,
     make_lost_keys_wait,
     make_missing_secret_wait,
-    make_wrong_keys_wait,
+    make_other_keys_wait,
 )
 from gossip_price_operator.reconcile.lost_keys import (
     find_deployed_identities,
@@ -105,11 +104,8 @@ async def ensure_identities(
         elif number not in nodes:
             continue  # Its Secret is unreadable or a duplicate, which has been reported.
         elif number in lost:
-            mounted = (deployed.get(number) or lost[number]).secret_name
-            if is_given or mounted == name:
-                waits.append(make_wrong_keys_wait(number, nodes[number], lost[number]))
-            else:
-                waits.append(make_lost_entry_wait(number, mounted, name))
+            running = deployed.get(number) or lost[number]
+            waits.append(make_other_keys_wait(inputs, number, nodes[number], lost[number], running))
         elif may_create and is_given:
             await _label_given_secret(writer, inputs, live, nodes[number], number)
 

@@ -10,7 +10,17 @@ from gossip_price_operator.resources.keys import IDENTITY_KEY, SIGNING_KEY
 from gossip_price_operator.resources.node import KEYS_PATH
 
 
-def make_wrong_keys_wait(number: int, found: Identity, known: Identity) -> Wait:
+def make_other_keys_wait(
+    inputs: Inputs, number: int, found: Identity, known: Identity, running: Identity
+) -> Wait:
+    """Report that a node has the keys `found` instead of `known`. Its pod mounts `running`."""
+    has_entry = inputs.spec.keys.get(number) is not None
+    if has_entry or running.secret_name == found.secret_name:
+        return _make_wrong_keys_wait(number, found, known)
+    return _make_lost_entry_wait(number, running.secret_name, found.secret_name)
+
+
+def _make_wrong_keys_wait(number: int, found: Identity, known: Identity) -> Wait:
     """Report a member whose Secret now gives it another address."""
     detail = (
         f"node {number} is member {known.address}, but Secret {found.secret_name} and the spec give"
@@ -20,7 +30,7 @@ def make_wrong_keys_wait(number: int, found: Identity, known: Identity) -> Wait:
     return Wait("IdentityDiffers", detail, is_stalled=True)
 
 
-def make_lost_entry_wait(number: int, mounted: str, default: str) -> Wait:
+def _make_lost_entry_wait(number: int, mounted: str, default: str) -> Wait:
     """Report a rotated member whose entry was removed, so that its Secret would be `default`."""
     detail = (
         f"spec.keys.existing has no entry for node {number}, which keeps running with Secret"

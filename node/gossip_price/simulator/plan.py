@@ -418,7 +418,8 @@ def _draw_fault(kind: str, plan: Plan, honest: list[int], rng: Rng) -> Fault:
         start_ms = START_MS + rng.below(length_ms // 4)
         end_ms = plan.faults_end_ms - rng.below(length_ms // 4)
     if kind == "backlog":
-        start_ms, end_ms = START_MS + rng.below(length_ms // 4), plan.faults_end_ms
+        start_ms = START_MS + rng.below(length_ms // 4)
+        end_ms = plan.faults_end_ms
     node = rng.pick(honest)
     value = 0
     where = -1

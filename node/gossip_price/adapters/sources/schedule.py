@@ -74,7 +74,8 @@ def take_turns(
         return Turns(first + rest)
     # Other sources' quotes need the rates, so they go in every round unless nothing else could.
     if len(first) + 1 > capacity:
-        first, rest = [], first + rest
+        rest = first + rest
+        first = []
     share = capacity - len(first)
     start = floor(number * share)
     count = floor((number + 1) * share) - start

@@ -19,6 +19,7 @@ from gossip_price.simulator.checkers.announcing import AnnouncingChecker
 from gossip_price.simulator.checkers.bounds import Attributes, measure
 from gossip_price.simulator.checkers.cost import CostChecker
 from gossip_price.simulator.checkers.derivation import hash_prices, list_row_ids
+from gossip_price.simulator.checkers.durability import DurabilityChecker
 from gossip_price.simulator.checkers.liveness import LivenessChecker
 from gossip_price.simulator.facts import Alarms, Claim, LoggedEvent, Moment, Proven, Row, Watcher
 from gossip_price.simulator.plan import Options, Plan, make_plan
@@ -281,6 +282,47 @@ def test_byzantine_signature_proves_a_round_only_once_journaled(is_journaled: bo
     assert [one.text for one in checker.violations] == (
         [] if is_journaled else ["round was not proven"]
     )
+
+
+@pytest.mark.parametrize(
+    ("swept_offset_s", "is_repaired", "violation"),
+    [
+        (60, True, None),
+        (60, False, "the valid row never came"),
+        (0, True, "without inserting the valid row"),
+        (None, True, "without inserting the valid row"),
+    ],
+    ids=["repaired", "not repaired", "swept in its own round", "looked up by ID"],
+)
+def test_only_a_row_swept_in_another_round_may_be_replaced_later(
+    swept_offset_s, is_repaired, violation
+):
+    plan = make_plan(1, Options(members=4, interval=60))
+    params = run.make_epoch_params(run.make_first(plan, run.make_members(plan)[1]))
+    evidence = Evidence(params.separator, lambda _, signature: signature)
+    checker = DurabilityChecker(
+        Setting(evidence, (params,), frozenset(), params.peers, params.addresses)
+    )
+    at = Moment(*[params.start * 1000] * 3)
+    claim = Claim(params.epoch, params.start, hash_prices({params.pairs[0]: 1}))
+    proven = Proven(evidence.compute_id(claim), claim, (1,), ())
+    (id_,) = list_row_ids(params, proven)
+    checker.began(at, 0, lost_volume=False)
+    checker.faults_ended(at)  # so that nothing else requires the report's rows
+    checker.journaled(at, 0, proven)
+    checker.logged(at, 0, LoggedEvent("settled", "", claim.round, proven.id, 3, "", ""))
+    checker.falsified(at, id_)
+
+    if swept_offset_s is not None:
+        checker.swept(at, 0, {id_: claim.round + swept_offset_s})
+    checker.corrected(at, 0, (id_,), ())
+    if is_repaired:
+        checker.inserted(at, 1, (ROW._replace(id=id_, claim=claim),))
+
+    assert checker.is_satisfied() == is_repaired
+    checker.close(at)
+    texts = [one.text for one in checker.violations]
+    assert [violation in text for text in texts] == ([True] if violation else []), texts
 
 
 @pytest.mark.parametrize("last_byte", [b"\x00", b"\x90"])  # 0x90 also encodes an empty list.

@@ -243,8 +243,8 @@ class Watcher:
     def queues_shrunk(self, at: Moment) -> None:
         """Called when the write queues become so small that they may evict a new report."""
 
-    def correcting(self, at: Moment, claimed_rounds: Mapping[bytes, int | None]) -> None:
-        """Called just before `corrected`, with the round that each of its invalid rows claims."""
+    def swept(self, at: Moment, node: int, claimed_rounds: Mapping[bytes, int | None]) -> None:
+        """Called when a node reads a range of rows, with the round that each invalid one claims."""
 
     def corrected(
         self, at: Moment, node: int, moved: tuple[bytes, ...], put: tuple[Row, ...]

@@ -5,7 +5,7 @@ one valid row for each price of such a report, and all invalid rows are in quara
 is ever quarantined. After 7 days, a report that was stored once is never written again (AUDIT-6).
 
 A node that has a settled report replaces its invalid rows in the transaction that quarantines them.
-If such a row claims another round, the valid row may come later, but it must come (AUDIT-3).
+If a sweep finds one in another round, the valid row may come later, but it must come (AUDIT-3).
 """
 
 from __future__ import annotations
@@ -44,8 +44,8 @@ class DurabilityChecker(Checker):
         self._reports: dict[bytes, tuple[Claim, tuple[bytes, ...]]] = {}
         #: By node: the rounds of the reports that it has written or confirmed.
         self._finished: dict[int, set[int]] = {}
-        #: The round that each invalid row of the current correction claims.
-        self._claimed_rounds: Mapping[bytes, int | None] = {}
+        #: By node: the round in which a sweep last found each invalid row.
+        self._swept: dict[int, dict[bytes, int | None]] = {}
         #: By node: the rows that it has quarantined for a false round, with their reports.
         self._misdated: dict[int, dict[bytes, bytes]] = {}
         self._failing: set[int] = set()
@@ -65,6 +65,7 @@ class DurabilityChecker(Checker):
         self._proven[node] = {id_: True for id_ in kept if kept[id_] and id_ not in expired}
         self._failing.discard(node)
         self._settled[node] = set()
+        self._swept[node] = {}
         misdated = self._misdated.get(node, {})
         self._misdated[node] = {
             id_: report for id_, report in misdated.items() if report in self._proven[node]
@@ -125,8 +126,8 @@ class DurabilityChecker(Checker):
         self._stored.discard(id_)
         self._false.add(id_)
 
-    def correcting(self, at: Moment, claimed_rounds: Mapping[bytes, int | None]) -> None:
-        self._claimed_rounds = claimed_rounds
+    def swept(self, at: Moment, node: int, claimed_rounds: Mapping[bytes, int | None]) -> None:
+        self._swept[node].update(claimed_rounds)
 
     def corrected(
         self, at: Moment, node: int, moved: tuple[bytes, ...], put: tuple[Row, ...]
@@ -145,7 +146,7 @@ class DurabilityChecker(Checker):
     def _expect_repair(self, at: Moment, node: int, id_: bytes, report: bytes) -> None:
         """Judge a row of a settled report that a node has quarantined without a replacement."""
         claim, _ = self._reports[report]
-        if self._claimed_rounds.get(id_, claim.round) == claim.round:
+        if self._swept[node].get(id_, claim.round) == claim.round:
             text = f"quarantined {id_.hex()[:8]} without inserting the valid row"
             self.add_violation(at, node, text)
         else:

@@ -97,7 +97,9 @@ class SourceClient:
         """Query the source for `pairs` and add each result to `results` as it arrives."""
         now_ms = self._clock.now().mono_ms
         self._start_query(tuple(pairs), now_ms)
-        is_recheck = self._expire_unlisted(now_ms)
+        # A request for all markets can show which pairs the source lacks.
+        can_search = self.source.is_narrowed(pairs) and not self.source.listing.needs_id
+        is_recheck = self._expire_unlisted(now_ms, can_search=can_search)
         context = self._make_context(results, observation)
         if context is None:
             return
@@ -111,7 +113,7 @@ class SourceClient:
             return
         requests = self._plan()
         await self._send_in_turns(requests, observation, context)
-        is_refused = self._can_search() and any(_is_refused(one, context) for one in requests)
+        is_refused = can_search and any(_is_refused(one, context) for one in requests)
         if is_refused or is_recheck:
             await self._search(context)
 
@@ -124,15 +126,11 @@ class SourceClient:
             self._recent.keep(pairs)
             self._freshness.keep(pairs)
 
-    def _can_search(self) -> bool:
-        """Return whether a request for all markets can show which pairs the source lacks."""
-        return self.source.is_narrowed(self._pairs) and not self.source.listing.needs_id
-
-    def _expire_unlisted(self, now_ms: int) -> bool:
+    def _expire_unlisted(self, now_ms: int, *, can_search: bool) -> bool:
         """Ask again for the unlisted pairs that are due. Return whether that takes a search."""
         due = self._unlisted.expire(self._pairs, now_ms)
         # A missing pair could fail the batch, so a preset looks for it among all markets instead.
-        if due and self.source.limit and len(self._pairs) > 1 and self._can_search():
+        if due and can_search and self.source.limit and len(self._pairs) > 1:
             self._unlisted.update(due, now_ms)
             return True
         return False

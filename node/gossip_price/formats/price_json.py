@@ -1,4 +1,4 @@
-"""Write and read the JSON representation of prices and epochs.
+"""Write and read the JSON representation of prices, and read that of epochs.
 
     {"id", "pair", "price", "time", "networkId", "report": {"epoch", "round", "prices"}, "proof",
      "signatures": [{"signer", "signature"}], "observed": [{"member", "price"}],

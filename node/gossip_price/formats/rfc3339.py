@@ -33,13 +33,13 @@ def format_s(unix_s: int) -> str | None:
     return f"{datetime.fromtimestamp(unix_s, UTC):%Y-%m-%dT%H:%M:%S}Z"
 
 
-def format_own_ms(unix_ms: int) -> str:
-    """Format a time from this node's clock, which is within the range of RFC 3339."""
+def format_valid_ms(unix_ms: int) -> str:
+    """Like `format_ms`, for a time that the caller knows to be in range. That is not checked."""
     return cast(str, format_ms(unix_ms))
 
 
-def format_own_s(unix_s: int) -> str:
-    """Format the start of a round, period or epoch that is not far ahead of this node's clock."""
+def format_valid_s(unix_s: int) -> str:
+    """Like `format_s`, for a time that the caller knows to be in range. That is not checked."""
     return cast(str, format_s(unix_s))
 
 

@@ -25,7 +25,7 @@ from gossip_price.core.reachability import (
     make_matrix,
 )
 from gossip_price.formats.responses import network as responses
-from gossip_price.formats.rfc3339 import format_ms, format_own_ms, format_own_s
+from gossip_price.formats.rfc3339 import format_ms, format_valid_ms, format_valid_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import RUNBOOK
 from gossip_price.network.keys import format_address
@@ -95,7 +95,7 @@ def describe_network(facts: NetworkFacts) -> responses.Network:
     relays = find_relays(online, able, document.minimum_signers)
     file = facts.adoption and describe_adoption(facts.adoption, document, facts.now.wall_ms // 1000)
     return responses.Network(
-        now=format_own_ms(facts.now.wall_ms),
+        now=format_valid_ms(facts.now.wall_ms),
         network_id=document.network_id,
         me=None if facts.me is None else format_address(facts.me),
         role=_find_role(facts),
@@ -103,7 +103,7 @@ def describe_network(facts: NetworkFacts) -> responses.Network:
         epoch=responses.EpochStart(
             number=document.epoch,
             hash="0x" + document.hash.hex(),
-            start=format_own_s(document.start),
+            start=format_valid_s(document.start),
         ),
         mode="Rounds",
         interval=document.interval,

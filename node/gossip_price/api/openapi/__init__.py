@@ -1,1 +1,1 @@
-"""The OpenAPI document and the schemas of the responses."""
+"""The OpenAPI document. Its schemas are generated from the types in `formats.responses`."""

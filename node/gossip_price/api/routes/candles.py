@@ -15,7 +15,7 @@ from gossip_price.api.http.parameters import Parameters
 from gossip_price.api.http.problems import ProblemError
 from gossip_price.api.routes.prices import RETRY_S
 from gossip_price.formats.responses import history as responses
-from gossip_price.formats.rfc3339 import format_own_s, format_s
+from gossip_price.formats.rfc3339 import format_s, format_valid_s
 from gossip_price.proofs.proof import format_price
 from gossip_price.readmodel.candles import (
     CANDLES_MAX,
@@ -72,7 +72,7 @@ def explain_partial(chart: Chart) -> str:
 
 def _describe(candle: Candle) -> responses.Candle:
     return responses.Candle(
-        time=format_own_s(candle.start),
+        time=format_valid_s(candle.start),
         open=format_price(candle.open),
         high=format_price(candle.high),
         low=format_price(candle.low),

@@ -138,7 +138,7 @@ def _change(options: argparse.Namespace) -> int:
 
 
 def _take_first_step(network: NetworkFile, plan: Plan, peers: Peers) -> NetworkFile | None:
-    """Return the file with the plan's next epoch, or None if nothing can or must change."""
+    """Return the file with any epoch and peers that are due now, or None if it is unchanged."""
     updated = network
     remaining = len(plan.steps)
     if plan.document is not None:

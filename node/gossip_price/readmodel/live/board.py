@@ -15,7 +15,7 @@ from gossip_price.formats.responses import rounds as responses
 from gossip_price.formats.responses.network import MemberSeen
 from gossip_price.formats.responses.prices import Observed
 from gossip_price.formats.responses.rounds import Event
-from gossip_price.formats.rfc3339 import format_ms, format_own_ms, format_own_s, format_s
+from gossip_price.formats.rfc3339 import format_ms, format_s, format_valid_ms, format_valid_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import format_address
@@ -153,7 +153,7 @@ class LiveBoard:
             for one in (seen.document.listed_pairs if pair is None else (pair,))
             if one in seen.document.pairs
         )
-        now = format_own_ms(now_ms)
+        now = format_valid_ms(now_ms)
         rounds = list(islice(newest, limit))
         if pair is None:
             return responses.AllPairsRoundList(now, rounds)
@@ -329,7 +329,7 @@ def _describe_round(seen: RoundSeen, pair: str, now_ms: int) -> responses.RoundS
     return responses.RoundSeen(
         pair=pair,
         round=seen.start,
-        time=format_own_s(seen.start),
+        time=format_valid_s(seen.start),
         state=seen.get_state(now_ms),
         reason=seen.lost_reason,
         needed=needed,

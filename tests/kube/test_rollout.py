@@ -77,6 +77,26 @@ async def test_edit_that_breaks_a_pair_stops_at_one_member_until_it_is_forced(
     await eventually("every node is updated", is_rolled_out)
 
 
+async def test_stop_for_a_moved_price_is_in_the_status_until_the_edit_is_reverted(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
+) -> None:
+    network = make_network(pairs=["ETH-USD"])
+    network["spec"]["price"]["maxRolloutChange"] = "5%"
+    await api.create("pricenetworks", network)
+    await wait_ready(cluster, api)
+    kubelet.moving_text = "99999"
+    pairs = [{"name": "ETH-USD", "maxPrice": 99999}]
+    await api.change("pricenetworks", "eth", {"spec": {"pairs": pairs}})
+    stalled = await wait_condition(api, "Stalled", "True", "RolloutStopped")
+    stop = (await api.get("pricenetworks", "eth"))["status"]["priceStop"]
+    assert stop["pair"] == "ETH-USD"
+    assert stalled["message"].endswith(f"force-rollout={stop['rollout']}")
+
+    await api.change("pricenetworks", "eth", {"spec": {"pairs": ["ETH-USD"]}})
+    await wait_ready(cluster, api)
+    assert "priceStop" not in (await api.get("pricenetworks", "eth"))["status"]
+
+
 async def test_newer_setting_waits_for_an_image_that_supports_it(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

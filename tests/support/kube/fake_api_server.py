@@ -65,6 +65,9 @@ class FakeApiServer:
     async def apply(self, manifest: Manifest, subresource: str = "") -> Manifest:
         key = get_kind(manifest), manifest["metadata"]["name"]
         self._write(f"apply {subresource}".strip(), key)
+        if subresource == "status" and key in self.objects:
+            # The operator alone manages the status, so the fields that it omits are removed.
+            self.objects[key].pop("status", None)
         return self.put(manifest)
 
     async def patch(self, kind: Kind, _namespace: str, name: str, changes: Manifest) -> Manifest:

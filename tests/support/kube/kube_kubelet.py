@@ -105,6 +105,7 @@ class Kubelet:
     - `isolated`: Deployment names of nodes without peers.
     - `seen`: the prices that sources return.
     - `breaking_text`: a node whose pod template contains this text gets no prices.
+    - `moving_text`: a node whose pod template contains this text gets doubled prices.
     - `degraded`: the member problems that nodes report.
     - `pusher_status`: the response of every pusher to `/status`.
     """
@@ -120,6 +121,7 @@ class Kubelet:
         self.isolated: set[str] = set()
         self.seen = [SourcePrice("ETH-USD", 2_000 * 10**18, sources=("coinbase",))]
         self.breaking_text: str | None = None
+        self.moving_text: str | None = None
         self.degraded: list[dict[str, str]] = []
         self.pusher_status: Object = {"problems": [], "warnings": []}
         self.is_paused = False
@@ -257,6 +259,8 @@ class Kubelet:
         if self.breaking_text and self.breaking_text in str(template):
             detail = "the settings are wrong"
             node.seen = [SourcePrice(one.pair, 0, detail=detail) for one in self.seen]
+        if self.moving_text and self.moving_text in str(template):
+            node.seen = [SourcePrice(one.pair, 2 * one.price) for one in self.seen]
         if self.start_steps:
             node.problems["start"] = "the node is starting"
         if name not in self.silent:

@@ -7,9 +7,7 @@ from typing import Annotated
 from msgspec import UNSET, Meta, UnsetType, field
 
 from gossip_price.formats.responses.prices import MissingPrice
-from gossip_price.network.status_response import (
-    ResponseBody,
-)
+from gossip_price.network.status_response import ResponseBody
 
 
 class Problem(ResponseBody, omit_defaults=True):

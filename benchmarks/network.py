@@ -115,6 +115,19 @@ def start(
     return Trial(network, server, range(1, options.nodes + 1))
 
 
+def cache_bytecode(code: Path, transport: str | None) -> None:
+    """Run the default network briefly, so that the measured nodes need not compile their modules.
+
+    In a new checkout, compiling would add about 6 MB to their RSS.
+    """
+    shape = argparse.Namespace(
+        nodes=DEFAULT_NODES, pairs=DEFAULT_PAIRS, interval=DEFAULT_INTERVAL_S
+    )
+    port = find_free_ports(DEFAULT_NODES + 1)
+    with ExitStack() as stack:
+        start(code, transport, port, shape, stack).network.wait_for_event("proven")
+
+
 def wait_until_connected(trial: Trial) -> None:
     """Wait until every node is connected, and record the CPU time that start-up used."""
     wanted = min(len(trial.members), CONNECTIONS_WANTED)
@@ -331,6 +344,8 @@ def run(options: argparse.Namespace) -> None:
     variants = [(ROOT, transport) for transport in options.transport or [None]]
     if options.against:
         variants.append((options.against.resolve(), None))
+    for code, transport in variants:
+        cache_bytecode(code, transport)
     interval = options.interval
     size = options.nodes + 1
     seconds = options.seconds - options.seconds % interval or options.seconds

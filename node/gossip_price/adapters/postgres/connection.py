@@ -5,6 +5,7 @@ from __future__ import annotations
 import getpass
 import os
 from collections.abc import AsyncIterator, Callable
+from functools import lru_cache
 from typing import Any, Final, TypeAlias, cast
 from urllib.parse import quote, urlencode
 
@@ -150,10 +151,15 @@ def has_moved(connection: Connection, url: Callable[[], str]) -> bool:
     A URL that is missing or invalid names none, and is no reason to give up a working connection.
     """
     try:
-        location = DatabaseUrl.parse(url()).compute_location()
+        location = _compute_location(url())
     except (StoreUnavailableError, DatabaseUrlError, OSError):
         return False
     return location != get_location(connection)
+
+
+@lru_cache(maxsize=1)  # The URL is checked before every statement, and rarely changes.
+def _compute_location(url: str) -> str:
+    return DatabaseUrl.parse(url).compute_location()
 
 
 def _require_version(connection: Connection) -> None:

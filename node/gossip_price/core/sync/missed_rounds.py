@@ -73,6 +73,8 @@ class MissedRounds:
 
     def _find_overdue(self, now: Now) -> int | None:
         """Return the oldest overdue round that may be proven although this node lacks it."""
+        if now.wall_ms < self._known_until * 1000:
+            return None  # The usual case: the next round has not begun.
         round_ = self._find_unproven()
         return round_ if self._compute_due_s(round_) * 1000 <= now.wall_ms else None
 

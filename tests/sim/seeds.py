@@ -25,6 +25,7 @@ FAILED: Final[dict[str, str]] = {
     "--seed 50597": "a node reconnects only after it has lost its connection (simulator bug)",
     "--seed 50104": "a row with a genuine ID and a false round is replaced later (checker bug)",
     "--seed 78018": "the same holds if the row has been there for minutes (checker bug)",
+    "--seed 811692": "a node is killed between journaling a proof and logging it (checker bug)",
     "--seed 1 --members 4 --interval 1s --faults jumpvolume": (
         "a new journal forbids votes in several short rounds (simulator bug)"
     ),

@@ -7,7 +7,7 @@ hashes reveal it. So are runs with epoch changes, after which its signers may be
 from __future__ import annotations
 
 from gossip_price.simulator.checkers.checker import Checker, Setting
-from gossip_price.simulator.facts import LoggedEvent, Moment
+from gossip_price.simulator.facts import LoggedEvent, Moment, Proven
 
 
 class CompletenessChecker(Checker):
@@ -30,6 +30,10 @@ class CompletenessChecker(Checker):
 
     def faults_ended(self, at: Moment) -> None:
         self._faults_end_s = at.true_ms // 1000
+
+    def journaled(self, at: Moment, node: int, proven: Proven) -> None:
+        # A node that is killed before it logs the proof still restores it from its journal.
+        self._holders.setdefault(proven.claim.round, set()).add(node)
 
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
         if event.kind != "proven":

@@ -16,7 +16,7 @@ from gossip_price.adapters.libp2p import LibP2pTransport
 from gossip_price.adapters.libp2p.exchange import make_sync_protocol_id
 from gossip_price.core.limits import SYNC_REQUEST_BYTES_MAX, SYNC_RESPONSE_BYTES_MAX
 from gossip_price.ports import RequestError, Respond
-from support.p2p.p2p_hostile import build, visit
+from support.p2p.p2p_hostile import build, close_host, run_in_trio, visit
 from support.p2p.p2p_network import NETWORK, RunningNode, peer_id, run_node, until
 
 NON_MEMBER = 99
@@ -179,12 +179,9 @@ async def run_hostile(behave: Behaviour) -> AsyncIterator[LibP2pTransport]:
         async with host.run(listen_addrs=[Multiaddr("/ip4/127.0.0.1/tcp/0")]):
             loop.call_soon_threadsafe(ready.set_result, str(host.get_addrs()[0]))
             await stop.wait()
-            # Close the connections first, or a handler that is still writing would block shutdown.
-            for connection in host.get_network().get_connections():
-                await connection.close()
-            await host.close()
+            await close_host(host)
 
-    thread = asyncio.create_task(asyncio.to_thread(trio.run, run_host))
+    thread = asyncio.create_task(run_in_trio(run_host))
     try:
         async with asyncio.timeout(10):
             address = await ready

@@ -24,7 +24,7 @@ from multiaddr import Multiaddr
 
 from gossip_price.adapters.libp2p.announcement import make_message_topic
 from gossip_price.adapters.libp2p.limits import make_dht_protocol_id
-from support.p2p.p2p_hostile import Sockets, build, build_with
+from support.p2p.p2p_hostile import build, build_with, close_host, run_in_trio
 from support.p2p.p2p_network import NETWORK, RunningNode, peer_id, run_node, run_star, until
 
 TOPIC = make_message_topic(NETWORK)
@@ -63,7 +63,6 @@ async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> A
 
     async def run_host() -> None:
         stock.run = trio.lowlevel.current_trio_token().run_sync_soon
-        trio.socket.set_custom_socket_factory(sockets := Sockets())
         host = build(3) if pair is None else build_with(pair)
         stock.peer = str(host.get_id())
         router = GossipSub(["/meshsub/1.1.0"], 3, 2, 4, heartbeat_interval=1)
@@ -85,12 +84,8 @@ async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> A
                 nursery.start_soon(query_dht, host, dialed)
             loop.call_soon_threadsafe(ready.set_result, None)
             await stop.wait()
-            # Close the connections first, or a task that is still writing would block shutdown.
-            for connection in host.get_network().get_connections():
-                await connection.close()
-            await host.close()
+            await close_host(host)
             nursery.cancel_scope.cancel()
-        sockets.close()
 
     async def listen(subscription: Any) -> None:
         async for message in subscription:
@@ -105,7 +100,7 @@ async def run_stock(dialed: str | None = None, pair: KeyPair | None = None) -> A
         routing = KadDHT(host, DHTMode.CLIENT).peer_routing
         stock.found += map(str, await routing._query_peer_for_closest(peer, b"anybody"))
 
-    thread = asyncio.create_task(asyncio.to_thread(trio.run, run_host))
+    thread = asyncio.create_task(run_in_trio(run_host))
     try:
         await asyncio.wait([ready, thread], return_when=asyncio.FIRST_COMPLETED)
         yield stock
@@ -170,3 +165,37 @@ async def test_stock_host_discovers_peers_through_our_dht(monkeypatch: pytest.Mo
 
 def is_known(hub: RunningNode, leaf: RunningNode) -> bool:
     return any(peer_id(2) in peerstore for peerstore in hub.snapshots)
+
+
+async def test_stock_host_can_list_its_addresses_while_it_closes() -> None:
+    counts = set()
+
+    async def count_addresses(host: Any) -> None:
+        while True:
+            counts.add(len(host.get_addrs()))
+            await trio.lowlevel.checkpoint()
+
+    async def run_host() -> None:
+        host = build(3)
+        async with (
+            host.run(listen_addrs=[Multiaddr("/ip4/127.0.0.1/tcp/0")]),
+            trio.open_nursery() as nursery,
+        ):
+            nursery.start_soon(count_addresses, host)
+            await close_host(host)
+            nursery.cancel_scope.cancel()
+
+    await run_in_trio(run_host)
+    assert 0 in counts
+
+
+async def test_failed_stock_host_leaves_no_socket_open() -> None:
+    opened = []
+
+    async def fail() -> None:
+        opened.append(trio.socket.socket())
+        raise RuntimeError("the host failed")
+
+    with pytest.raises(RuntimeError, match="the host failed"):
+        await run_in_trio(fail)
+    assert opened[0].fileno() == -1

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Any
 
 import coincurve
@@ -32,16 +32,49 @@ class Sockets(trio.abc.SocketFactory):
     """Tracks sockets for cleanup, because py-libp2p leaks dialed sockets that the peer closes."""
 
     def __init__(self) -> None:
-        self._made: list[trio.socket.SocketType] = []
+        self._made: list[socket.socket] = []
 
     def socket(self, *arguments: Any, **named: Any) -> trio.socket.SocketType:
-        made = trio.socket.from_stdlib_socket(socket.socket(*arguments, **named))
+        made = socket.socket(*arguments, **named)
         self._made.append(made)
-        return made
+        return trio.socket.from_stdlib_socket(made)
 
     def close(self) -> None:
         for each in self._made:
             each.close()
+
+
+async def run_in_trio(main: Callable[[], Awaitable[Any]]) -> Any:
+    """Run `main` on a trio loop in its own thread, and close its sockets even if it fails.
+
+    A socket that stays open fails whichever test is running when it is garbage collected.
+    """
+    sockets = Sockets()
+
+    async def run() -> Any:
+        trio.socket.set_custom_socket_factory(sockets)
+        return await main()
+
+    def run_and_close() -> Any:
+        with closing(sockets):
+            return trio.run(run)
+
+    return await asyncio.to_thread(run_and_close)
+
+
+async def close_host(host: Any) -> None:
+    """Close a listening py-libp2p host, to which peers may still be connecting."""
+    swarm = host.get_network()
+    # `host.close()` closes its listeners before it forgets them. An identify request that arrives
+    # in between reads the address of a closed socket, which crashes the host.
+    listeners = list(swarm.listeners.values())
+    swarm.listeners.clear()
+    # Close the connections first, or a task that is still writing would block shutdown.
+    for connection in swarm.get_connections():
+        await connection.close()
+    for listener in listeners:
+        await listener.close()
+    await host.close()
 
 
 def build(number: int, *, plaintext: bool = False) -> Any:
@@ -85,14 +118,9 @@ async def visit(
         return True
 
     async def all_of_them() -> list[bool]:
-        sockets = Sockets()
-        trio.socket.set_custom_socket_factory(sockets)
-        try:
-            return [await one(number) for number in numbers]
-        finally:
-            sockets.close()
+        return [await one(number) for number in numbers]
 
-    return await asyncio.to_thread(trio.run, all_of_them)
+    return await run_in_trio(all_of_them)
 
 
 def send_frames(*frames: bytes) -> Action:

@@ -359,4 +359,5 @@ def test_deployment_record_opens_and_its_contracts_are_recognised(recorded: Path
     assert [one.name for one in record.contracts] == ["PriceNetwork", "PriceFeed", "PullFeed"]
     for one in record.contracts:
         data = bytes.fromhex(compiled[one.name]["bytecode"][2:] + one.constructor_arguments[2:])
-        assert describe_creation(data, one.address, bytes.fromhex(one.transaction[2:])) == one
+        transaction = bytes.fromhex(one.transaction[2:])
+        assert describe_creation(data, one.address, transaction, one.block) == one

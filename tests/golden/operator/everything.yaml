@@ -1801,7 +1801,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: 71cc16905be0f02c
+    gossip-price.io/template-hash: d9e1dd6fa35ce19f
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -1836,7 +1836,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: bootstrap
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2119,7 +2119,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 84125a6e8b226942
+    gossip-price.io/template-hash: a9fd13e5ac594aa3
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2163,7 +2163,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2414,7 +2414,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: e287c67cb7acb7d2
+    gossip-price.io/template-hash: c04380db43ef3c24
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2458,7 +2458,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2706,7 +2706,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 1a094e3fed223f9c
+    gossip-price.io/template-hash: b6fb6a6183e66de2
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2750,7 +2750,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3001,7 +3001,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: 300e1507978e4629
+    gossip-price.io/template-hash: fd4ed54ebef37fad
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3045,7 +3045,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3293,7 +3293,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: a251c0699459b76b
+    gossip-price.io/template-hash: 7d6a8ca9d049db5e
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3337,7 +3337,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3588,7 +3588,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: a23a52a31d8939ce
+    gossip-price.io/template-hash: 075ca24e29254b8f
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3632,7 +3632,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3880,7 +3880,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: ba16ea7b4acb17dc
+    gossip-price.io/template-hash: be801cebaf3b59a3
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3924,7 +3924,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5408,7 +5408,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: 1122ba9f04c280d9
+    gossip-price.io/template-hash: 4e9492eedfa5108c
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -5444,7 +5444,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: replica
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5657,7 +5657,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: treasury-migrate-7585444fc6
+  name: treasury-migrate-38a4245f1a
   namespace: prices
   labels:
     team: treasury
@@ -5700,7 +5700,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: migrate
-        image: ghcr.io/gossip-price/node:0.5.0
+        image: ghcr.io/gossip-price/node:0.6.0
         imagePullPolicy: IfNotPresent
         args:
         - migrate

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from gossip_price.markets.ambiguity import explain_ambiguity
 from gossip_price.markets.conversions import Derived, find_factors, order_derived
-from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.markets.sources import Source
 
 #: A warning quotes the reasons of at most this many sources.
@@ -17,14 +18,15 @@ _REASONS_MAX: Final = 3
 def assign_pairs(
     sources: Iterable[Source], bounds: Mapping[str, PriceBounds]
 ) -> tuple[Source, ...]:
-    """Return the sources, each excluding the pairs that name only other sources."""
-    named = {pair: limits.sources for pair, limits in bounds.items() if limits.sources}
-    return tuple(
-        replace(source, unassigned=others)
-        if (others := frozenset(pair for pair in named if source.name not in named[pair]))
-        else source
-        for source in sources
-    )
+    """Return the sources, each with the pairs that name it and those that name only others."""
+    lists = {pair: limits.sources for pair, limits in bounds.items() if limits.sources}
+    if not lists:
+        return tuple(sources)
+    assigned = []
+    for source in sources:
+        named_by = frozenset(pair for pair, names in lists.items() if source.name in names)
+        assigned.append(replace(source, named_by=named_by, unassigned=frozenset(lists) - named_by))
+    return tuple(assigned)
 
 
 def resolve_derived(derived: Derived, sources: Iterable[Source]) -> Derived:
@@ -101,12 +103,10 @@ def find_coverage_problem(
     `derived` is the result of `resolve_derived`.
     """
     requested = list_requested_pairs(pairs, (), derived)
+    sources = [source.reserve(requested) for source in sources]
     for source in sources:
         if source.is_ambiguous(requested):
-            return (
-                f"{source.name} would return the same price for different pairs; add {{base}},"
-                f" {{quote}} or {{pair}} to its url or path"
-            )
+            return explain_ambiguity(source, requested)
     for pair in requested:
         if sources and all(source.find_rate(pair) is None for source in sources):
             return f"no source provides {pair}; add one that does, such as coinbase or kraken"
@@ -129,21 +129,49 @@ def find_coverage_problem(
     return None
 
 
+def find_shortage(
+    pairs: Sequence[str],
+    sources: Sequence[Source],
+    derived: Derived,
+    *,
+    min_sources: int,
+    bounds: Mapping[str, PriceBounds],
+) -> str | None:
+    """Return an error message if a pair needs a source that serves only the pairs that name it."""
+    requested = list_requested_pairs(pairs, (), derived)
+    reserved = [source.name for source in sources if source.reserve(requested).is_reserved]
+    if not reserved:
+        return None
+    others = [source for source in sources if source.name not in reserved]
+    for pair in requested:
+        limits = bounds.get(pair, UNBOUNDED)
+        needed = limits.min_sources or min_sources
+        if limits.sources or len(others) >= needed:
+            continue
+        if pair not in pairs and any(source.find_chain_market(pair) for source in others):
+            continue  # a component with a contract needs only the sources that it has
+        remedy = f"add a source, or set minSources: {len(others)}" if others else "add a source"
+        return (
+            f"{pair} has {len(others)} of the {needed} sources that it needs (minSources), because"
+            f" {', '.join(reserved)} can serve only the pairs that name it; {remedy}"
+        )
+    return None
+
+
 def list_excluded(pairs: Iterable[str], sources: Sequence[Source], derived: Derived) -> list[str]:
     """Return a warning for each needed pair that no source will be asked for.
 
     These are not errors, because the network's other pairs still get prices.
     """
-    return [
-        f"{pair} will have no price ({'; '.join(reasons[:_REASONS_MAX])}); correct the symbol, set"
-        " the source's aliases or add another source"
-        for pair in list_requested_pairs(pairs, (), resolve_derived(derived, sources))
-        if all(source.find_exclusion(pair) for source in sources)
-        and (
-            reasons := [
-                f"{one.name}: {one.find_exclusion(pair)}"
-                for one in sources
-                if pair not in one.unassigned
-            ]
-        )
-    ]
+    requested = list_requested_pairs(pairs, (), resolve_derived(derived, sources))
+    sources = [source.reserve(requested) for source in sources]
+    warnings = []
+    for pair in requested:
+        reasons = {one.name: one.find_exclusion(pair) for one in sources if one.is_assigned(pair)}
+        if reasons and all(reasons.values()):
+            shown = [f"{name}: {reason}" for name, reason in reasons.items()][:_REASONS_MAX]
+            warnings.append(
+                f"{pair} will have no price ({'; '.join(shown)}); correct the symbol, set the"
+                " source's aliases or add another source"
+            )
+    return warnings

@@ -20,14 +20,16 @@ from pydantic import (
     StrictBool,
     StrictStr,
     ValidationError,
+    ValidationInfo,
     WithJsonSchema,
+    model_validator,
 )
 from pydantic.alias_generators import to_camel
 
 from gossip_price.markets.chain_markets import Chain
 from gossip_price.markets.conversions import Derived, order_derived
 from gossip_price.markets.presets import PRESETS, customise_preset
-from gossip_price.markets.source_syntax import URL_LENGTH_MAX, Credential
+from gossip_price.markets.source_syntax import URL_LENGTH_MAX, Credential, correct_path
 from gossip_price.markets.sources import ECHOES_MAX, NAME_PATTERN, PATH_LENGTH_MAX, Source, Stream
 from gossip_price.parsing.fields import (
     SOURCES_MAX,
@@ -53,7 +55,13 @@ _CHAIN_FIELDS: Final = (*_COMMON_FIELDS, "url", "chain", "quotes", "scale", "inv
 _NAME_LIST: Final = re.compile(r"\[([a-z0-9, -]+)\]")
 
 
-Keys = Annotated[tuple[Text, ...], Listed, Field(max_length=PATH_LENGTH_MAX)]
+def _as_keys(value: object, info: ValidationInfo) -> object:
+    if isinstance(value, str) and (keys := correct_path(value)):
+        raise ValueError(f"a list of keys; write `{to_camel(info.field_name or 'path')}: {keys}`")
+    return as_tuple(value)
+
+
+Keys = Annotated[tuple[Text, ...], BeforeValidator(_as_keys), Field(max_length=PATH_LENGTH_MAX)]
 #: CRD schema for source names. `sources` enforces the same rule when parsing.
 _NAME_SCHEMA: Final[dict[str, Any]] = {"pattern": f"^{NAME_PATTERN.pattern}$", "maxLength": 32}
 
@@ -90,6 +98,17 @@ class CredentialSpec(Part):
     env: Text | None = Field(
         default=None, description="Environment variable of the node that contains the value."
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _reject_literal(cls, value: object) -> object:
+        if isinstance(value, str | int | float):
+            raise make_hidden_error(
+                "the value cannot be written here, because the configuration is not secret; use"
+                " `{env: API_KEY}`, `{file: /path/to/key}` or `{secret: {name: api, key: token}}`",
+                is_sentence=True,
+            )
+        return value
 
     def make_credential(self) -> Credential:
         """Convert to a `Credential`. Raises ValueError unless exactly one location is set."""

@@ -25,6 +25,10 @@ PLACES: Final = ("env", "file", "secret")
 #: Aliases may contain Unicode, because exchanges name markets in any language.
 ALIAS: Final = re.compile(r"(?![ |])(?!.*\|\|)[^{}\x00-\x1f\x7f\ud800-\udfff]{1,64}(?<![ |])")
 _HEADER: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
+#: Excludes the `:` and `?` of a URL, which may contain an API key.
+_PATH_KEY: Final = re.compile(r"[\w{}*=|-]+")
+#: Text that every YAML parser reads as a string without quotes.
+_BARE_KEY: Final = re.compile(r"(?i)(?!(y|n|yes|no|on|off|true|false|null)$)[a-z_][\w-]*")
 BRACES = re.compile(r"\{([^{}]*)\}")
 
 
@@ -68,6 +72,15 @@ def find_credential_problems(field: str, given: Sequence[tuple[str, Credential]]
             yield f"{field}: names may contain only letters, digits, - and _"
         if place not in PLACES or not where:
             yield f"{field}: {name}: expected a value from one of {', '.join(PLACES)}"
+
+
+def correct_path(text: str) -> str | None:
+    """Return the YAML list for a path such as `$.data[0].price`, or None for any other text."""
+    keys = re.findall(r"""[^./,\[\]'" ]+""", text.removeprefix("$"))
+    if not (keys and is_text(text) and all(map(_PATH_KEY.fullmatch, keys))):
+        return None
+    written = (key if _BARE_KEY.fullmatch(key) else f'"{key}"' for key in keys)
+    return f"[{', '.join(written)}]"
 
 
 def is_text(text: str) -> bool:

@@ -65,12 +65,13 @@ def find_source_warnings(
     """
     if len(sources) == 1 and sources[0].simulated:
         return SourceWarnings([], [])
+    requested = list_requested_pairs(omit_edges(pairs), (), derived)
+    sources = [source.reserve(requested) for source in sources]
 
     def list_sources(pair: str) -> list[Source]:
         asked = _list_likely_sources(pair, sources, bounds.get(pair, UNBOUNDED), quoted)
         return [one for one in asked if (one.name, pair) not in unlisted]
 
-    requested = list_requested_pairs(omit_edges(pairs), (), derived)
     by_pair = {pair: list_sources(pair) for pair in sorted(requested)}
     by_rate = {rate: list_sources(rate) for rate in _list_rates(by_pair, derived)}
     dependent = (

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import cached_property, lru_cache
@@ -248,8 +248,11 @@ class Source:
     inverted: bool = False
     #: The timestamp is that of the last trade, so a later change of the book replaces it.
     is_dated_by_book: bool = False
-    #: The pairs whose own list of sources lacks this one. `assign_pairs` sets it.
+    #: The pairs whose own list of sources has this one, or lacks it. `assign_pairs` sets both.
+    named_by: frozenset[str] = frozenset()
     unassigned: frozenset[str] = frozenset()
+    #: Whether the source serves only the pairs that name it. `reserve` sets it.
+    is_reserved: bool = False
 
     def __post_init__(self) -> None:
         problems = find_problems(self)
@@ -314,9 +317,13 @@ class Source:
             return f"{self.chain.id}:{market.address}"
         return self.name
 
+    def is_assigned(self, pair: str) -> bool:
+        """Return whether this is among the sources of `pair`, by name or by default."""
+        return pair in self.named_by if self.is_reserved else pair not in self.unassigned
+
     def find_exclusion(self, pair: str) -> str | None:
         """Return why `pair` must not be requested from this source, or None if it may be."""
-        if pair in self.unassigned:
+        if not self.is_assigned(pair):
             return "not among the pair's sources"
         base, quote = self._convert_quote(pair)
         if quote == base:
@@ -347,16 +354,30 @@ class Source:
         """Whether the URL, path or echoes name the base currency. If not, it has only one price."""
         return self._names(_BASE)
 
+    def reserve(self, pairs: Iterable[str]) -> Source:
+        """Return the source for only the pairs that name it, if it cannot tell `pairs` from them.
+
+        A pair that names the source shows whose price it has. It therefore counts even while it is
+        excluded or not among `pairs`, as before its first epoch and after its last.
+        """
+        if not self.named_by:
+            return self
+        served = self.named_by.union(pair for pair in pairs if not self.find_exclusion(pair))
+        return replace(self, is_reserved=True) if self.list_missing_placeholders(served) else self
+
     def is_ambiguous(self, pairs: Sequence[str]) -> bool:
         """Return whether the source would return the same price for different `pairs`."""
-        quotes = dict(self.quotes)
-        pairs = [pair for pair in pairs if pair not in self.unassigned]
-        bases = {pair.partition("-")[0] for pair in pairs}
-        priced = {pair.partition("-")[2] for pair in pairs}
-        theirs = {quotes.get(quote, quote) for quote in priced}
-        return (len(bases) > 1 and not self.names_base) or (
-            len(theirs) > 1 and not self._names(_QUOTE)
-        )
+        served = [pair for pair in pairs if not self.find_exclusion(pair)]
+        return bool(self.list_missing_placeholders(served))
+
+    def list_missing_placeholders(self, pairs: Collection[str]) -> list[str]:
+        """Return which of `base` and `quote` the templates lack to tell all `pairs` apart."""
+        missing = []
+        if not self.names_base and len({pair.partition("-")[0] for pair in pairs}) > 1:
+            missing.append("base")
+        if not self._names(_QUOTE) and len({self._convert_quote(pair)[1] for pair in pairs}) > 1:
+            missing.append("quote")
+        return missing
 
     def _names(self, placeholder: re.Pattern[str]) -> bool:
         echoed = (text for _, text in self.echoes)

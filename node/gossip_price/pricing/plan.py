@@ -34,6 +34,7 @@ class Plan:
         self.pairs = pairs = omit_edges(pairs)
         #: The pairs that are not derived, and the components of those that are.
         self.required = dict.fromkeys(list_requested_pairs(pairs, (), derived))
+        sources = [source.reserve(self.required) for source in sources]
         #: The required pairs whose quotes form a band.
         self.band_parts = frozenset(list_requested_pairs(self.bands, (), derived))
         #: Those pairs and their conversion rates.
@@ -68,7 +69,7 @@ class Plan:
         self.contract_components = self.contracts.keys() - pairs
 
     def _plan_source(self, source: Source, derived: Derived) -> SourcePlan:
-        required = tuple(pair for pair in self.required if pair not in source.unassigned)
+        required = tuple(filter(source.is_assigned, self.required))
         unavailable = _find_unavailable(source, required, derived)
         # Do not request conversion rates from a source with a fixed base currency: it would return
         # its one price as the rate.

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from pydantic.alias_generators import to_snake
 
+from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
 from gossip_price.markets.price_bounds import format_bounds, list_quote_limits
 from gossip_price.markets.price_policy import Weights
 from gossip_price.markets.source_mapping import format_source, format_sources
@@ -97,6 +98,7 @@ PUSHER_VERSIONS: Final = {
     "handoversOnly": "0.3.0",
     "retiredPairs": "0.3.0",
 }
+_PARTIAL_SOURCES_VERSION: Final = "0.6.0"
 
 _INDEX: Final = re.compile(r"\[\d+\]")
 
@@ -123,12 +125,27 @@ def find_versions(spec: NetworkSpec, table: Table = SETTINGS) -> dict[str, str]:
             for part in _list_paths(entry):
                 if since := one.parts.get(_INDEX.sub("", part)):
                     versions[f"spec.{one.field}[{index}].{part}"] = since
+        if one.field == "price.sources":
+            versions |= dict.fromkeys(_list_partial_sources(spec), _PARTIAL_SOURCES_VERSION)
     return versions
 
 
 def find_pusher_versions(part: PusherPart) -> dict[str, str]:
     """Like `find_versions`, for the fields of a pusher."""
     return {name: since for name, since in PUSHER_VERSIONS.items() if getattr(part, to_snake(name))}
+
+
+def _list_partial_sources(spec: NetworkSpec) -> Iterator[str]:
+    """Yield the sources that cannot tell all pairs apart, unless the other pairs' lists omit them.
+
+    Earlier nodes take no quote from such a source, or take its price for that of another pair.
+    """
+    sources = assign_pairs(spec.price.sources, spec.price_bounds)
+    pairs = spec.listed_pairs if spec.names_pairs else ()
+    requested = list_requested_pairs(pairs, (), resolve_derived(spec.price.derived, sources))
+    for index, source in enumerate(sources):
+        if source.list_missing_placeholders(set(requested) - source.unassigned):
+            yield f"spec.price.sources[{index}] (a source that can serve only some of the pairs)"
 
 
 def _read(spec: NetworkSpec, field: str) -> Any:

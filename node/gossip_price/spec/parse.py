@@ -17,6 +17,7 @@ from pydantic import ValidationError
 from gossip_price.markets.coverage import (
     assign_pairs,
     find_coverage_problem,
+    find_shortage,
     list_excluded,
     resolve_derived,
 )
@@ -158,7 +159,11 @@ def _check_sources(pairs: Sequence[str], spec: NetworkSpec) -> list[Problem]:
         derived = resolve_derived(price.derived, price.sources)
     except ValueError as error:
         return [Problem("spec.price.derived", None, str(error), is_sentence=True)]
-    problem = find_coverage_problem(pairs, assign_pairs(price.sources, spec.price_bounds), derived)
+    bounds = spec.price_bounds
+    sources = assign_pairs(price.sources, bounds)
+    problem = find_coverage_problem(pairs, sources, derived) or find_shortage(
+        pairs, sources, derived, min_sources=price.min_sources, bounds=bounds
+    )
     return make_source_problems([problem] if problem else [])
 
 

@@ -70,7 +70,7 @@ class _Rules:
         """Return how each source that is asked for the pair finds its quote, by source name."""
         quotes = {}
         for name, (source, common) in self._sources.items():
-            if pair not in self.derived and not source.find_exclusion(pair):
+            if pair not in self.derived and not source.reserve([pair]).find_exclusion(pair):
                 market = source.find_market(pair).fill_element("{pair}")
                 chain = source.chain
                 contract = chain and (chain.id, chain.max_block_age, chain.find_market(market))

@@ -8,14 +8,13 @@ from __future__ import annotations
 
 import json
 import re
-from contextlib import suppress
-from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Final
 
 from gossip_price.adapters.sources.table import Table
-from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.adapters.sources.timestamps import PLAUSIBLE_MS, find_unit, parse_time
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.source_syntax import correct_path
 from gossip_price.markets.sources import ONLY, Reading
 from gossip_price.parsing.redaction import CUT
 from gossip_price.pricing.dead_markets import check_market, clamp_to_book
@@ -32,17 +31,11 @@ from gossip_price.pricing.quotes import (
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
 #: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.
 _PLAIN = re.compile(r"[0-9]{1,40}(?:\.[0-9]{1,40})?")
-_DATE = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
-_UNIX_TIME = re.compile(r"[0-9]+(?:\.[0-9]+)?(?:[eE]\+?[0-9]{1,2})?")
 _NOT_FINITE = re.compile(r"[-+]?(?:nan|inf|infinity)", re.IGNORECASE)
 #: Maximum length of a number. Even a 256-bit integer has only 78 digits.
 _NUMBER_LENGTH_MAX: Final = 100
-_TIME_TEXT_MAX: Final = 40
-#: Whole timestamps up to this length, which covers nanoseconds, need no decimal arithmetic.
-_TIME_DIGITS_MAX: Final = 20
 #: The largest timestamp that the evidence can store.
 _TIME_MS_MAX: Final = 2**63 - 1
-_PER_SECOND: Final = {"s": 1, "ms": 1_000, "us": 1_000_000, "ns": 1_000_000_000}
 #: Maximum length of untrusted text quoted in an error. A body this short is probably an error
 #: message, so it is quoted when a path is missing.
 _SHOWN_MAX: Final = 100
@@ -106,8 +99,6 @@ class ParsedResponse:
         time_ms = None
         if reading.time_path:
             time_ms = _read_time(self._follow(reading.time_path), time_unit)
-            if time_ms > _TIME_MS_MAX:
-                raise SourceError("ahead", "the timestamp is far in the future; check its unit")
         volume = None
         if reading.volume_path:
             # A missing or invalid volume does not invalidate the price, but a zero volume does.
@@ -232,8 +223,19 @@ class ParsedResponse:
                 if value is _MISSING:
                     self.lists_many |= most >= _MANY
                     reason = "unlisted" if most and element in own else "missing_path"
-                    raise SourceError(reason, f"no {_name(path[:depth])}{self._body_excerpt}")
+                    hint = self._suggest_split(path, own) or self._body_excerpt
+                    raise SourceError(reason, f"no {_name(path[:depth])}{hint}")
         return value
+
+    def _suggest_split(self, path: tuple[str, ...], own: frozenset[str]) -> str:
+        """Return advice if a path such as `[data.price]` exists once it is split at its dots."""
+        dotted = ".".join(path)
+        keys = tuple(dotted.split("."))
+        if keys == path or not self._has(keys):
+            return ""
+        # A path that was expanded for one pair would be wrong for the others.
+        corrected = None if own else correct_path(dotted)
+        return f"; separate the keys with commas, as in `{corrected or '[data, price]'}`"
 
     def _search(self, value: object, element: str) -> tuple[object, int]:
         """Return what a path element selects, or `_MISSING` and the most entries searched."""
@@ -306,20 +308,20 @@ def _read_price(value: object) -> Decimal:
 
 
 def _read_time(value: object, unit: str) -> int:
-    if isinstance(value, str) and len(value) <= _TIME_TEXT_MAX:
-        if unit == "rfc3339":
-            with suppress(ValueError, OverflowError):  # dates near year 1 or 9999 can overflow
-                moment = datetime.fromisoformat(value)
-                if _DATE.fullmatch(value):
-                    moment = moment.replace(tzinfo=UTC)
-                if moment.tzinfo is not None:
-                    return int(moment.astimezone(UTC).timestamp() * 1_000)
-        elif len(value) <= _TIME_DIGITS_MAX and value.isascii() and value.isdigit():
-            return int(value) * 1_000 // _PER_SECOND[unit]
-        elif _UNIX_TIME.fullmatch(value):
-            milliseconds = ARITHMETIC.divide(Decimal(value) * 1_000, Decimal(_PER_SECOND[unit]))
-            return int(milliseconds)
-    raise SourceError("bad_time", f"{show(value)} is not a valid timestamp in {unit}")
+    time_ms = parse_time(value, unit)
+    if time_ms is not None and time_ms in PLAUSIBLE_MS:
+        return time_ms
+    if actual := find_unit(value):
+        reason = "bad_time"
+        if time_ms is not None:
+            reason = "stale" if time_ms < PLAUSIBLE_MS.start else "ahead"
+        detail = f"the timestamp is in {actual}, not in {unit}; set `timeUnit: {actual}`"
+        raise SourceError(reason, detail)
+    if time_ms is None:
+        raise SourceError("bad_time", f"{show(value)} is not a valid timestamp in {unit}")
+    if time_ms > _TIME_MS_MAX:
+        raise SourceError("ahead", "the timestamp is far in the future; check timeUnit")
+    return time_ms
 
 
 def _name(path: tuple[str, ...]) -> str:

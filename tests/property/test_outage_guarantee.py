@@ -21,6 +21,8 @@ EXCHANGES = ("bitstamp", "cryptocom", "kraken", "bitfinex")
 COMPONENT = "VAULT-USD"
 DERIVED = "USD-VAULT"
 INTERVAL_S = 600
+#: With these faults, an exchange is up but has no live market for the component.
+NO_MARKET = ("missing", "dead")
 
 
 def observe(listing, contracts, faults, **options):
@@ -60,7 +62,7 @@ def observe(listing, contracts, faults, **options):
 
 def draw_faults(rng, endpoints):
     share = rng.choice([0.2, 0.6])
-    faults = {name: rng.choice([*ERRORS, "hanging", "missing", "halted"]) for name in EXCHANGES}
+    faults = {name: rng.choice([*ERRORS, "hanging", "halted", *NO_MARKET]) for name in EXCHANGES}
     faults |= {name: rng.choice([*ERRORS, "hanging"]) for name in endpoints}
     return {name: fault for name, fault in faults.items() if rng.random() < share}
 
@@ -78,21 +80,30 @@ def test_component_needs_the_same_number_of_sources_in_every_outage():
             {contracts.get(name, name) for name in [*listing, *contracts] if name not in down}
             for down in faults
         ]
-        needed = min(min_sources, len(live[0]))
-        expected = [len(sources) >= needed for sources in live]
+        has_few = len(listing) == 1 or len(live[0]) < min_sources
+        expected = []
+        for sources, down in zip(live, faults, strict=True):
+            excused = sum(has_few and down.get(name) in NO_MARKET for name in listing)
+            expected.append(len(sources) >= min(min_sources, len(live[0]) - excused))
         assert observe(listing, contracts, faults, min_sources=min_sources) == expected, seed
         outcomes.update(expected[1:])
     assert min(outcomes[True], outcomes[False]) > SEEDS
 
 
-@pytest.mark.parametrize("min_sources", [2, 3, 4])
-@pytest.mark.parametrize(("count", "has_price"), [(1, True), (2, False)])
-def test_only_a_single_dead_market_is_excused(count, has_price, min_sources):
-    faults = [{}, dict.fromkeys(EXCHANGES, "dead")]
-    assert observe(EXCHANGES[:count], {"rpc": 0}, faults, min_sources=min_sources) == [
-        True,
-        has_price,
-    ]
+@pytest.mark.parametrize("fault", NO_MARKET)
+@pytest.mark.parametrize(
+    ("count", "min_sources", "has_price"),
+    [(1, 2, True), (1, 3, True), (2, 2, False), (2, 3, False), (2, 4, True)],
+)
+def test_missing_market_is_excused_only_for_a_rate_with_few(fault, count, min_sources, has_price):
+    faults = [{}, dict.fromkeys(EXCHANGES, fault)]
+    priced = observe(EXCHANGES[:count], {"rpc": 0}, faults, min_sources=min_sources)
+    assert priced == [True, has_price]
+
+
+def test_wide_book_does_not_make_up_for_an_outage():
+    faults = [{}, {EXCHANGES[0]: "wide", EXCHANGES[1]: "overloaded"}]
+    assert observe(EXCHANGES[:3], {"rpc": 0}, faults, min_sources=5) == [True, False]
 
 
 def test_exchange_that_has_halted_all_markets_is_not_excused():

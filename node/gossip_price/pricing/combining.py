@@ -10,7 +10,7 @@ from typing import Final
 from gossip_price.markets.price_policy import OUTVOTING, UNBOUNDED, PriceBounds
 from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive, price_directly
 from gossip_price.pricing.plan import Plan
-from gossip_price.pricing.quotes import Quote, QuoteResult, is_dead_market, is_unlisted
+from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted, lacks_live_market
 
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2
@@ -168,8 +168,9 @@ class Combination:
             for name, contract in contract_of.items()
             if isinstance(checked.results.get(name), Quote)
         }
-        if len(others) == 1 and self._has_dead_market(others[0], checked):
-            others = []  # a rate's only market is usually thin, and often without a price
+        if len(others) == 1 or len(contracts) + len(others) < self._min_sources:
+            # A rate's few markets are usually thin, and often without a price.
+            others = [name for name in others if not self._is_excused(name, checked)]
         needed = self._min_sources
         if undoubted == contracts:
             needed = min(needed, len(contracts) + len(others))
@@ -177,10 +178,12 @@ class Combination:
         spare_endpoints = len(counted) - len(set(counted))
         return needed + spare_endpoints
 
-    def _has_dead_market(self, name: str, outcome: Aggregate) -> bool:
-        """Return whether a source reports a dead market, while its other quotes show no outage."""
+    def _is_excused(self, name: str, outcome: Aggregate) -> bool:
+        """Return whether a source has no live market, while its other quotes show no outage."""
+        if name in outcome.seen.sources:
+            return False  # a wide book can be `illiquid` and still count
         is_up = any(isinstance(result, Quote) for result in self.by_source[name].values())
-        return is_up and is_dead_market(outcome.results.get(name))
+        return is_up and lacks_live_market(outcome.results.get(name))
 
     def _get_min_sources(self, pair: str) -> int:
         return self.bounds.get(pair, UNBOUNDED).min_sources or self._min_sources

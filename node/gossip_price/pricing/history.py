@@ -15,7 +15,7 @@ class QuoteHistory:
         #: The sources' names by pair.
         self._quoted: defaultdict[str, set[str]] = defaultdict(set)
         #: Each (source name, pair) with a usable quote, for the pairs that have a contract.
-        self.counted: set[tuple[str, str]] = set()
+        self._counted: set[tuple[str, str]] = set()
 
     def has_quoted(self, name: str, pair: str) -> bool:
         """Return whether a source has quoted a pair, even unusably."""
@@ -23,7 +23,7 @@ class QuoteHistory:
 
     def has_counted(self, name: str, pair: str) -> bool:
         """Return whether a source has had a usable quote for a pair that has a contract."""
-        return (name, pair) in self.counted
+        return (name, pair) in self._counted
 
     def record(self, outcome: Combination) -> None:
         """Add a finished observation."""
@@ -36,4 +36,4 @@ class QuoteHistory:
             for name, result in found.results.items():
                 is_usable = isinstance(result, Quote) or result.reason == "outlier"
                 if is_usable or name in found.seen.sources:
-                    self.counted.add((name, pair))
+                    self._counted.add((name, pair))

@@ -160,6 +160,8 @@ _FIELD = re.compile(rf"\$({'|'.join(_FIELDS)})")
 
 
 def _fill(template, symbol, ticker=None, now_s=0):
+    if "-" in symbol:  # a whole market at Coinbase, such as CBETH-ETH
+        template = template.replace("$S-USD", "$S")
     return _FIELD.sub(lambda found: _FIELDS[found[1]](symbol, ticker, now_s), template)
 
 

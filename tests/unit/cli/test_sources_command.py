@@ -17,6 +17,7 @@ from gossip_price.spec.parse import make_resource
 from support.protocol.networks import make_network
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.exchanges import Exchanges
+from support.sources.rpc_provider import make_chain_source, make_market
 
 PRICED = make_response('{"ETH-USD": 3000.5, "BTC-USD": 60000, "ETH-BTC": 0.05}')
 BLOCKED = make_response("not in your country", status="451 Unavailable")
@@ -203,6 +204,14 @@ def test_warns_of_a_rate_limit_and_a_high_max_deviation(monkeypatch, tmp_path, c
     limited, deviation = json.loads(capsys.readouterr().out)["warnings"]
     assert "each round of 1s, so expect quotes up to 4s old; use longer rounds" in limited
     assert deviation.startswith("maxDeviation is 21%")
+
+
+def test_first_run_warns_about_a_thin_market_beside_a_contracts_rate(monkeypatch, tmp_path, capsys):
+    ticker = {"price": "1", "bid": "1", "ask": "1", "volume": "2", "time": "2020-01-01T00:00:00Z"}
+    Exchanges(monkeypatch).reply = lambda url: (401, "") if url.host == "rpc" else ticker
+    sources = ["coinbase-exchange", make_chain_source("rpc", [make_market(0, "CBETH-ETH")])]
+    run(["sources", "--pairs", "CBETH-ETH", "-f", write_manifest(tmp_path, sources=sources)])
+    assert "add `exclude: [CBETH-ETH]`" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

@@ -110,6 +110,14 @@ def test_node_warns_if_a_market_price_joins_a_contracts_rate(exchange, limits, i
     assert (seen.prices["VAULT-USD"] == compute_rate(0, 0) * 10**18) is bool(exchange)
 
 
+def test_node_warns_about_a_thin_market_before_it_trades():
+    world = World(lambda *_: {"VAULT-ETH": make_ticker(0.97, -3_000)}, 60)
+    world.providers["rpc"] = Provider()
+    member = Member(["coinbase-exchange", make_chain_source("rpc", [make_market(0, "VAULT-ETH")])])
+    world.run([member], ["VAULT-ETH"], 1)
+    assert "add `exclude: [VAULT-ETH]`" in str(member.rounds[0].warnings)
+
+
 @pytest.mark.parametrize(
     ("pair", "is_warned"),
     [

@@ -406,10 +406,16 @@ class HttpPriceSource:
     def _warn(self, plan: Plan, unlisted: set[tuple[str, str]]) -> None:
         """Update `warnings` if their causes have changed, and log each one once."""
         misfits = self.find_misfits(self._get_timing()) if self._get_timing else {}
-        counted = frozenset(self.history.counted)
-        if self._checked == (plan, unlisted, counted, misfits):
+        # A thin market is often dead at first, and joins a contract's rate with its next trade.
+        quoted = {
+            (name, pair)
+            for pair in plan.contracts
+            for name in plan.asked[pair]
+            if self.history.has_quoted(name, pair)
+        }
+        if self._checked == (plan, unlisted, quoted, misfits):
             return
-        self._checked = plan, unlisted, counted, misfits
+        self._checked = plan, unlisted, quoted, misfits
         dependent, fragile = find_source_warnings(
             plan.with_edges,
             self._sources,
@@ -417,7 +423,7 @@ class HttpPriceSource:
             min_sources=self._min_sources,
             bounds=self._bounds,
             unlisted=unlisted,
-            quoted=counted,
+            quoted=quoted,
         )
         self.warnings = (*dependent, *fragile, *(one.message for one in misfits.values()))
         for warning in filterfalse(self._logged.__contains__, self.warnings):

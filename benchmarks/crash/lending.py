@@ -76,6 +76,24 @@ class Exchanges:
         }
 
 
+def make_members(first_s: int) -> list[Member]:
+    """Return members with the manifest's settings, which start shortly before `first_s`."""
+    price = SPEC.price
+    options = {
+        "min_sources": price.min_sources,
+        "bounds": SPEC.price_bounds,
+        "derived": price.derived,
+    }
+    return [
+        Member(
+            MANIFEST["spec"]["price"]["sources"],
+            ((first_s - rounds * price.interval, math.inf),),
+            options=options,
+        )
+        for rounds in STARTS
+    ]
+
+
 def measure(exchanges: Exchanges, condition: Condition) -> Losses:
     """Replay the hour, which begins while the members start, and count from its third round."""
     price = SPEC.price
@@ -84,19 +102,7 @@ def measure(exchanges: Exchanges, condition: Condition) -> Losses:
     world.providers["rpc"] = Provider(condition.per_second, code, limiter="sliding")
     world.fault = lambda *_: "overloaded" if world.rng.random() < condition.failing else None
     first_s = 2 * price.interval
-    options = {
-        "min_sources": price.min_sources,
-        "bounds": SPEC.price_bounds,
-        "derived": price.derived,
-    }
-    members = [
-        Member(
-            MANIFEST["spec"]["price"]["sources"],
-            ((first_s - rounds * price.interval, math.inf),),
-            options=options,
-        )
-        for rounds in STARTS
-    ]
+    members = make_members(first_s)
     world.run(members, SPEC.pairs, HOUR_S, price.max_deviation)
     starts_s = range(first_s, HOUR_S, price.interval)
     lost_rates = []

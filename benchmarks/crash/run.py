@@ -18,6 +18,7 @@ from typing import Final, NamedTuple
 
 from lending import report_lending
 from panic import NAMES, PRICE, report_panic
+from quiet import report_quiet
 from replay import QUORUM, Observed, Scenario, peaks, replay, serve_trades
 from trades import HOUR_S, Trades, generate_trades, list_medians, read_trades, repeat_coins
 
@@ -220,6 +221,7 @@ def main() -> int:
     print(f"\n{first.title}, with its coins repeated")
     lost_by_size = [report_size(first, coins) for coins in (30, 100)]
     lending = report_lending()
+    quiet = report_quiet()
     print("\nPeak use of each limit:", ", ".join(f"{name} {peaks[name]:.0%}" for name in peaks))
     targets = {
         f"at most {LOST_MAX:.0%} lost on average at 15 s and 60 s": max(lost[:2]) <= LOST_MAX,
@@ -235,6 +237,8 @@ def main() -> int:
         f"30 and 100 coins lose at most {LOST_MAX:.0%} at 5%": max(lost_by_size) <= LOST_MAX,
         "the lending market loses no contract rate": not lending.rates,
         f"it loses at most {LOST_MAX:.0%} of its prices": lending.prices <= LOST_MAX,
+        f"under {LOST_MAX:.0%} of quiet markets' quotes are missing": quiet.missing < LOST_MAX,
+        "a thin market costs CBETH-USD no round": not quiet.lost_rounds,
         "four members on one address stay within every exchange's limit": max(peaks.values()) <= 1,
     }
     print()

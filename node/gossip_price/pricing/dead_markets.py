@@ -130,6 +130,11 @@ class Freshness:
             return quote
         return replace(quote, time_ms=max(quote.time_ms, now.wall_ms - (now.mono_ms - changed_ms)))
 
+    def remember_book(self, pair: str, quote: Quote, seen_ms: int) -> None:
+        """Keep an earlier quote's book unless one is known, so that `date` can see a change."""
+        if self._is_dated_by_book and quote.book is not None:
+            self._books.setdefault(pair, _Book(quote.book, seen_ms, None))
+
     def recheck(self, pair: str, result: QuoteResult, cached_ms: int, now: Now) -> QuoteResult:
         """Return a result that was received earlier, or the reason why it is not valid now.
 

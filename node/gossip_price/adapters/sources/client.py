@@ -8,11 +8,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from math import ceil
-from typing import Final
 
 import httpx
 
+from gossip_price.adapters.sources.batches import Batches
 from gossip_price.adapters.sources.credentials import read_credentials
+from gossip_price.adapters.sources.prefetch import Prefetcher
 from gossip_price.adapters.sources.query_context import REQUESTS_MAX, QueryContext
 from gossip_price.adapters.sources.recent_results import RecentResults
 from gossip_price.adapters.sources.schedule import (
@@ -27,14 +28,13 @@ from gossip_price.adapters.sources.schedule import (
 from gossip_price.adapters.sources.sender import RequestSender
 from gossip_price.adapters.sources.stream import StreamClient, StreamRequest, compute_pairs_max
 from gossip_price.adapters.sources.throttle import Throttle
+from gossip_price.adapters.sources.unlisted import is_refusal
 from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.markets.source_syntax import PAIRS
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import Freshness
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote
-
-#: Failure reasons that may mean that the source does not list one of the requested pairs.
-_POSSIBLY_UNLISTED: Final = frozenset({"http_4xx", "missing_path", "not_a_number"})
 
 
 class SourceClient:
@@ -77,6 +77,20 @@ class SourceClient:
             sleep=sleep,
         )
         self.requests = self._sender.requests
+        self._batches: Batches | None = None
+        if PAIRS in source.url and source.limit is None:  # only presets have a rate limit
+            self._batches = Batches(self._sender, self._unlisted, clock)
+        self._prefetcher: Prefetcher | None = None
+        if stream is not None and not source.poll_interval_s:
+            self._prefetcher = Prefetcher(
+                self._sender,
+                stream,
+                recent=self._recent,
+                throttle=self._throttle,
+                max_age_s=self._freshness.max_age_ms / 1_000,
+                clock=clock,
+                sleep=sleep,
+            )
         #: The pairs of the last query.
         self._pairs: tuple[str, ...] = ()
         #: Its results, which are complete when its observation ends.
@@ -88,7 +102,9 @@ class SourceClient:
         return self._sender.latency_ms
 
     async def aclose(self) -> None:
-        """Cancel late requests and close the HTTP client."""
+        """Cancel planned and late requests, and close the HTTP client."""
+        if self._prefetcher is not None:
+            await self._prefetcher.aclose()
         await self._sender.aclose()
 
     async def query(
@@ -99,7 +115,7 @@ class SourceClient:
         self._start_query(tuple(pairs), now_ms)
         # A request for all markets can show which pairs the source lacks.
         can_search = self.source.is_narrowed(pairs) and not self.source.listing.needs_id
-        is_recheck = self._expire_unlisted(now_ms, can_search=can_search)
+        rechecks = self._expire_unlisted(now_ms, can_search=can_search)
         context = self._make_context(results, observation)
         if context is None:
             return
@@ -107,14 +123,21 @@ class SourceClient:
         self.streamed = context.streamed
         self._results = results
 
+        if self._batches is not None and len(pairs) > 1:
+            await self._batches.send(pairs, context, lambda: self._search(context, may_retry=False))
+            await self._batches.recheck(rechecks, context)
+            return
         if self._unlisted.is_search_due:
             search = self.source.make_all_markets_request(pairs)
             await self._send_in_turns([search], observation, context)
             return
         requests = self._plan()
+        if self._prefetcher is not None and observation.is_repeated:
+            context.failure = self._prefetcher.failure
+            self._prefetcher.schedule(requests, observation.timing, context)
         await self._send_in_turns(requests, observation, context)
         is_refused = can_search and any(_is_refused(one, context) for one in requests)
-        if is_refused or is_recheck:
+        if is_refused or rechecks:
             await self._search(context)
 
     def _start_query(self, pairs: tuple[str, ...], now_ms: int) -> None:
@@ -126,14 +149,18 @@ class SourceClient:
             self._recent.keep(pairs)
             self._freshness.keep(pairs)
 
-    def _expire_unlisted(self, now_ms: int, *, can_search: bool) -> bool:
-        """Ask again for the unlisted pairs that are due. Return whether that takes a search."""
+    def _expire_unlisted(self, now_ms: int, *, can_search: bool) -> list[str]:
+        """Ask again for the unlisted pairs that are due. Return those that could fail a batch.
+
+        They stay unlisted until a search, or a request of their own, has found them.
+        """
         due = self._unlisted.expire(self._pairs, now_ms)
-        # A missing pair could fail the batch, so a preset looks for it among all markets instead.
-        if due and can_search and self.source.limit and len(self._pairs) > 1:
-            self._unlisted.update(due, now_ms)
-            return True
-        return False
+        if not can_search or len(self._pairs) == 1:
+            return []
+        if self._batches is not None:
+            due = {pair: due[pair] for pair in due.keys() & self._batches.rejected}
+        self._unlisted.update(due, now_ms)
+        return sorted(due)
 
     def _make_context(
         self, results: dict[str, QuoteResult], observation: Observation
@@ -195,7 +222,7 @@ class SourceClient:
         number = self._clock.now().wall_ms // 1_000 // timing.interval_s
         return take_turns(requests, rates, self._throttle.compute_capacity(timing), number)
 
-    async def _search(self, context: QueryContext) -> None:
+    async def _search(self, context: QueryContext, *, may_retry: bool = True) -> None:
         """Request all of the source's markets to find out which pairs it does not list."""
         if self._clock.now().mono_ms < self._unlisted.search_from_ms:
             return
@@ -203,7 +230,7 @@ class SourceClient:
         request = self.source.make_all_markets_request(self._pairs)
         context.kept.update(pair for pair, one in context.results.items() if get_quote(one))
         self._unlisted.is_search_due = True
-        await self._sender.send(request, context, is_extra=True)
+        await self._sender.send(request, context, is_extra=True, may_retry=may_retry)
         if _is_refused(request, context):
             self._unlisted.pause_search(self._clock.now().mono_ms)
 
@@ -227,7 +254,9 @@ class SourceClient:
         for pair in quotes.keys() & pairs:
             if not isinstance(quote := self._freshness.recheck(pair, quotes[pair], 0, now), Quote):
                 continue
-            if pair not in quiet:
+            if pair in quiet:
+                self._freshness.remember_book(pair, quote, quiet[pair])
+            else:
                 quote = self._freshness.date(pair, quote, 0, now)
             self._recent.remember({pair: quote}, quiet.get(pair, now.mono_ms))
             context.results[pair] = quote
@@ -242,6 +271,8 @@ class SourceClient:
         if context.streamed:
             requests = [one for one in requests if _reads_others(one, settled)]
         turns = self._take_turns(requests, observation.timing, observation.rates)
+        if self._prefetcher is not None:
+            turns = self._prefetcher.reorder(turns, observation.rates)
         poll_s = self.source.poll_interval_s or 0
         if turns.rounds * observation.timing.interval_s <= poll_s:
             # A poll cannot wait for its turn. It is repeated until it has reached every pair.
@@ -270,7 +301,4 @@ def _reads_others(request: Request, pairs: Collection[str]) -> bool:
 def _is_refused(request: Request, context: QueryContext) -> bool:
     """Return whether every pair of a request failed in a way that suggests an unlisted pair."""
     pairs = {one.pair for one in request.readings} - context.streamed - context.kept
-    return bool(pairs) and all(
-        isinstance(one, SourceError) and one.reason in _POSSIBLY_UNLISTED
-        for one in map(context.results.__getitem__, pairs)
-    )
+    return is_refusal([context.results[pair] for pair in pairs])

@@ -40,6 +40,12 @@ class RecentResults:
             if pair not in self._results or self._results[pair][1] <= origin_ms:
                 self._results[pair] = (result, origin_ms)
 
+    def lasts(self, request: Request, duration_s: float) -> bool:
+        """Return whether a request has results that will be within `maxAge` for that long."""
+        oldest_ms = self._clock.now().mono_ms + duration_s * 1_000 - self._freshness.max_age_ms
+        kept = (self._results.get(reading.pair) for reading in request.readings)
+        return all(one is not None and one[1] >= oldest_ms for one in kept)
+
     def reuse(self, request: Request, oldest_ms: float) -> dict[str, QuoteResult]:
         """Return the earlier results for a request's pairs, up to that age and `maxAge`."""
         if self._throttle.get_pause_s():

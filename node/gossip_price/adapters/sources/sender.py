@@ -94,11 +94,24 @@ class RequestSender:
             self._pairs = pairs
             self._tables.clear()
 
-    async def send(self, request: Request, context: QueryContext, *, is_extra: bool) -> None:
-        """Send a request and retry transient failures for as long as that is useful."""
+    async def send(
+        self,
+        request: Request,
+        context: QueryContext,
+        *,
+        is_extra: bool,
+        may_retry: bool = True,
+        retry_error_body: bool = True,
+    ) -> Mapping[str, QuoteResult]:
+        """Send a request, retry transient failures while that is useful, and record the results.
+
+        Returns those of the last attempt, or the reason why none was made. Without
+        `retry_error_body`, a JSON response that has status 200 but no price is final.
+        """
         pairs = [one.pair for one in request.readings if one.pair not in context.streamed]
         was_busy = request.url in self._busy_ms
         throttle = self._throttle
+        results: Mapping[str, QuoteResult] = {}
         for attempt in count(1):
             # A request that waits for its retry holds no slot, so it delays no other pair.
             async with context.slots:
@@ -106,14 +119,14 @@ class RequestSender:
                 in_time_s = context.retries.get_left_s() - throttle.get_latency_s()
                 limit_s = in_time_s if attempt == 1 else self._timeout_s
                 if refusal := await self._await_budget(limit_s, is_extra=is_extra or attempt > 1):
-                    if attempt == 1:  # otherwise the previous attempt's error is the cause
-                        reused = self._recent.reuse(request, context.reuse_ms)
-                        context.record(dict.fromkeys(pairs, refusal) | reused)
-                    return
+                    # For a retry, the previous attempt's error is the cause.
+                    return results or self._skip(request, refusal, context)
                 sent_ms = self._clock.now().mono_ms
                 self._recent.unlisted.is_search_due = False
                 results, outcome = await self._late.run(self._send_once(request, context))
             context.record(results)
+            if not may_retry or (not retry_error_body and all(map(_is_missing, results.values()))):
+                break
             if outcome == _BUSY:
                 self._busy_ms[request.url] = sent_ms
                 is_transient = not was_busy
@@ -123,7 +136,18 @@ class RequestSender:
             listed = [pair for pair in pairs if pair not in context.unlisted]
             pause_s = max(throttle.get_pause_s(), throttle.get_delay_s(is_extra=True))
             if not (is_transient and await context.retries.wait(listed, attempt, sent_ms, pause_s)):
-                return
+                break
+        return results
+
+    def _skip(
+        self, request: Request, refusal: SourceError, context: QueryContext
+    ) -> Mapping[str, QuoteResult]:
+        """Record the earlier results of a request that cannot be sent, and return why it cannot."""
+        if refusal.reason == "rate_limit" and context.failure is not None:
+            refusal = context.failure
+        refused = {reading.pair: refusal for reading in request.readings}
+        context.record(refused | self._recent.reuse(request, context.reuse_ms))
+        return refused
 
     async def _await_budget(self, limit_s: float, *, is_extra: bool) -> SourceError | None:
         """Wait less than `limit_s` until a request may be sent, or return why none may be."""
@@ -160,7 +184,9 @@ class RequestSender:
         except SourceError as error:
             outcome = self._classify(error, request)
             detail = context.hide(error.detail)
-            failure = SourceError(outcome, detail, retry_after_s=error.retry_after_s)
+            failure = SourceError(
+                outcome, detail, retry_after_s=error.retry_after_s, status=error.status
+            )
             shown = self._throttle.record_failure(failure)
             refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
             if outcome == "unlisted":

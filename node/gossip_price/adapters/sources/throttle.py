@@ -92,6 +92,10 @@ class Throttle:
             per_window * Fraction(timing.interval_s, self._window_s),
         )
 
+    def compute_spacing_s(self) -> float:
+        """Return the time between requests that a limited source can be sent without a break."""
+        return (self._window_s + _TRANSIT_MS / 1_000) * self._get_slowdown() / self._allowed
+
     def set_aside(self, requests: int, timing: Timing) -> None:
         """Keep enough of the budget from extra requests to send `requests` in every round.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from gossip_price.pricing.quotes import QuoteResult, SourceError
@@ -13,7 +13,16 @@ UNLISTED_MS: Final = 3_600_000
 #: blocking this node.
 SEARCH_PAUSE_MS_MAX: Final = 60_000
 #: A pause is this fraction of the time that the fault has lasted, so a brief one ends at once.
-_BACKOFF: Final = 0.25
+BACKOFF: Final = 0.25
+#: Failure reasons that may mean that the source does not list one of the requested pairs.
+_POSSIBLY_UNLISTED: Final = frozenset({"http_4xx", "missing_path", "not_a_number"})
+
+
+def is_refusal(results: Collection[QuoteResult]) -> bool:
+    """Return whether all results of a request failed in a way that suggests an unlisted pair."""
+    return bool(results) and all(
+        isinstance(one, SourceError) and one.reason in _POSSIBLY_UNLISTED for one in results
+    )
 
 
 class Unlisted:
@@ -35,6 +44,11 @@ class Unlisted:
         self._missing_ms: dict[str, int | None] = {}
         self._refused_ms: int | None = None
 
+    @property
+    def quoted(self) -> Collection[str]:
+        """The pairs that the source has ever quoted."""
+        return self._missing_ms.keys()
+
     def expire(self, pairs: Iterable[str], now_ms: int) -> dict[str, SourceError]:
         """Forget and return the errors of those `pairs` that are due for another request."""
         due = [pair for pair in self.errors.keys() & pairs if now_ms >= self._until_ms[pair]]
@@ -51,12 +65,12 @@ class Unlisted:
                 pause_ms: float = UNLISTED_MS if pair in self._until_ms else 0
                 if pair in self._missing_ms:
                     since_ms = self._missing_ms[pair] = self._missing_ms[pair] or now_ms
-                    pause_ms = min(UNLISTED_MS, (now_ms - since_ms) * _BACKOFF)
+                    pause_ms = min(UNLISTED_MS, (now_ms - since_ms) * BACKOFF)
                 self.errors[pair] = result
                 self._until_ms[pair] = now_ms + pause_ms
 
     def pause_search(self, now_ms: int) -> None:
         """Record that the source has rejected a search."""
         self._refused_ms = self._refused_ms or now_ms
-        pause_ms = min((now_ms - self._refused_ms) * _BACKOFF, SEARCH_PAUSE_MS_MAX)
+        pause_ms = min((now_ms - self._refused_ms) * BACKOFF, SEARCH_PAUSE_MS_MAX)
         self.search_from_ms = now_ms + pause_ms

@@ -11,7 +11,7 @@ import pytest
 from gossip_price.adapters.sources.sender import RequestSender
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.pricing.trace import trace
-from support.sources.preset_world import Member, World, make_ticker, now_s
+from support.sources.preset_world import START_S, Member, World, make_ticker, now_s
 from support.sources.wire_formats import VENUES
 
 COINS = ["ETH", *(f"C{number}" for number in range(20))]
@@ -101,13 +101,41 @@ def test_source_with_a_request_per_pair_streams_128_listed_pairs(listed, unliste
         assert ("serves up to 128 pairs" in str(member.rounds[30].warnings)) == (listed > 128)
 
 
-def test_streamed_markets_that_rarely_trade_cause_a_warning():
-    def list_quiet(name, time_s):
-        return list_tickers(name, min(time_s, 20)) | {"ETH": make_ticker(100, time_s)}
+def run_quiet(count, end_s, interval_s=60, source=COINBASE):
+    """Return a member that reads ETH, and markets that stop trading after 20 s."""
+    coins = [f"C{number}" for number in range(count)]
 
-    member = run(World(list_quiet, 60), [COINBASE], 21, 241, may_stream=True)
+    def list_quiet(_name, time_s):
+        busy = make_ticker(100 + time_s / 100, time_s)
+        quiet = busy._replace(traded_s=START_S + min(time_s, 20))
+        return {"ETH": busy} | dict.fromkeys(coins, quiet)
+
+    member = Member([source], ((0.5, math.inf),))
+    World(list_quiet, interval_s).run([member], [ETH, *(f"{coin}-USD" for coin in coins)], end_s)
+    return member
+
+
+@pytest.mark.parametrize(("count", "is_warned"), [(20, False), (80, False), (100, True)])
+def test_only_too_many_markets_that_rarely_trade_cause_a_warning(count, is_warned):
+    member = run_quiet(count, 241)
     assert not member.rounds[60].warnings
-    assert "rate limit of coinbase-exchange" in member.rounds[240].warnings[0]
+    assert ("rate limit of coinbase-exchange" in str(member.rounds[240].warnings)) == is_warned
+    assert all(member.rounds[240].prices.values()) != is_warned
+
+
+@pytest.mark.parametrize("interval_s", [60, 600])
+def test_quiet_markets_are_requested_as_late_as_they_fit(interval_s):
+    seen = run_quiet(20, 2 * interval_s + 1, interval_s).rounds[2 * interval_s]
+    assert len(seen.ages_s) == 21
+    assert max(seen.ages_s.values()) < 2 + 20 * 0.75
+
+
+@pytest.mark.parametrize(
+    ("count", "source"), [(9, COINBASE), (20, {"name": COINBASE, "pollInterval": 60})]
+)
+def test_source_that_fits_or_is_polled_gets_no_requests_between_rounds(count, source):
+    sent_s = run_quiet(count, 181, source=source).requests[COINBASE]
+    assert max(one % 60 for one in sent_s if one > 60) < 5
 
 
 def test_needed_stream_that_keeps_failing_causes_a_warning(caplog):

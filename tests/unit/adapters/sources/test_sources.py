@@ -116,10 +116,12 @@ async def test_rejected_batch_does_not_affect_other_batches(
     server.serve("/t?s=BTCUSD,ETHUSD", make_response('{"BTCUSD": 60000, "ETHUSD": 3000}'))
     server.serve("/t?s=FOOUSD,SOLUSD", refusal)
     server.serve("/t", refusal)
+    server.serve("/t?s=FOOUSD", refusal)
+    server.serve("/t?s=SOLUSD", make_response('{"SOLUSD": 150}'))
     source = Source("lists", server.url + "/t?s={pairs}", ("{base}{quote}",), each="{base}{quote}")
     pairs = ["BTC-USD", "ETH-USD", "FOO-USD", "SOL-USD"]
     prices, _, _ = await observe_all(source, pairs=pairs)
-    assert [price.price for price in prices.values()] == [60_000 * ONE, 3_000 * ONE, 0, 0]
+    assert [price.price for price in prices.values()] == [60_000 * ONE, 3_000 * ONE, 0, 150 * ONE]
 
 
 async def test_source_outage_does_not_mark_pairs_as_unlisted(
@@ -127,8 +129,8 @@ async def test_source_outage_does_not_mark_pairs_as_unlisted(
 ) -> None:
     busy = make_response('{"error":["EService:Unavailable"]}')
     good = make_response('{"result": {"BTCUSD": 60000, "ETHUSD": 3000}}')
-    server.serve("/t?s=BTCUSD,ETHUSD", busy)
-    server.serve("/t", busy)
+    for target in ("/t?s=BTCUSD,ETHUSD", "/t", "/t?s=BTCUSD", "/t?s=ETHUSD"):
+        server.serve(target, busy)
     url = server.url + "/t?s={pairs}"
     source = Source("lists", url, ("result", "{base}{quote}"), each="{base}{quote}")
     observer = make_observer(source)

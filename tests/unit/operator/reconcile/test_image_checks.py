@@ -88,6 +88,17 @@ def test_command_compares_its_version(arguments: list[str] | None, code: int) ->
     assert caught.value.code == code
 
 
+async def test_api_for_one_of_several_pairs_needs_a_new_image() -> None:
+    cluster = await start(OLD, PLAIN)
+    sources = ["kraken", SOURCE | {"url": "https://prices.example/"}]
+    await change(cluster, price={"sources": sources}, **RESTRICTED)
+    assert list_restarts(cluster) == []
+    stalled = cluster.conditions["Stalled"]
+    assert stalled["reason"] == "SettingsUnsupported"
+    assert "spec.price.sources[1]" in stalled["message"]
+    assert "version 0.6.0 or later" in stalled["message"]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "before", "after"),

@@ -33,6 +33,10 @@ def make_rules(base, others=(ETH,)):
         "exclude": (make_spec(pairs, a | {"exclude": [base]}, b | aliased), {real}),
         "derived": (make_spec(pairs, a, b, derived=derived), {8000 if base == "TOK" else 4000}),
         "minPrice": (make_spec([*others, {"name": pair, "minPrice": 5}], a, b), set()),
+        "own API": (
+            make_spec([*others, {"name": pair, "sources": ["own"]}], a, b, own),
+            {Decimal(real) / 100},
+        ),
         "own source": (
             make_spec(
                 [

@@ -148,7 +148,8 @@ spec:
                     sources:
                       type: array
                       description: Names of the sources in `price.sources` that are asked for this pair.
-                        Defaults to all. The list must have at least `minSources` names.
+                        Defaults to all, except a source that another pair names and that cannot tell
+                        the pairs apart. The list must have at least `minSources` names.
                       minItems: 1
                       maxItems: 32
                       items:

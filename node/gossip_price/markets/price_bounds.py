@@ -53,7 +53,8 @@ class BoundsSpec(Part):
     sources: _SourceNames | None = Field(
         default=None,
         description="Names of the sources in `price.sources` that are asked for this pair. Defaults"
-        " to all. The list must have at least `minSources` names.",
+        " to all, except a source that another pair names and that cannot tell the pairs apart. The"
+        " list must have at least `minSources` names.",
     )
     min_sources: SourceCount | None = Field(
         default=None,

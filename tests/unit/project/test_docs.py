@@ -80,6 +80,11 @@ def test_manifest_in_the_readme_is_valid() -> None:
     assert parse_network(load_yaml(manifest)).spec.nodes.count == 4
 
 
+def test_page_on_sources_opens_with_a_valid_manifest() -> None:
+    manifest = (DOCS / "sources.md").read_text().split("```")[1].removeprefix("yaml")
+    assert "ACME-USD" in parse_network(load_yaml(manifest)).spec.pairs
+
+
 def test_command_reference_is_current() -> None:
     assert (DOCS / "reference/cli.md").read_text() == render_page(), "run `make docs`"
 

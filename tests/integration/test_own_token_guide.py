@@ -1,0 +1,64 @@
+"""docs/guides/own-token.md, with real nodes and presets. A proxy imitates the exchanges and API."""
+
+from __future__ import annotations
+
+import json
+import time
+from datetime import UTC, datetime
+from decimal import Decimal
+
+import pytest
+
+from support.localnet.guide import Organisation
+from support.localnet.live_network import DEADLINE_S, find_free_ports
+from support.manual import read_block
+from support.sources.exchange_proxy import serve_exchanges
+
+GUIDE = "guides/own-token.md"
+#: The exchanges list another token with the same symbol.
+MARKET = {"BTC": 104_000, "ETH": 3_000, "ACME": 55}
+
+
+def respond():
+    body = json.loads(read_block(GUIDE, "Describe the API", language="json"))
+    body["data"]["updated_at"] = datetime.now(UTC).isoformat()
+    return body
+
+
+@pytest.fixture
+def user(tmp_path):
+    with serve_exchanges(tmp_path, MARKET, {"api.acme.example": respond}) as variables:
+        user = Organisation("acme", tmp_path, variables)
+        edits = {"spec:\n": "spec:\n  consensus: {settle: 1s}\n"}
+        manifest = read_block(GUIDE, "Describe the API", edits=edits, language="yaml")
+        (user.directory / "acme.yaml").write_text(manifest)
+        yield user
+
+
+def wait_for_price(user, port, pair, output):
+    command = read_block(GUIDE, "Run the network", 1, {"8081": str(port), "ACME-USD": pair})
+    end_s = time.monotonic() + DEADLINE_S
+    while True:
+        code, text = user.attempt(command)
+        if code == 0:
+            return Decimal(json.loads(text)["price"])
+        assert time.monotonic() < end_s, f"{text}\n{output.read_text()}"
+        time.sleep(0.5)
+
+
+@pytest.mark.slow
+def test_token_is_stored_beside_two_pairs_from_exchanges(user, tmp_path):
+    lines = user.run(read_block(GUIDE, "Check the price")).splitlines()
+    shown = read_block(GUIDE, "Check the price", language="text").splitlines()
+    assert [line for line in lines if line[:1].strip()] == [line for line in shown if line != "…"]
+
+    port = find_free_ports(5)
+    output = tmp_path / "up.out"
+    command = read_block(GUIDE, "Run the network").strip()
+    network = user.start(f"exec {command} --port {port}", output)
+    try:
+        for pair, price in {"ACME-USD": "0.4217", "BTC-USD": 104_000, "ETH-USD": 3_000}.items():
+            assert wait_for_price(user, port + 1, pair, output) == Decimal(price)
+    finally:
+        network.terminate()
+        network.wait(DEADLINE_S)

@@ -96,3 +96,28 @@ def test_thin_market_stops_a_contracts_rate_only_in_an_outage(seed, may_stream):
     assert all(start_s > 490 for start_s in lost)
     if markets.is_listed("VAULT-ETH", END_S):
         assert lost[-2:] == [600, 660]  # the last quotes have expired
+
+
+@pytest.mark.parametrize("trouble", ["depeg", "overloaded", "hanging"])
+def test_skipped_request_hides_neither_a_depeg_nor_an_outage(trouble):
+    coins = ["ETH", *(f"C{number}" for number in range(40))]
+
+    def list_tickers(name, time_s):
+        tickers = dict.fromkeys(coins, make_ticker(1, time_s))
+        if name == COINBASE:
+            tickers["VAULT-ETH"] = make_ticker(0.8 if trouble == "depeg" else 1, time_s)
+        return tickers
+
+    world = World(list_tickers, 15)
+    world.providers["rpc"] = Provider()
+    world.fault = lambda name, time_s: trouble if name == COINBASE and time_s > 230 else None
+    sources = [COINBASE, *BUSY, make_chain_source("rpc", [make_market(0, "VAULT-ETH")])]
+    derived = {"VAULT-USD": ["VAULT-ETH", "ETH-USD"]}
+    member = Member(sources, options={"min_sources": 3, "derived": derived, "may_stream": False})
+    world.run([member], ["VAULT-USD", *(f"{coin}-USD" for coin in coins)], 400)
+    skipped = [
+        seen.prices["VAULT-USD"]
+        for start_s, seen in member.rounds.items()
+        if start_s > 230 and "rate_limit" in str(seen.results[COINBASE, "VAULT-ETH"])
+    ]
+    assert set(skipped) == {0}

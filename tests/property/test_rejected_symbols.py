@@ -39,6 +39,8 @@ class Vendor:
         #: The response to a request without a list, or the number of markets in it.
         self.unfiltered = rejection
         self.latency_s = 0.1
+        #: Whether the response for one pair has another format.
+        self.is_single_flat = False
         #: Takes the round and its number of requests, and returns a response to replace the usual.
         self.find_fault = lambda _round, _count: None
         #: The lists that were requested, by round.
@@ -87,6 +89,8 @@ class Vendor:
             return self.unfiltered
         if set(wanted) - set(listed):
             return self.rejection
+        if self.is_single_flat and len(wanted) == 1:
+            return 200, {"price": 100}
         return 200, dict.fromkeys(wanted or listed[: self.unfiltered], 100)
 
 
@@ -107,11 +111,11 @@ def test_only_delisted_pairs_are_lost_and_the_others_stay_in_one_list(seed):
     assert lost[:12] == [set()] * first + [missing] * (12 - first)
     counts = vendor.count_requests()
     samples = 3 if first else 16
-    assert counts[first] <= 5 + samples + 2 * count * math.ceil(math.log2(size))
+    assert counts[first] <= 8 + samples + 2 * count * math.ceil(math.log2(size))
     lists = math.ceil(size / 250)
     for number in range(first + 1, 12):
         rechecks = [one for one in vendor.requests[number] if missing & set(one)]
-        assert all(len(one) == 1 for one in rechecks)
+        assert all(len(one) == 2 for one in rechecks)
         assert counts[number] - len(rechecks) == lists
     if first:  # a pair that was never quoted is tried again only after an hour
         assert (lost[-1], counts[-1]) == (set(), lists)
@@ -133,6 +137,43 @@ def test_brief_error_body_costs_no_price(failures):
     vendor = Vendor(20, lambda _: ())
     vendor.find_fault = lambda at, count: (200, ERROR) if at == 1 and count <= failures else None
     assert vendor.observe(3) == [set()] * 3
+
+
+def test_one_error_body_is_retried_within_a_short_deadline():
+    vendor = Vendor(20, lambda _: ())
+    vendor.latency_s = 0.4
+    vendor.find_fault = lambda at, count: (200, ERROR) if (at, count) == (1, 1) else None
+    assert vendor.observe(3, deadline_s=1) == [set()] * 3
+    assert vendor.count_requests() == [1, 2, 1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(SEEDS))
+def test_passing_fault_of_a_metered_api_costs_no_later_round(seed):
+    rng = random.Random(seed)  # noqa: S311  # seeded
+    vendor = Vendor(rng.choice([2, 5, 20]), lambda _: ())
+    vendor.is_single_flat = rng.random() < 0.5
+    faulty = rng.choice([0, 2])
+    failures = rng.randint(1, 6)
+    quota = rng.choice([1, 2, 5, 8, 100])
+    error = rng.choice(REJECTIONS)
+    spent = rng.choice([(429, ""), (200, ERROR)])
+
+    def find_fault(at, count):
+        if count > quota:
+            return spent
+        return error if at == faulty and count <= failures else None
+
+    vendor.find_fault = find_fault
+    assert not any(vendor.observe(6)[faulty + 1 :])
+    assert vendor.count_requests()[-1] == 1
+
+
+@pytest.mark.parametrize("missing", ["C0-USD", "C9-USD"])
+def test_api_with_another_format_for_one_symbol_loses_only_the_delisted_pair(missing):
+    vendor = Vendor(10, lambda at: {missing} if 0 < at < 8 else ())
+    vendor.is_single_flat = True
+    assert vendor.observe(12)[7::4] == [{missing}, set()]
 
 
 def test_api_that_has_few_of_the_pairs_keeps_them():
@@ -157,4 +198,4 @@ def test_search_that_does_not_fit_in_a_round_continues_in_the_next(obstacle):
         vendor.latency_s = 0.7
     else:
         vendor.find_fault = lambda _at, count: (429, "") if count > 3 else None
-    assert vendor.observe(12, deadline_s=1)[-2:] == [{"C27-USD"}] * 2
+    assert vendor.observe(16, deadline_s=1)[-2:] == [{"C27-USD"}] * 2

@@ -26,8 +26,8 @@ def explain_ambiguity(source: Source, requested: Sequence[str]) -> str:
     entry = f"{{name: {own or _EXAMPLE_PAIR}, sources: [{source.name}], minSources: 1}}"
     message = (
         f"{source.name} would return the same price for different pairs ({format_pairs(pairs)});"
-        f" in spec.pairs, name it only in the pair whose price it returns, as in `{entry}`, or list"
-        " the other pairs in its `exclude`"
+        f" if its price is that of {own or _EXAMPLE_PAIR}, write `{entry}` in spec.pairs, and name"
+        " it in no other pair"
     )
     if replacements := _list_replacements(source, pairs, own):
         message += (
@@ -38,15 +38,19 @@ def explain_ambiguity(source: Source, requested: Sequence[str]) -> str:
 
 
 def _guess_own_pair(source: Source, pairs: Sequence[str]) -> str | None:
-    """Return the pair of the only asset that the source mentions, or that is not widely traded."""
+    """Return the pair whose price the source probably has, unless the signs conflict."""
     text = " ".join((source.name, source.url, *source.path))
-    mentioned = [pair for pair in pairs if _find_symbol(text, pair, "base")]
-    minor = [pair for pair in pairs if _get_base(pair) not in ASSET_IDS["coingecko"]]
-    # An API may mention a large coin as its chain or its quote currency, so minor tokens go first.
-    candidates = [pair for pair in minor if pair in mentioned] or minor or mentioned
-    if len(set(map(_get_base, candidates))) != 1:
-        return None
-    return max(candidates, key=lambda pair: bool(_find_symbol(text, pair, "quote")))
+    mentioned = set()
+    minor = set()
+    for pair in pairs:
+        full_name = ASSET_IDS["coingecko"].get(pair.partition("-")[0])
+        if full_name is None:
+            minor.add(pair)
+        if _find_symbol(text, pair, "base") or (full_name and full_name in text):
+            mentioned.add(pair)
+    # An API may mention a large coin as its asset, but also as its chain or its quote currency.
+    candidates = (minor & mentioned) or (minor | mentioned)
+    return candidates.pop() if len(candidates) == 1 else None
 
 
 def _list_replacements(source: Source, pairs: Sequence[str], own: str | None) -> list[str]:
@@ -70,7 +74,3 @@ def _find_symbol(text: str, pair: str, placeholder: str) -> str | None:
     word = f"({base})(?:{quote})?" if placeholder == "base" else f"(?:{base})?({quote})"
     found = re.search(f"(?<![a-z0-9]){word}(?![a-z0-9])", text, re.IGNORECASE)
     return found[1] if found else None
-
-
-def _get_base(pair: str) -> str:
-    return pair.partition("-")[0]

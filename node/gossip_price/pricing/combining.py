@@ -10,7 +10,14 @@ from typing import Final
 from gossip_price.markets.price_policy import OUTVOTING, UNBOUNDED, PriceBounds
 from gossip_price.pricing.aggregation import Aggregate, aggregate, convert, derive, price_directly
 from gossip_price.pricing.plan import Plan
-from gossip_price.pricing.quotes import Quote, QuoteResult, is_unlisted, lacks_live_market
+from gossip_price.pricing.quotes import (
+    Quote,
+    QuoteResult,
+    get_quote,
+    is_dead_market,
+    is_skipped,
+    is_unlisted,
+)
 
 #: A conversion rate is a factor of several sources' quotes, so one source alone must not set it.
 RATE_SOURCES: Final = 2
@@ -28,7 +35,8 @@ class Combination:
 
     `bounds` has the limits of the pairs that have any, and `min_sources` is the default of theirs.
     `has_quoted` takes a source's name and a pair, and returns whether it has quoted it before.
-    `has_counted` returns whether such a quote was usable. `QuoteHistory` provides both.
+    `has_counted` returns whether such a quote was usable, and `was_outlier` whether the last one
+    was an outlier. `QuoteHistory` provides all three.
     """
 
     def __init__(
@@ -41,9 +49,11 @@ class Combination:
         is_weighted: bool,
         has_quoted: Callable[[str, str], bool],
         has_counted: Callable[[str, str], bool] = lambda _name, _pair: False,
+        was_outlier: Callable[[str, str], bool] = lambda _name, _pair: False,
     ) -> None:
         self._has_quoted = has_quoted
         self._has_counted = has_counted
+        self._was_outlier = was_outlier
         self.plan = plan
         self.by_source = by_source
         self._min_sources = min_sources
@@ -182,8 +192,15 @@ class Combination:
         """Return whether a source has no live market, while its other quotes show no outage."""
         if name in outcome.seen.sources:
             return False  # a wide book can be `illiquid` and still count
-        is_up = any(isinstance(result, Quote) for result in self.by_source[name].values())
-        return is_up and lacks_live_market(outcome.results.get(name))
+        given = self.by_source[name].values()
+        if not any(isinstance(one, Quote) for one in given):
+            return False
+        result = outcome.results.get(name)
+        if is_skipped(result):
+            # The other quotes may be from before an outage, and the market may be in a depeg.
+            is_up = all(get_quote(one) or is_unlisted(one) or is_skipped(one) for one in given)
+            return is_up and not self._was_outlier(name, outcome.seen.pair)
+        return is_dead_market(result) or is_unlisted(result)
 
     def _get_min_sources(self, pair: str) -> int:
         return self.bounds.get(pair, UNBOUNDED).min_sources or self._min_sources

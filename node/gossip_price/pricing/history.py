@@ -16,6 +16,8 @@ class QuoteHistory:
         self._quoted: defaultdict[str, set[str]] = defaultdict(set)
         #: Each (source name, pair) with a usable quote, for the pairs that have a contract.
         self._counted: set[tuple[str, str]] = set()
+        #: Those of them whose last quote was an outlier.
+        self._outliers: set[tuple[str, str]] = set()
 
     def has_quoted(self, name: str, pair: str) -> bool:
         """Return whether a source has quoted a pair, even unusably."""
@@ -24,6 +26,10 @@ class QuoteHistory:
     def has_counted(self, name: str, pair: str) -> bool:
         """Return whether a source has had a usable quote for a pair that has a contract."""
         return (name, pair) in self._counted
+
+    def was_outlier(self, name: str, pair: str) -> bool:
+        """Return whether a source's last quote for a pair that has a contract was an outlier."""
+        return (name, pair) in self._outliers
 
     def record(self, outcome: Combination) -> None:
         """Add a finished observation."""
@@ -34,6 +40,10 @@ class QuoteHistory:
         for pair in outcome.aggregated.keys() & outcome.plan.contracts.keys():
             found = outcome.aggregated[pair]
             for name, result in found.results.items():
-                is_usable = isinstance(result, Quote) or result.reason == "outlier"
-                if is_usable or name in found.seen.sources:
+                is_outlier = not isinstance(result, Quote) and result.reason == "outlier"
+                if is_outlier:
+                    self._outliers.add((name, pair))
+                elif get_quote(result):
+                    self._outliers.discard((name, pair))
+                if isinstance(result, Quote) or is_outlier or name in found.seen.sources:
                     self._counted.add((name, pair))

@@ -71,17 +71,20 @@ class Plan:
     def _plan_source(self, source: Source, derived: Derived) -> SourcePlan:
         required = tuple(filter(source.is_assigned, self.required))
         unavailable = _find_unavailable(source, required, derived)
-        # Do not request conversion rates from a source with a fixed base currency: it would return
-        # its one price as the rate.
-        requested = tuple(
-            pair
-            for pair in (self.all_pairs if source.names_base else required)
-            if pair not in unavailable and not source.find_exclusion(pair)
-        )
+        requested = [pair for pair in required if pair not in unavailable]
+        # A source with a fixed base or quote currency would return another price as the rate.
+        if source.names_base:
+            requested += [
+                rate
+                for rate in self.all_pairs
+                if rate not in self.required
+                and not source.find_exclusion(rate)
+                and not source.is_ambiguous([*requested, rate])
+            ]
         rates = {
             pair: rate for pair in (*unavailable, *requested) if (rate := source.find_rate(pair))
         }
-        return SourcePlan(requested, unavailable, rates)
+        return SourcePlan(tuple(requested), unavailable, rates)
 
 
 def _find_contracts(sources: Sequence[Source], pair: str) -> dict[str, str]:

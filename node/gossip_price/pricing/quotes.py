@@ -90,10 +90,14 @@ def is_unlisted(result: QuoteResult | None) -> bool:
     return isinstance(result, SourceError) and result.reason == "unlisted"
 
 
-def lacks_live_market(result: QuoteResult | None) -> bool:
-    """Return whether a market is dead or delisted, or this node has skipped its request."""
-    reasons = ("stale", "illiquid", "unlisted", "rate_limit")
-    return isinstance(result, SourceError) and result.reason in reasons
+def is_dead_market(result: QuoteResult | None) -> bool:
+    """Return whether a source has responded with a market that is too inactive for a price."""
+    return isinstance(result, SourceError) and result.reason in ("stale", "illiquid")
+
+
+def is_skipped(result: QuoteResult | None) -> bool:
+    """Return whether this node has held back a request to stay within the source's rate limit."""
+    return isinstance(result, SourceError) and result.reason == "rate_limit"
 
 
 def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:

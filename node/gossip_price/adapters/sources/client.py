@@ -34,7 +34,7 @@ from gossip_price.markets.source_syntax import PAIRS
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import Freshness
-from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 
 
 class SourceClient:
@@ -133,7 +133,6 @@ class SourceClient:
             return
         requests = self._plan()
         if self._prefetcher is not None and observation.is_repeated:
-            context.failure = self._prefetcher.failure
             self._prefetcher.schedule(requests, observation.timing, context)
         await self._send_in_turns(requests, observation, context)
         is_refused = can_search and any(_is_refused(one, context) for one in requests)
@@ -222,17 +221,20 @@ class SourceClient:
         number = self._clock.now().wall_ms // 1_000 // timing.interval_s
         return take_turns(requests, rates, self._throttle.compute_capacity(timing), number)
 
-    async def _search(self, context: QueryContext, *, may_retry: bool = True) -> None:
+    async def _search(
+        self, context: QueryContext, *, may_retry: bool = True
+    ) -> Mapping[str, QuoteResult]:
         """Request all of the source's markets to find out which pairs it does not list."""
         if self._clock.now().mono_ms < self._unlisted.search_from_ms:
-            return
+            return {}
         # Include the quoted pairs: a response with no known pair could be mistaken for an error.
         request = self.source.make_all_markets_request(self._pairs)
-        context.kept.update(pair for pair, one in context.results.items() if get_quote(one))
+        context.keep_quotes(context.results)
         self._unlisted.is_search_due = True
-        await self._sender.send(request, context, is_extra=True, may_retry=may_retry)
+        results = await self._sender.send(request, context, is_extra=True, may_retry=may_retry)
         if _is_refused(request, context):
             self._unlisted.pause_search(self._clock.now().mono_ms)
+        return results
 
     def _record_streamed(self, observation: Observation, context: QueryContext) -> None:
         """Record the stream's valid quotes, leaving the other pairs to be requested over HTTP."""

@@ -319,6 +319,7 @@ class HttpPriceSource:
                 is_weighted=self._is_weighted,
                 has_quoted=self.history.has_quoted,
                 has_counted=self.history.has_counted,
+                was_outlier=self.history.was_outlier,
             )
 
         def is_outage() -> bool:

@@ -34,13 +34,15 @@ class QueryContext:
     kept: set[str] = field(default_factory=set)
     #: The age up to which results are reused if the budget allows no request.
     reuse_ms: float = inf
-    #: The error to report instead of `rate_limit`, because a request has just failed with it.
-    failure: SourceError | None = None
     slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(REQUESTS_MAX))
 
     def detach(self) -> QueryContext:
         """Return a context for a request between observations, which must not change this one."""
         return QueryContext(self.url, self.headers, self.query, {}, self.retries, self.unlisted)
+
+    def keep_quotes(self, results: Mapping[str, QuoteResult]) -> None:
+        """Protect the pairs that have a quote in `results` from the failure of a later request."""
+        self.kept.update(pair for pair, result in results.items() if get_quote(result))
 
     def record(self, updates: Mapping[str, QuoteResult]) -> None:
         """Add results to the observation.

@@ -125,7 +125,7 @@ class RequestSender:
                 self._recent.unlisted.is_search_due = False
                 results, outcome = await self._late.run(self._send_once(request, context))
             context.record(results)
-            if not may_retry or (not retry_error_body and all(map(_is_missing, results.values()))):
+            if not may_retry or (not retry_error_body and all(map(is_missing, results.values()))):
                 break
             if outcome == _BUSY:
                 self._busy_ms[request.url] = sent_ms
@@ -143,8 +143,6 @@ class RequestSender:
         self, request: Request, refusal: SourceError, context: QueryContext
     ) -> Mapping[str, QuoteResult]:
         """Record the earlier results of a request that cannot be sent, and return why it cannot."""
-        if refusal.reason == "rate_limit" and context.failure is not None:
-            refusal = context.failure
         refused = {reading.pair: refusal for reading in request.readings}
         context.record(refused | self._recent.reuse(request, context.reuse_ms))
         return refused
@@ -204,7 +202,7 @@ class RequestSender:
             # An error object with several fields looks like a market list that lacks these pairs,
             # so do not conclude that they are unlisted.
             results = {pair: _downgrade_unlisted(result) for pair, result in results.items()}
-        if all(map(_is_missing, results.values())):
+        if all(map(is_missing, results.values())):
             # An overloaded server may return an error body with status 200.
             return _Attempt(results, GOOD if self._is_unknown_market(excerpt) else _BUSY)
         results |= self._find_frozen(parsed, request, results)
@@ -287,5 +285,6 @@ def _downgrade_unlisted(result: QuoteResult) -> QuoteResult:
     return result
 
 
-def _is_missing(result: QuoteResult) -> bool:
+def is_missing(result: QuoteResult) -> bool:
+    """Return whether a response lacks a pair's path, as an error body does."""
     return isinstance(result, SourceError) and result.reason == "missing_path"

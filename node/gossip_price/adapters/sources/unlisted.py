@@ -54,6 +54,10 @@ class Unlisted:
         due = [pair for pair in self.errors.keys() & pairs if now_ms >= self._until_ms[pair]]
         return {pair: self.errors.pop(pair) for pair in due}
 
+    def end_pause(self, pairs: Iterable[str]) -> None:
+        """Make unlisted pairs due for another request."""
+        self._until_ms.update(dict.fromkeys(pairs, 0))
+
     def update(self, results: Mapping[str, QuoteResult], now_ms: int) -> None:
         """Record which pairs a response or a stream has listed, and which it has not."""
         for pair, result in results.items():

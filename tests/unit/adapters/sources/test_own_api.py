@@ -70,7 +70,6 @@ def test_minimum_that_needs_the_api_for_another_pair_is_refused():
     [
         (["BTC-USD", "ETH-USD"], ACME["url"]),
         (["OTHER-USD"], ACME["url"]),
-        (["ACME-EUR"], ACME["url"]),
         (["ETH-USD"], "https://example.com/networks/eth/pools/0x12"),
         ([TOKEN | {"name": "BTC-USD"}, TOKEN], ACME["url"]),
     ],
@@ -82,8 +81,26 @@ def test_ambiguous_source_gets_the_entry_that_corrects_it(others, url):
     assert "{base" not in message
 
 
-def test_advice_does_not_guess_among_equal_pairs():
-    assert read_advice(refuse(["BTC-USD", "ETH-USD"]))["name"] == "TOKEN-USD"
+@pytest.mark.parametrize(
+    ("pairs", "target"),
+    [
+        ("BTC-USD ETH-USD", "price"),
+        ("ETH-USD ACME-USD", "prices/ETH-USD/spot"),
+        ("ETH-USD ACME-USD", "price?id=ethereum"),
+        ("ACME-ETH ACME-USD", "networks/eth/acme"),
+    ],
+)
+def test_advice_does_not_guess_in_doubt(pairs, target):
+    source = ACME | {"name": "own", "url": f"https://example.com/{target}"}
+    assert read_advice(refuse(pairs.split(), source))["name"] == "TOKEN-USD"
+
+
+async def test_api_in_one_currency_is_not_asked_for_a_rate_in_another(monkeypatch):
+    euros = ACME | {"url": "https://acme/eur/{base}", "exclude": ["BTC"]}
+    spec = parse(["BTC-USD", "ACME-EUR"], euros, ["kraken", "binance"])
+    exchanges = Exchanges(monkeypatch)
+    await exchanges.start_node(*spec.price.sources).probe(spec.pairs, 20)
+    assert {url.path for url in exchanges.urls if url.host == "acme"} == {"/eur/ACME"}
 
 
 @pytest.mark.parametrize(

@@ -28,6 +28,9 @@ class _Exchange(BaseHTTPRequestHandler):
         self.wfile.write(body.encode())
 
     def do_CONNECT(self):
+        if self.path.removesuffix(":443") not in self.server.hosts:
+            self.send_error(502)
+            return
         self.send_response(200)
         self.end_headers()
         with (
@@ -57,8 +60,10 @@ def serve_exchanges(directory, prices, apis):
         }
         return wire_formats.respond(_NAMES[host], target, tickers, now_s)[:2]
 
-    certificate = make_certificate(directory, [*_NAMES, *apis])
+    hosts = [*_NAMES, *apis]
+    certificate = make_certificate(directory, hosts)
     with ThreadingHTTPServer(("127.0.0.1", 0), _Exchange) as server:
+        server.hosts = hosts
         server.respond = respond
         server.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         server.tls.load_cert_chain(certificate)

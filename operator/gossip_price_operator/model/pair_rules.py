@@ -47,11 +47,14 @@ class _Rules:
     def __init__(self, pricing: Pricing) -> None:
         variables = dict(pricing)
         self.bounds = parse_bounds(variables.pop("GP_PRICE_BOUNDS", "{}"))
-        sources = assign_pairs(parse_sources(variables.pop("GP_SOURCES", "")), self.bounds)
+        sources = parse_sources(variables.pop("GP_SOURCES", ""))
         self.derived = resolve_derived(dict(json.loads(variables.pop("GP_DERIVED", "{}"))), sources)
         #: The variables that apply to all pairs alike.
         self.general = variables
-        self._sources = {one.name: (one, format_source(one) | _BY_PAIR) for one in sources}
+        # A preset with assigned pairs would be formatted as a custom source, and so look changed.
+        common = {one.name: format_source(one) | _BY_PAIR for one in sources}
+        assigned = assign_pairs(sources, self.bounds)
+        self._sources = {one.name: (one, common[one.name]) for one in assigned}
 
     def list_inputs(self, pairs: Iterable[str], *, rates: bool = True) -> set[str]:
         """Return the pairs with all their components and, if `rates`, their conversion rates."""

@@ -327,3 +327,14 @@ async def test_supplied_pair_that_was_never_listed_follows_new_sources():
     cluster.edit(make_spec([ETH], make_source("c")))
     await cluster.run(6)
     assert (len(cluster.restarts), cluster.lost) == (4, set())
+
+
+def test_list_of_one_pair_does_not_change_a_preset():
+    entry = {"name": "OLD-USD", "sources": ["kraken"]}
+    before = make_inputs(make_spec([ETH, entry], "kraken", "bitstamp"))
+    after = make_inputs(make_spec([ETH], "kraken", "bitstamp"))
+    running = make_desired(before).pricing
+    wanted = make_desired(after).pricing
+    kept = keep_rules(after.spec, running, wanted, removed=["OLD-USD"], staying=[ETH])
+    assert [one.exclude for one in kept.price.sources] == [(), ("OLD-USD",)]
+    assert list_changed(running, wanted, [ETH]) == []

@@ -23,12 +23,20 @@ def explain_ambiguity(source: Source, requested: Sequence[str]) -> str:
     """Return the error for a source that is ambiguous among the `requested` pairs."""
     pairs = [pair for pair in requested if not source.find_exclusion(pair)]
     own = _guess_own_pair(source, pairs)
-    entry = f"{{name: {own or _EXAMPLE_PAIR}, sources: [{source.name}], minSources: 1}}"
     message = (
-        f"{source.name} would return the same price for different pairs ({format_pairs(pairs)});"
-        f" if its price is that of {own or _EXAMPLE_PAIR}, write `{entry}` in spec.pairs, and name"
-        " it in no other pair"
+        f"{source.name} would return the same price for different pairs ({format_pairs(pairs)}); "
     )
+    if source.names_base:
+        first, *others = dict.fromkeys(pair.partition("-")[2] for pair in pairs)
+        patterns = ", ".join(f'"*-{quote}"' for quote in others)
+        message += f"if its prices are in {first}, add `exclude: [{patterns}]` to it"
+    else:
+        shown = own or _EXAMPLE_PAIR
+        entry = f"{{name: {shown}, sources: [{source.name}], minSources: 1}}"
+        message += (
+            f"if its price is that of {shown}, write `{entry}` in spec.pairs, and name it in no"
+            " other pair"
+        )
     if replacements := _list_replacements(source, pairs, own):
         message += (
             f"; if the API also has the other pairs, replace {' and '.join(replacements)} in its"

@@ -354,19 +354,25 @@ class Source:
         """Whether the URL, path or echoes name the base currency. If not, it has only one price."""
         return self._names(_BASE)
 
+    @cached_property
+    def _names_both(self) -> bool:
+        return self.names_base and self._names(_QUOTE)
+
     def reserve(self, pairs: Iterable[str]) -> Source:
         """Return the source for only the pairs that name it, if it cannot tell `pairs` from them.
 
         A pair that names the source shows whose price it has. It therefore counts even while it is
         excluded or not among `pairs`, as before its first epoch and after its last.
         """
-        if not self.named_by:
+        if not self.named_by or self._names_both:
             return self
         served = self.named_by.union(pair for pair in pairs if not self.find_exclusion(pair))
         return replace(self, is_reserved=True) if self.list_missing_placeholders(served) else self
 
     def is_ambiguous(self, pairs: Sequence[str]) -> bool:
         """Return whether the source would return the same price for different `pairs`."""
+        if self._names_both:
+            return False
         served = [pair for pair in pairs if not self.find_exclusion(pair)]
         return bool(self.list_missing_placeholders(served))
 

@@ -95,6 +95,14 @@ def test_advice_does_not_guess_in_doubt(pairs, target):
     assert read_advice(refuse(pairs.split(), source))["name"] == "TOKEN-USD"
 
 
+def test_api_in_one_currency_gets_the_exclusion_of_the_others():
+    source = ACME | {"url": "https://acme/{base}"}
+    pairs = ["BTC-USD", "ETH-USD", "ETH-EUR"]
+    advice = read_advice(refuse(pairs, source))
+    assert advice == {"exclude": ["*-EUR"]}
+    assert parse(pairs, source | advice)
+
+
 async def test_api_in_one_currency_is_not_asked_for_a_rate_in_another(monkeypatch):
     euros = ACME | {"url": "https://acme/eur/{base}", "exclude": ["BTC"]}
     spec = parse(["BTC-USD", "ACME-EUR"], euros, ["kraken", "binance"])

@@ -4454,10 +4454,57 @@ spec:
                 type: string
                 description: A hash of the image and the pricing rules that all nodes last had in common.
                   The operator uses it to recognise the revert of an unfinished rollout.
+              rollout:
+                type: object
+                description: Present during a rollout. The operator uses it to keep an edit that has broken
+                  one member from the others, even during outages and restarts.
+                properties:
+                  received:
+                    type: array
+                    description: The nodes that have received an edit.
+                    items:
+                      type: integer
+                      format: int64
+                      description: A node's number.
+                  earlierFaults:
+                    type: array
+                    description: How nodes were failing before they received it.
+                    items:
+                      type: object
+                      description: A fault that does not count against the edit.
+                      required:
+                      - node
+                      - fault
+                      properties:
+                        node:
+                          type: integer
+                          format: int64
+                          description: A node's number.
+                        fault:
+                          type: string
+                          description: The kind of fault.
+                  onTrial:
+                    type: array
+                    description: The members that it may have broken. No other node is updated meanwhile.
+                    items:
+                      type: integer
+                      format: int64
+                      description: A node's number.
+                  pairs:
+                    type: array
+                    description: The pairs that an updated member has yet to price.
+                    items:
+                      type: string
+                      description: A pair.
+                  pricesAgreed:
+                    type: boolean
+                    description: Its other prices have matched those of the outdated members.
+                  edit:
+                    type: string
+                    description: A hash of the latest edit that a node has received.
               priceStop:
                 type: object
-                description: Present while spec.price.maxRolloutChange stops a rollout. The operator uses
-                  it to keep the stop while the members report no price.
+                description: Present while spec.price.maxRolloutChange stops a rollout.
                 required:
                 - rollout
                 - pair

@@ -152,6 +152,9 @@ class StatusSources(ResponseBody):
     problem_pair: Annotated[Pair | None, Meta(description="The pair that `problem` explains.")] = (
         None
     )
+    start_time: Annotated[
+        Count | None, Meta(description="When the query started, in Unix seconds.")
+    ] = None
 
 
 class StatusOutlier(ResponseBody):

@@ -74,9 +74,10 @@ class StatusBoard:
     prices from before a restart.
 
     The callbacks run on every request. `get_seen` returns the latest results of the price sources,
-    `get_source_errors` the errors of those that failed for all pairs, `find_degraded` the members'
-    problems, `find_own_problems` those that only this node can see, and `get_disagreement` the
-    pairs on which members disagree. `wall_s` is the clock.
+    `get_queried_s` when that query started, `get_source_errors` the errors of the sources that
+    failed for all pairs, `find_degraded` the members' problems, `find_own_problems` those that only
+    this node can see, and `get_disagreement` the pairs on which members disagree. `wall_s` is the
+    clock.
     """
 
     def __init__(
@@ -90,6 +91,7 @@ class StatusBoard:
         settled: Iterable[FoundPrice] = (),
         get_seen: Callable[[], Collection[SourcePrice]] = tuple,
         get_source_errors: Callable[[], Mapping[str, str]] = dict,
+        get_queried_s: Callable[[], int | None] = lambda: None,
         find_degraded: Callable[[], Iterable[StatusDegraded]] = tuple,
         get_disagreement: Callable[[], Disagreement | None] = lambda: None,
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
@@ -106,6 +108,7 @@ class StatusBoard:
         self._wall_s = wall_s
         self._get_seen = get_seen
         self._get_source_errors = get_source_errors
+        self._get_queried_s = get_queried_s
         self._find_degraded = find_degraded
         self._get_disagreement = get_disagreement
         self._list_outliers = list_outliers
@@ -258,6 +261,7 @@ class StatusBoard:
             priced=len(seen) - len(lacking) if seen else None,
             problem=problem,
             problem_pair=None if shown is None else shown.pair,
+            start_time=self._get_queried_s(),
             counted={one.pair: len(one.sources) for one in seen},
             available=self._me.address is not None,
             observations={one.pair: format_price(one.price) for one in seen if one.price},

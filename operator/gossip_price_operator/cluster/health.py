@@ -64,6 +64,7 @@ _DECODER: Final = make_status_decoder(
         "sources.counted",
         "sources.observations",
         "sources.failing",
+        "sources.startTime",
         "database",
         "degraded.member",
         "degraded.problem",
@@ -139,6 +140,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         superseded=None if file is None else file.superseded,
         awaits_database=file is not None and file.awaits_database,
         observations=status.sources.observations or {},
+        queried_at=status.sources.start_time,
         failing_sources=status.sources.failing or {},
     )
 

@@ -59,6 +59,8 @@ def read_workload(
     placed = [pod["spec"]["nodeName"] for pod in newest_first if _is_placed(pod)]
     lost = [pod["spec"]["nodeName"] for pod in newest_first if _is_machine_lost(pod)]
     problem = find_workload_problem(live, newest_first) or refusal
+    is_current = status.get("observedGeneration", 0) >= metadata.get("generation", 1)
+    has_new_pod = is_current and bool(status.get("updatedReplicas"))
     return Workload(
         template_hash=get_template_hash(live),
         image=(metadata.get("annotations") or {}).get(names.REQUESTED_IMAGE)
@@ -66,7 +68,8 @@ def read_workload(
         replicas=spec.get("replicas", 1),
         updated=status.get("updatedReplicas", 0),
         ready=status.get("readyReplicas", 0),
-        is_current=status.get("observedGeneration", 0) >= metadata.get("generation", 1),
+        is_current=is_current,
+        is_crashing=has_new_pod and any(map(_has_failing_container, newest_first)),
         problem=problem,
         cause=classify_pod(problem),
         volume_major=find_volume_major(problem),
@@ -89,6 +92,15 @@ def _may_run(pod: Manifest) -> bool:
 def _is_placed(pod: Manifest) -> bool:
     has_place = bool((pod.get("spec") or {}).get("nodeName"))
     return has_place and not pod["metadata"].get("deletionTimestamp")
+
+
+def _has_failing_container(pod: Manifest) -> bool:
+    status = pod.get("status") or {}
+    if pod["metadata"].get("deletionTimestamp") or status.get("phase") == "Failed":
+        return False  # it was deleted or evicted
+    init_containers = status.get("initContainerStatuses") or ()
+    containers = status.get("containerStatuses") or ()
+    return any(_find_container_problem(one, "") for one in (*init_containers, *containers))
 
 
 def _is_machine_lost(pod: Manifest) -> bool:

@@ -48,10 +48,10 @@ def make_status_schema() -> Schema:
                 "A hash of the image and the pricing rules that all nodes last had in common. The"
                 " operator uses it to recognise the revert of an unfinished rollout."
             ),
+            "rollout": _make_rollout_schema(),
             "priceStop": {
                 "type": "object",
-                "description": "Present while spec.price.maxRolloutChange stops a rollout. The"
-                " operator uses it to keep the stop while the members report no price.",
+                "description": "Present while spec.price.maxRolloutChange stops a rollout.",
                 "required": ["rollout", "pair", "message"],
                 "properties": {
                     "rollout": _text("The ID that the force-rollout annotation must have."),
@@ -167,6 +167,38 @@ def _make_pushers_schema() -> Schema:
 
 def _integer(description: str) -> Schema:
     return {"type": "integer", "format": "int64", "description": description}
+
+
+def _make_rollout_schema() -> Schema:
+    node = _integer("A node's number.")
+    fault = {
+        "type": "object",
+        "description": "A fault that does not count against the edit.",
+        "required": ["node", "fault"],
+        "properties": {"node": node, "fault": _text("The kind of fault.")},
+    }
+    return {
+        "type": "object",
+        "description": "Present during a rollout. The operator uses it to keep an edit that has"
+        " broken one member from the others, even during outages and restarts.",
+        "properties": {
+            "received": _list(node, "The nodes that have received an edit."),
+            "earlierFaults": _list(fault, "How nodes were failing before they received it."),
+            "onTrial": _list(
+                node, "The members that it may have broken. No other node is updated meanwhile."
+            ),
+            "pairs": _list(_text("A pair."), "The pairs that an updated member has yet to price."),
+            "pricesAgreed": {
+                "type": "boolean",
+                "description": "Its other prices have matched those of the outdated members.",
+            },
+            "edit": _text("A hash of the latest edit that a node has received."),
+        },
+    }
+
+
+def _list(items: Schema, description: str) -> Schema:
+    return {"type": "array", "description": description, "items": items}
 
 
 def _text(description: str) -> Schema:

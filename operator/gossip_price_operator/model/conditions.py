@@ -83,6 +83,14 @@ class Condition:
         return replace(self, message=f"{self.message}; remedy: {remedy}", has_remedy=True)
 
 
+def find_stall(status: Mapping[str, Any]) -> Condition | None:
+    """Return the Stalled condition in a network's status, if it is True."""
+    for one in status.get("conditions") or ():
+        if one.get("type") == "Stalled" and one.get("status") == Truth.TRUE.value:
+            return Condition("Stalled", Truth.TRUE, one["reason"], one["message"])
+    return None
+
+
 def write_conditions(
     conditions: Iterable[Condition], generation: int, now: int, previous: object
 ) -> list[dict[str, Any]]:

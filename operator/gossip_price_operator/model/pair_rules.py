@@ -25,6 +25,7 @@ from gossip_price.markets.source_mapping import (
     format_source,
     parse_sources,
 )
+from gossip_price.markets.sources import Source
 from gossip_price.spec.parts import NetworkSpec, PairSpec
 from gossip_price_operator.model.values import Pricing
 
@@ -95,13 +96,21 @@ def _parse(pricing: Pricing) -> _Rules | None:
         return None
 
 
+def _parse_sources(pricing: Pricing) -> Collection[Source]:
+    try:
+        return parse_sources(dict(pricing).get("GP_SOURCES", ""))
+    except ValueError:
+        return ()
+
+
 def is_simulated(pricing: Pricing) -> bool:
     """Return whether any source provides simulated prices."""
-    try:
-        sources = parse_sources(dict(pricing).get("GP_SOURCES", ""))
-    except ValueError:
-        return False
-    return any(source.simulated for source in sources)
+    return any(source.simulated for source in _parse_sources(pricing))
+
+
+def list_source_urls(pricing: Pricing) -> set[str]:
+    """Return the URL templates of the sources."""
+    return {source.url for source in _parse_sources(pricing)}
 
 
 def list_restricted(pricing: Pricing, pairs: Collection[str]) -> list[str]:

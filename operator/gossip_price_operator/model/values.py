@@ -19,6 +19,7 @@ from gossip_price.parsing.database_url import DatabaseUrl, DatabaseUrlError
 from gossip_price.spec.parts import NetworkSpec, PriceNetwork
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause, make_printable, shorten
+from gossip_price_operator.model.rollout_record import RolloutRecord
 
 Manifest = dict[str, Any]
 #: The names and values of a node's variables that affect prices.
@@ -37,6 +38,8 @@ READER_MISSING: Final = "ReaderMissing"
 RULES_PENDING: Final = "RulesPending"
 #: The reason for the warning that a rollout moves a price, which the spec does not limit.
 PRICE_MOVED: Final = "PriceMoved"
+#: The reason why an edit that has broken a member goes to no other.
+ROLLOUT_STOPPED: Final = "RolloutStopped"
 #: The key of the read replicas among the image checks. No pusher can have this name.
 REPLICAS_FIELD: Final = "spec.readReplicas"
 #: Default base URL of the alert runbooks. A release replaces it with its own.
@@ -282,6 +285,8 @@ class Workload:
     #: Why no pod becomes ready, if Kubernetes reports a cause such as "ImagePullBackOff: …".
     problem: str | None = None
     cause: Cause = Cause.NONE
+    #: A container with the latest template has failed, or cannot be started.
+    is_crashing: bool = False
     #: The Postgres version that created the volume, if the server refuses to open it.
     volume_major: str | None = None
     #: At least one pod is scheduled to a Kubernetes node and may be running.
@@ -383,6 +388,8 @@ class NodeHealth:
     store_location: str | None = None
     #: The pair that `source_problem` explains.
     source_problem_pair: str | None = None
+    #: The Unix time at which the last source poll started. Older images report none.
+    queried_at: int | None = None
 
 
 def find_newest_prices(responses: Iterable[NodeHealth]) -> dict[str, LastPrice]:
@@ -451,8 +458,10 @@ class Observed:
     image_waits: Mapping[str | None, Wait] = field(default_factory=lambda: MappingProxyType({}))
     #: The last revision that all nodes had at the same time, if it is known.
     completed_revision: str = ""
-    #: The stop that the previous reconciliation recorded in the status.
+    #: What the previous reconciliation recorded in the status.
+    rollout: RolloutRecord = field(default_factory=RolloutRecord)
     price_stop: PriceStop | None = None
+    stall_reason: str | None = None
     #: The database that the spec names for the nodes, if it is known.
     database_target: DatabaseTarget | None = None
 
@@ -493,16 +502,16 @@ class Wait:
     cause: Cause = Cause.NONE
 
 
+PAUSE: Final = Wait("Paused", "reconciliation is paused; set spec.paused to false to resume")
+
+
 @dataclass(frozen=True, kw_only=True)
 class PriceStop(Wait):
-    """The wait of a rollout that has moved the price of `pair` too far.
-
-    The status records it, so that it outlasts a restart of the operator or of the nodes.
-    """
+    """The wait of a rollout that has moved the price of `pair` too far."""
 
     rollout_id: str
     pair: str
-    reason: str = "RolloutStopped"
+    reason: str = ROLLOUT_STOPPED
     is_stalled: bool = True
 
 
@@ -524,6 +533,8 @@ class Plan:
     remind: tuple[int, ...] = ()
     waits: tuple[Wait, ...] = ()
     recheck_s: int | None = None
+    #: What the status must record before the Deployments are applied.
+    rollout: RolloutRecord = field(default_factory=RolloutRecord)
 
     @property
     def is_done(self) -> bool:

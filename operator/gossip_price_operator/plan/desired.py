@@ -37,6 +37,13 @@ class Desired:
     is_forced: bool = False
     #: The `Workload.revision` of the templates.
     revision: str = ""
+    #: The nodes that are outdated only because the operator's default image has changed.
+    lacks_only_image: frozenset[int] = frozenset()
+
+    @property
+    def edit_id(self) -> str:
+        """Identifies the nodes' settings. Unlike `rollout_id`, it does not change with scaling."""
+        return next(iter(self.templates.values()), "")
 
     @property
     def spec(self) -> NetworkSpec:

@@ -8,8 +8,8 @@ needs no special handling. It enforces these sequences:
 - Scaling down: remove the member in a new epoch. Once that epoch has a proven round and earlier
   rounds have settled, stop admitting the peer and delete its node.
 - Rolling update: replace all unready nodes first, since they are already unavailable. Replace the
-  others one at a time, each only when all nodes are ready, and stop if an updated one loses a pair
-  or moves a price too far.
+  others one at a time, each only when all nodes are ready. If an updated member crashes, loses a
+  pair or moves a price too far, replace no other node until one works.
 - Key rotation: replace the node like any other, wait until it is ready with the new key, and then
   replace its member in new epochs. The next rotation waits until the old member has left.
 - Protocol upgrade or new band: update all pods, and then create the epoch that needs it.
@@ -46,7 +46,7 @@ from gossip_price_operator.model.conditions import (
 )
 from gossip_price_operator.model.pair_rules import list_changed
 from gossip_price_operator.model.rotation import count_retired, list_member_nodes
-from gossip_price_operator.model.values import RULES_PENDING, Inputs, Observed, Plan, Wait
+from gossip_price_operator.model.values import PAUSE, RULES_PENDING, Inputs, Observed, Plan, Wait
 from gossip_price_operator.plan.desired import Desired, group_nodes
 from gossip_price_operator.plan.fork_guard import find_outdated_wait, find_unread_wait
 from gossip_price_operator.plan.protocol_gate import (
@@ -73,14 +73,21 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
 
     The result depends only on the arguments.
     """
-    if desired.spec.paused:
-        wait = Wait("Paused", "reconciliation is paused; set spec.paused to false to resume")
-        return Plan(observed.file, keep=tuple(sorted(observed.nodes)), waits=(wait,))
-    if observed.blockers:
-        waits = tuple(
-            Wait(problem.reason, problem.message, is_stalled=True) for problem in observed.blockers
-        )
-        return Plan(observed.file, keep=tuple(sorted(observed.nodes)), waits=waits)
+    kept = tuple(sorted(observed.nodes))
+    unchanged = Plan(observed.file, keep=kept, rollout=observed.rollout)
+    stalls = [Wait(one.reason, one.message, is_stalled=True) for one in observed.blockers]
+    if not desired.spec.paused:
+        if stalls:
+            return replace(unchanged, waits=tuple(stalls))
+        return _plan_changes(desired, observed, now)
+    if not stalls and observed.stall_reason is not None:
+        # A stall from before the pause stays visible for as long as its cause lasts.
+        waits = _plan_changes(desired, observed, now).waits
+        stalls = [wait for wait in waits if wait.reason == observed.stall_reason]
+    return replace(unchanged, waits=(PAUSE, *stalls))
+
+
+def _plan_changes(desired: Desired, observed: Observed, now: int) -> Plan:
     trial = judge_rollout(desired, observed, now)
     missing = [number for number in desired.numbers if number not in desired.inputs.nodes]
     if missing:
@@ -111,6 +118,7 @@ def make_plan(desired: Desired, observed: Observed, now: int) -> Plan:
         remind=delivery.remind,
         waits=(*trial.warnings, *pending, *_find_unreachable(desired.inputs)),
         recheck_s=min(rechecks, default=None),
+        rollout=trial.record_updates(rollout.apply),
     )
 
 

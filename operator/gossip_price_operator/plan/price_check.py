@@ -7,7 +7,7 @@ the middle of a round, and nothing is signed while the members disagree.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from decimal import Decimal
 from statistics import median_low
 from typing import Final, NamedTuple
@@ -33,6 +33,11 @@ class Gap(NamedTuple):
     others: Decimal | None
 
     @property
+    def has_reference(self) -> bool:
+        """Whether there is any price with which to compare the observation."""
+        return bool(self.signed or self.others)
+
+    @property
     def ratio(self) -> Decimal:
         """The factor between the observation and the nearer of those prices, or 1 without any."""
         references = filter(None, (self.signed, self.others))
@@ -55,12 +60,15 @@ class PriceCheck:
         self._desired = desired
         self._observed = observed
         self._pairs = pairs
-        self.updated = updated
-        self.outdated = outdated
+        self._updated = updated
+        self._outdated = outdated
         limit_bp = desired.spec.price.max_rollout_change or WARNING_BP
         self._ratio_max = 1 + Decimal(limit_bp) / 10_000
         newest = find_newest_prices(observed.health.values())
         self._signed = {pair: Decimal(last.price) for pair, last in newest.items()}
+        last_round = max((last.round for last in newest.values()), default=0)
+        #: The pairs of the newest signed round. The other signed prices can be of any age.
+        self.last_signed_pairs = {pair for pair in newest if newest[pair].round == last_round}
         #: The observations of the ready members that have reported a query of their sources.
         self._reports: dict[int, Mapping[str, str]] = {}
         for node in (*updated, *outdated):
@@ -73,7 +81,7 @@ class PriceCheck:
 
         Those with the widest gap come first, and those that have not reported last.
         """
-        edited = [node for node in self.outdated if self._observed.is_edited(node)]
+        edited = [node for node in self._outdated if self._observed.is_edited(node)]
         if not edited:
             return {}
         unedited = [node for node in self._reports if not self._observed.is_edited(node)]
@@ -85,7 +93,7 @@ class PriceCheck:
 
     def find_moved(self, suspects: Collection[int]) -> list[Gap]:
         """Return the updated members' gaps in the pairs that outdated ones price, widest first."""
-        comparable = self._omit_simulated(self.outdated)
+        comparable = self._omit_simulated(self._outdated)
         trusted = [node for node in comparable if node not in suspects]
         medians: dict[str, Decimal | None] = {}
         if all(node in self._reports for node in comparable):
@@ -95,17 +103,28 @@ class PriceCheck:
             medians.update(dict.fromkeys(self._pairs))
         # An earlier mistake must not confirm a repetition of itself.
         medians.update(self._compute_medians(trusted))
-        return self._find_gaps(self.updated, medians)
+        return self._find_gaps(self._updated, medians)
 
-    def lacks_evidence(self, pair: str) -> bool:
-        """Return whether a pair may have no gap only because observations are missing."""
-        if pair not in self._pairs or not self.outdated:
-            return False
-        if pair not in self._compute_medians(self.updated):
-            return True
-        if pair in self._compute_medians(self.outdated):
-            return False
-        return pair not in self._signed or bool(self._find_gaps(self.updated, {pair: None}))
+    def find_unconfirmed(
+        self, nodes: Collection[int], witnesses: Collection[int], suspects: Collection[int]
+    ) -> list[Gap]:
+        """Return the nodes' observations that are near neither the witnesses' nor the signed price.
+
+        Unlike `find_moved`, this includes the pairs that no witness prices.
+        """
+        comparable = self._omit_simulated(witnesses)
+        if not comparable or any(map(self._hides_prices, comparable)):
+            return []
+        trusted = [node for node in comparable if node not in suspects]
+        medians: dict[str, Decimal | None] = dict.fromkeys(self._pairs)
+        medians.update(self._compute_medians(comparable))
+        medians.update(self._compute_medians(trusted))
+        unknown = [gap for gap in self._compare(nodes, medians) if not gap.has_reference]
+        return [*self._find_gaps(nodes, medians), *unknown]
+
+    def _hides_prices(self, node: int) -> bool:
+        """Return whether a member has prices, but an image that reports no observations."""
+        return self._reports.get(node) == {} and bool(self._observed.health[node].priced)
 
     def _omit_simulated(self, nodes: Iterable[int]) -> list[int]:
         """Leave out the nodes with simulated prices, if the spec asks for real ones."""
@@ -125,12 +144,11 @@ class PriceCheck:
         return {pair: median_low(prices) for pair, prices in by_pair.items()}
 
     def _find_gaps(self, nodes: Iterable[int], medians: _Medians) -> list[Gap]:
-        gaps = []
+        gaps = [gap for gap in self._compare(nodes, medians) if gap.ratio > self._ratio_max]
+        return sorted(gaps, key=lambda gap: gap.ratio, reverse=True)
+
+    def _compare(self, nodes: Iterable[int], medians: _Medians) -> Iterator[Gap]:
         for node in nodes:
             for pair, price in self._read_prices(node).items():
-                if pair not in medians:
-                    continue
-                gap = Gap(node, pair, price, self._signed.get(pair), medians[pair])
-                if gap.ratio > self._ratio_max:
-                    gaps.append(gap)
-        return sorted(gaps, key=lambda gap: gap.ratio, reverse=True)
+                if pair in medians:
+                    yield Gap(node, pair, price, self._signed.get(pair), medians[pair])

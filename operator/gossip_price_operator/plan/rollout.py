@@ -21,6 +21,7 @@ from gossip_price_operator.model.values import JobState, Observed, Plan, Wait
 from gossip_price_operator.plan.desired import Desired, group_nodes
 from gossip_price_operator.plan.protocol_gate import find_settings_wait
 from gossip_price_operator.plan.trial import Trial
+from gossip_price_operator.plan.trial_messages import make_ready_wait
 
 #: Requeue delay while waiting for a settlement, a proven round or the delivery of an epoch.
 RECHECK_S: Final = 5
@@ -52,11 +53,13 @@ def plan_rollout(
     if trial.wait is not None:
         # Unready nodes wait too. They may be merely starting, and would come back without prices.
         down = []
-        recheck_s = None if trial.wait.is_stalled else RECHECK_S
+        recheck_s = RECHECK_S if trial.wait.reason == "RollingOut" else None  # a report is due
         update = Plan(file, waits=(trial.wait,), recheck_s=recheck_s)
     else:
-        down = _list_unready(desired, observed, outdated)
-        up = [n for n in dict.fromkeys((*trial.lagging, *outdated)) if n not in down]
+        ranked = dict.fromkeys((*trial.lagging, *outdated))
+        eligible = [number for number in ranked if number not in trial.held]
+        down = _list_unready(desired, observed, eligible)
+        up = [number for number in eligible if number not in down]
         update = _plan_update(_Rollout(desired, observed, file, trial, now), up)
     waits = update.waits
     if unready := _list_unready(desired, observed, desired.numbers):
@@ -75,9 +78,9 @@ def _plan_update(rollout: _Rollout, up: Sequence[int]) -> Plan:
     if not up:
         return Plan(file)
     if held := _find_retiring_wait(desired, file, up, now):
-        if not (trial.lagging and desired.keeps_rules):
+        up = [number for number in up if number in trial.lagging]
+        if not (up and desired.keeps_rules):
             return Plan(file, waits=(held,))
-        up = trial.lagging
     unready = _list_unready(desired, observed, desired.numbers)
     if format1 := tuple(number for number in up if observed.nodes[number].is_format1):
         # The two formats share no quorum, so replacing nodes one by one would prolong the gap.
@@ -86,12 +89,11 @@ def _plan_update(rollout: _Rollout, up: Sequence[int]) -> Plan:
         wait = Wait("RollingOut" if apply else "Migrating", message)
     elif apply := _choose_priceless(rollout, up):
         wait = Wait("RollingOut", f"{format_nodes(apply)}: no prices, so updating immediately")
-    elif _find_gone(desired, observed, file, now).issuperset(unready):
+    elif _find_unawaited(rollout).issuperset(unready):
         chosen, wait = _choose_next(rollout, up)
         apply = () if chosen is None else (chosen,)
     else:
-        when = "will be updated one at a time once all other nodes are ready"
-        return Plan(file, waits=(Wait("RolloutWaiting", f"{format_nodes(up)}: {when}"),))
+        return Plan(file, waits=(make_ready_wait(up),))
     return Plan(file, apply=apply, waits=(wait,), recheck_s=RECHECK_S)
 
 
@@ -136,15 +138,18 @@ def _choose_priceless(rollout: _Rollout, up: Sequence[int]) -> tuple[int, ...]:
     return chosen
 
 
-def _find_gone(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> set[int]:
+def _find_unawaited(rollout: _Rollout) -> set[int]:
     """Return the nodes that a rollout does not wait for because they may never recover.
 
-    Nodes with lost keys are always included. Nodes on an unreachable Kubernetes node are included
-    only if the quorum can tolerate one more unavailable member.
+    Nodes with lost keys are always included. So are unready nodes that a trial holds back, because
+    they may need the edit. Nodes on an unreachable Kubernetes node are included only if the quorum
+    can tolerate one more unavailable member.
     """
+    desired, observed, file, trial, now = rollout
+    always = {*desired.lost, *_list_unready(desired, observed, trial.held)}
     lost = {number for number, workload in observed.nodes.items() if workload.lost_machine}
-    gone = lost | desired.lost
-    return gone if EpochChain(file.epochs).count_spare(now) > len(gone) else set(desired.lost)
+    gone = lost | always
+    return gone if EpochChain(file.epochs).count_spare(now) > len(gone) else always
 
 
 def _choose_next(rollout: _Rollout, up: Sequence[int]) -> tuple[int | None, Wait]:
@@ -183,8 +188,9 @@ def _choose_next(rollout: _Rollout, up: Sequence[int]) -> tuple[int | None, Wait
 
 def _list_unavailable(rollout: _Rollout, members: Collection[int]) -> list[int]:
     """Return the members that are down and that the rollout does not wait for."""
-    desired, observed, file, _, now = rollout
-    gone = _find_gone(desired, observed, file, now)
+    desired = rollout.desired
+    observed = rollout.observed
+    gone = _find_unawaited(rollout)
     unavailable = []
     for number in {*observed.nodes, *gone}:
         is_awaited = number in desired.numbers and number not in gone

@@ -8,48 +8,85 @@ from typing import Final
 
 from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model import names
-from gossip_price_operator.model.conditions import format_nodes, make_printable
-from gossip_price_operator.model.values import PRICE_MOVED, NodeHealth, PriceStop, Wait
+from gossip_price_operator.model.conditions import Cause, format_nodes, make_printable
+from gossip_price_operator.model.values import PRICE_MOVED, ROLLOUT_STOPPED, PriceStop, Wait
 from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.price_check import Gap
+from gossip_price_operator.plan.results import Results
 
 _SHOWN_DIGITS: Final = Context(prec=8)
+_WAIT: Final = "wait if the fault will pass"
 
 
-def make_report_wait(desired: Desired, silent: Sequence[int], outdated: Sequence[int]) -> Wait:
+def make_ready_wait(outdated: Collection[int]) -> Wait:
+    """Describe the nodes that wait for another to become ready."""
+    when = "will be updated one at a time once all other nodes are ready"
+    return Wait("RolloutWaiting", f"{format_nodes(outdated)}: {when}")
+
+
+def make_report_wait(results: Results, silent: Sequence[int]) -> Wait:
     """Describe the members that have yet to report a query of their sources."""
     message = (
-        f"{format_nodes(outdated)}: will be updated after a report of prices from"
-        f" {format_nodes(silent)}; to continue without one, run {_format_override(desired)}"
+        f"{format_nodes(results.outdated)}: will be updated after a report of prices from"
+        f" {format_nodes(silent)}; to continue without one, run {_format_override(results.desired)}"
     )
     return Wait("RollingOut", message)
 
 
-def make_loss_stop(
-    desired: Desired, lost: Mapping[int, set[str]], health: NodeHealth, outdated: Collection[int]
-) -> Wait:
-    """Describe the first member that has lost pairs, whose status is `health`."""
+def make_loss_stop(results: Results, lost: Mapping[int, set[str]]) -> Wait:
+    """Describe the first member that has lost pairs."""
     first, *others = lost
+    health = results.observed.health[first]
     if health.source_problem and health.source_problem_pair in lost[first]:
         error = make_printable(health.source_problem)
     else:
         error = "run gossip-price sources in its pod for the cause"
+    finding = f"node {first} cannot price {format_pairs(sorted(lost[first]))} ({error})"
+    if others:
+        finding += f", and pairs also fail at {format_nodes(others)}"
+    remedies = [_WAIT, "remove a pair that has been delisted"]
+    return _make_stop(results, finding, remedies, health.source_cause)
+
+
+def make_crash_stop(results: Results, node: int) -> Wait:
+    """Describe a member that cannot run with the edit."""
+    workload = results.observed.nodes[node]
+    finding = f"node {node} does not run since the edit ({workload.problem})"
+    return _make_stop(results, finding, [_WAIT], workload.cause)
+
+
+def make_lasting_stop(results: Results, nodes: Collection[int]) -> Wait:
+    """Describe a stop whose cause is hidden, for example while the broken member restarts."""
+    finding = f"{format_nodes(nodes)} failed after the edit, and no recovery has been confirmed"
+    return _make_stop(results, finding, [_WAIT])
+
+
+def make_departure_stop(results: Results, nodes: Collection[int]) -> Wait:
+    """Describe a stop whose broken members can no longer show that the edit works."""
+    finding = f"the edit did not work on {format_nodes(nodes)}, which can no longer be updated"
+    return _make_stop(results, finding, [])
+
+
+def _make_stop(
+    results: Results, finding: str, remedies: Sequence[str], cause: Cause = Cause.NONE
+) -> Wait:
+    choices = ", ".join(["revert or correct the edit", *remedies])
     message = (
-        f"node {first} cannot price {format_pairs(sorted(lost[first]))} ({error})"
-        + (f", and pairs also fail at {format_nodes(others)}" if others else "")
-        + f", so the rollout has stopped before {format_nodes(outdated)}; remedy: revert or correct"
-        f" the edit, wait if the fault will pass, or continue with {_format_override(desired)}"
+        f"{finding}, so the rollout has stopped before {format_nodes(results.outdated)}; remedy:"
+        f" {choices}, or continue with {_format_override(results.desired)}"
     )
-    return Wait("RolloutStopped", message, is_stalled=True, cause=health.source_cause)
+    return Wait(ROLLOUT_STOPPED, message, is_stalled=True, cause=cause)
 
 
-def make_price_stop(desired: Desired, gaps: Sequence[Gap], outdated: Collection[int]) -> PriceStop:
+def make_price_stop(results: Results, gaps: Sequence[Gap]) -> PriceStop:
     """Describe the gaps that exceed the spec's limit."""
+    desired = results.desired
     message = (
         f"{_format_gaps(gaps)}; this exceeds spec.price.maxRolloutChange, so the rollout has"
-        f" stopped before {format_nodes(outdated)}; remedy: revert or correct the edit, or wait a"
-        " round if the market has moved; if the edit corrects a wrong price, commit the following"
-        f" annotation if you deploy from Git, or else continue with {_format_override(desired)}"
+        f" stopped before {format_nodes(results.outdated)}; remedy: revert or correct the edit,"
+        " wait a round if the market has moved, or remove a pair that has been delisted; if the"
+        " new price is right, commit the following annotation if you deploy from Git, or else"
+        f" continue with {_format_override(desired)}"
     )
     return PriceStop(message=message, rollout_id=desired.rollout_id, pair=gaps[0].pair)
 

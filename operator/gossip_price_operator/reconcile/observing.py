@@ -27,7 +27,8 @@ from gossip_price_operator.cluster.workloads import (
     read_workload,
 )
 from gossip_price_operator.model import names
-from gossip_price_operator.model.conditions import Cause
+from gossip_price_operator.model.conditions import Cause, find_stall
+from gossip_price_operator.model.rollout_record import RolloutRecord
 from gossip_price_operator.model.values import (
     Blocker,
     JobState,
@@ -105,11 +106,16 @@ def _find_completed_revision(ctx: Context, nodes: Mapping[int, Workload]) -> str
     return str((ctx.resource.get("status") or {}).get("nodeRevision", ""))
 
 
-def _read_price_stop(resource: Manifest) -> PriceStop | None:
-    stop = (resource.get("status") or {}).get("priceStop")
+def _read_price_stop(status: Mapping[str, Any]) -> PriceStop | None:
+    stop = status.get("priceStop")
     if stop is None:
         return None
     return PriceStop(message=stop["message"], rollout_id=stop["rollout"], pair=stop["pair"])
+
+
+def _read_stall_reason(status: Mapping[str, Any]) -> str | None:
+    stall = find_stall(status)
+    return None if stall is None else stall.reason
 
 
 def find_outdated_image(
@@ -149,10 +155,13 @@ def observe(ctx: Context) -> Observed:
         for number, live in list_nodes(gathered)
     }
     has_own_url = sets_own_url(ctx.inputs.spec.nodes.pod_template)
+    status = ctx.resource.get("status") or {}
     return Observed(
         nodes=nodes,
         completed_revision=_find_completed_revision(ctx, nodes),
-        price_stop=_read_price_stop(ctx.resource),
+        rollout=RolloutRecord.from_status(status),
+        price_stop=_read_price_stop(status),
+        stall_reason=_read_stall_reason(status),
         bootstrap=_read_stateful_set(ctx, names.bootstrap(name), names.BOOTSTRAP),
         postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
         migration=read_job(job),

@@ -229,6 +229,7 @@ class Reconciler:
         if ctx.may_write and plan.file is not None:
             # Remember the network file's content from before this reconciliation's writes.
             mounted = ctx.gathered.get(k.CONFIG_MAP, names.network_file(ctx.inputs.name))
+            await self._record_rollout(resource, plan)
             await self._apply(ctx, plan.file, plan, deployments)
             await self._migrate(ctx)
             await ensure_image_checks(ctx)
@@ -375,6 +376,13 @@ class Reconciler:
 
     # --- Writing ---
 
+    async def _record_rollout(self, resource: Manifest, plan: Plan) -> None:
+        """Store what the nodes could do before they are updated, so that no crash can lose it."""
+        before = resource.get("status") or {}
+        status = before | plan.rollout.to_status()
+        if status != before:
+            await self._apply_status(resource, status)
+
     async def _apply(
         self, ctx: Context, file: NetworkFile, plan: Plan, deployments: Mapping[int, Manifest]
     ) -> None:
@@ -486,6 +494,7 @@ class Reconciler:
             namespace=ctx.inputs.namespace,
             terminating=ctx.terminating,
             losses=ctx.losses,
+            is_paused=ctx.network.spec.paused,
         )
         return await self._write_status(ctx.resource, view)
 
@@ -500,6 +509,7 @@ class Reconciler:
             observed=Observed(),
             plan=None,
             blockers=(problem,),
+            is_paused=(resource.get("spec") or {}).get("paused") is True,
             terminating=await fetch_terminating(self._kube, resource),
         )
         return await self._write_status(resource, view)
@@ -511,14 +521,18 @@ class Reconciler:
             status["operatorRevision"] = self._revision
         if status == before:
             return status
+        events = make_events(resource, before, status, view.observed.database_warnings)
+        await self._create_events(events, view.spec)
+        await self._apply_status(resource, status)
+        return status
+
+    async def _apply_status(self, resource: Manifest, status: Manifest) -> None:
+        """Write the status, and keep it in `resource`, on which a later write is based."""
         metadata = resource["metadata"]
         identity = {key: metadata[key] for key in ("name", "namespace", "uid")}
         head = {"apiVersion": resource["apiVersion"], "kind": resource["kind"]}
-        warnings = view.observed.database_warnings
-        events = make_events({**resource, **head}, before, status, warnings)
-        await self._create_events(events, view.spec)
         await self._kube.apply({**head, "metadata": identity, "status": status}, "status")
-        return status
+        resource["status"] = status
 
     async def _create_events(
         self,

@@ -9,6 +9,7 @@ convention, exactly one of Ready, Reconciling and Stalled is True.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from gossip_price.network.document import Document
@@ -19,11 +20,13 @@ from gossip_price_operator.model.admission import add_admission_hint
 from gossip_price_operator.model.conditions import (
     Condition,
     Truth,
+    find_stall,
     format_nodes,
     format_time,
     write_conditions,
 )
 from gossip_price_operator.model.values import (
+    PAUSE,
     Observed,
     Plan,
     PriceStop,
@@ -74,6 +77,7 @@ _DOMAIN: Final = (
     "Degraded",
 )
 _OVERDUE: Final = "ProgressDeadlineExceeded"
+_WRITE_STALLS: Final = ("Refused", "NameTaken", "Contested", "ClaimTerminating")
 _BLOCKED: Final = "blocked; see the Stalled condition"
 _NOT_STALLED: Final = Condition("Stalled", Truth.FALSE, "NotStalled", "no action is required")
 
@@ -91,7 +95,7 @@ def compute_status(
         return _compute_blocked_status(view, now, previous)
     spec = view.spec
     observed = view.observed
-    plan = view.plan
+    plan = _keep_write_stall(view.plan, previous) if view.is_paused else view.plan
     document = _find_active_epoch(observed, now)
     price = compute_last_price(observed, document, previous.get("lastPrice"))
     domain = _compute_conditions(view, spec, document, price, now)
@@ -102,7 +106,7 @@ def compute_status(
         check_history(view.name, view.namespace, view.losses, now, previous),
     ]
     conditions = [
-        *_summarize(plan, domain, overdue, data),
+        *_show_pause(view, _summarize(plan, domain, overdue, data)),
         *domain,
         check_storage(spec, observed.file, observed),
         *data,
@@ -115,6 +119,7 @@ def compute_status(
     conditions = list(map(add_admission_hint, [*conditions, *backup_conditions]))
     status: dict[str, Any] = {
         **backup,
+        **plan.rollout.to_status(),
         "observedGeneration": view.generation,
         "conditions": write_conditions(
             conditions, view.generation, now, previous.get("conditions")
@@ -159,10 +164,13 @@ def _compute_blocked_status(view: View, now: int, previous: Mapping[str, Any]) -
     detail = "; ".join(problem.message for problem in view.blockers)
     reason = view.blockers[0].reason if view.blockers else "InvalidSpec"
     message = f"{detail}; running workloads are left unchanged"
-    conditions = [
+    summary = [
         Condition("Ready", Truth.FALSE, reason, message),
         Condition("Reconciling", Truth.FALSE, reason, _BLOCKED),
         Condition("Stalled", Truth.TRUE, reason, message),
+    ]
+    conditions = [
+        *_show_pause(view, summary),
         *(
             Condition(name, Truth.UNKNOWN, reason, "not checked")
             for name in (*_DOMAIN, STORAGE_SUFFICIENT)
@@ -195,6 +203,24 @@ def _find_active_epoch(observed: Observed, now: int) -> Document | None:
 # --- Summary conditions ---
 
 
+def _keep_write_stall(plan: Plan, previous: Mapping[str, Any]) -> Plan:
+    """Add the stall from before a pause, if only a write could show that it has ended."""
+    stall = find_stall(previous)
+    if stall is None or stall.reason not in _WRITE_STALLS:
+        return plan
+    if any(wait.is_stalled for wait in plan.waits):
+        return plan
+    return replace(plan, waits=(*plan.waits, Wait(stall.reason, stall.message, is_stalled=True)))
+
+
+def _show_pause(view: View, summary: Sequence[Condition]) -> Sequence[Condition]:
+    """Give Reconciling the reason for which runbooks wait, whatever else holds up the network."""
+    ready, reconciling, stalled = summary
+    if view.is_paused:
+        reconciling = replace(reconciling, reason=PAUSE.reason, message=PAUSE.message)
+    return [ready, reconciling, stalled]
+
+
 def _find_overdue(
     view: View, domain: Iterable[Condition], now: int, previous: Mapping[str, Any]
 ) -> list[Condition]:
@@ -202,7 +228,7 @@ def _find_overdue(
 
     A deadline is needed because permanent and transient errors look alike: a mistyped image or pair
     resembles a registry or exchange outage. A spec change clears the stall and restarts the
-    deadline.
+    deadline, unless the network is paused.
     """
     before = {one.get("type"): one for one in previous.get("conditions") or ()}
     deadline = format_time(now - PROGRESS_DEADLINE_S)
@@ -211,9 +237,10 @@ def _find_overdue(
         old = before.get(name, {})
         return bool(old.get("status") == truth.value and old["lastTransitionTime"] <= deadline)
 
-    if previous.get("observedGeneration") != view.generation:
-        return []
     was_overdue = before.get("Stalled", {}).get("reason") == _OVERDUE
+    is_edited = previous.get("observedGeneration") != view.generation
+    if is_edited and not (was_overdue and view.is_paused):
+        return []
     if not was_overdue and not has_lasted("Reconciling", Truth.TRUE):
         return []
     observed = view.observed

@@ -41,3 +41,5 @@ class View:
     #: The claims in use that are being deleted, or None if they could not be read.
     terminating: Sequence[Claim] | None = ()
     losses: Losses | None = field(default_factory=Losses)
+    #: `spec.paused` is set, even if the rest of the spec is invalid.
+    is_paused: bool = False

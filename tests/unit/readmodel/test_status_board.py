@@ -47,7 +47,7 @@ def make_board(now: list[int], **more: Any) -> StatusBoard:
 def test_summarises_source_results(seen: list[SourcePrice], sources: dict[str, Any]) -> None:
     described = make_board([START], get_seen=lambda: seen).describe()["sources"]
     assert described.pop("observations").keys() == {one.pair for one in seen if one.price}
-    assert described == sources | {"available": True, "failing": {}}
+    assert described == sources | {"available": True, "failing": {}, "startTime": None}
 
 
 def test_explains_only_first_of_many_unpriced_pairs() -> None:

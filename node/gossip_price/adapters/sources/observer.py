@@ -149,6 +149,8 @@ class HttpPriceSource:
         self._min_sources = min_sources
         #: When the most recent observation finished (Unix ms), or None before the first.
         self.observed_ms: int | None = None
+        #: The Unix time at which the latest finished observation started.
+        self.queried_s: int | None = None
         #: The most recent observation's price or failure reason for each pair, without edges.
         self.seen: tuple[SourcePrice, ...] = ()
         #: The weaknesses of the settings, given the pairs that the sources listed in it.
@@ -306,6 +308,7 @@ class HttpPriceSource:
         if tuple(pairs) != self._plan.with_edges:
             self._plan = Plan(pairs, self._sources, self._parts)
         plan = self._plan
+        started_s = self._clock.now().wall_ms // 1_000
         by_source: dict[str, dict[str, QuoteResult]] = {
             name: dict(one.unavailable) for name, one in plan.by_source.items()
         }
@@ -358,6 +361,7 @@ class HttpPriceSource:
             results.update(dict.fromkeys(missing, too_late))
         outcome = combine()
         self._record(plan, outcome)
+        self.queried_s = started_s
         if not plan.bands:
             return self.seen
         seen = {one.pair: one for one in self.seen} | observe_edges(outcome, max_deviation_bp)

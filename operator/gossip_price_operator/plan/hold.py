@@ -1,0 +1,259 @@
+"""Keep an edit from the other members until it has worked on one.
+
+During an outage or a restart, a broken member looks like any other. The operator therefore records
+which members are *on trial*, and only proof ends a trial, never a lack of evidence:
+
+1. A working member goes on trial when it receives an edit that works nowhere yet. So does an
+   updated member that crashes, loses a pair or moves a price, unless it had that fault before.
+2. Meanwhile, only the members on trial are updated.
+3. The trial ends when an updated member is ready and has priced the pairs at stake correctly, when
+   its sources are the only ones left, or when the user reverts or overrides.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from gossip_price_operator.model.conditions import Cause, make_printable, shorten
+from gossip_price_operator.model.pair_rules import list_source_urls
+from gossip_price_operator.model.rollout_record import RolloutRecord
+from gossip_price_operator.model.rotation import count_retired
+from gossip_price_operator.plan.price_check import Gap
+from gossip_price_operator.plan.results import Results
+
+
+def review_record(results: Results, record: RolloutRecord) -> RolloutRecord:
+    """Return the record after the members' latest results."""
+    faults = record.earlier_faults
+    lasting = {node: faults[node] for node in faults if not _is_faultless(results, node)}
+    record = replace(record, earlier_faults=lasting, pairs=record.pairs & results.pairs)
+    if results.desired.is_forced or not results.outdated & results.members_ahead:
+        return _end_trial(record)
+    record = _release_working(results, record)
+    record = _add_broken(results, record)
+    record = _apply_proof(results, record)
+    return _replace_departed(results, record)
+
+
+def record_updates(
+    results: Results, record: RolloutRecord, applied: Collection[int]
+) -> RolloutRecord:
+    """Return the record that must be stored before the `applied` Deployments are written."""
+    nodes = results.outdated.intersection(applied)
+    if not nodes:
+        return record
+    if is_reverted(results, record) or results.desired.is_forced:
+        record = _release(record, nodes)
+    else:
+        if results.restores_rules and record.on_trial & results.outdated <= nodes:
+            record = replace(record, pairs=frozenset())
+        for node in sorted(nodes):
+            record = _note_fault(results, record, node)
+            record = _start_trial(results, record, node)
+    return replace(record, received=record.received | nodes, edit_id=results.desired.edit_id)
+
+
+def is_reverted(results: Results, record: RolloutRecord) -> bool:
+    """Return whether the spec is again that of the members that have received no edit."""
+    untouched = (results.members - record.received) & (results.updated | results.outdated)
+    is_older = results.desired.revision == results.observed.completed_revision
+    return is_older and bool(untouched) and untouched <= results.updated
+
+
+def list_provers(results: Results, record: RolloutRecord) -> list[int]:
+    """Return the ready members that run the edit, and whose results can therefore end a trial."""
+    tried = results.updated & record.received & (results.members | record.on_trial)
+    return [node for node in sorted(tried) if _has_started(results, node)]
+
+
+def find_doubts(results: Results, record: RolloutRecord, nodes: Collection[int]) -> list[Gap]:
+    """Return those prices of the nodes that matter for the trial, and that nothing confirms."""
+    witnesses = _list_witnesses(results, record)
+    pairs = record.pairs
+    if pairs and not record.has_agreed and not results.find_priced(witnesses):
+        # A further edit may have moved any pair, and no member is left to contradict it.
+        pairs |= results.check.last_signed_pairs
+    doubts = results.check.find_unconfirmed(nodes, witnesses, results.suspects)
+    return [gap for gap in doubts if gap.pair in pairs]
+
+
+def has_departed(results: Results, node: int) -> bool:
+    """Return whether a node can no longer show its prices, for example after scaling down."""
+    desired = results.desired
+    if node not in desired.numbers or node in desired.lost:
+        return True
+    is_rotating = count_retired(desired.inputs, [results.epoch])
+    identity = desired.inputs.nodes.get(node)
+    is_joining = is_rotating or identity is None or identity.retired
+    return node not in results.members_ahead and not is_joining
+
+
+# --- How a trial starts ---
+
+
+def _start_trial(results: Results, record: RolloutRecord, node: int) -> RolloutRecord:
+    """Put a node that is about to be updated on trial, if it has something to lose."""
+    desired = results.desired
+    changes_rules = results.observed.nodes[node].revision != desired.revision
+    if changes_rules:
+        record = replace(record, has_agreed=False)
+    if not results.observed.is_up(node) or node not in results.members_ahead:
+        return record
+
+    provers = list_provers(results, record)
+    # A node with a new key reports no prices until an epoch has that key.
+    will_report = node in results.members and not desired.inputs.nodes[node].replaces
+    pairs: set[str] = set()
+    if changes_rules and will_report and not results.restores_rules:
+        pairs = results.old.priced.get(node, results.old.pairs) - results.find_priced(provers)
+    return _put_on_trial(record, node, pairs) if pairs or not provers else record
+
+
+def _add_broken(results: Results, record: RolloutRecord) -> RolloutRecord:
+    """Put the updated members on trial that have a fault which they did not have before."""
+    observed = results.observed
+    tried = results.updated & record.received & results.members_ahead
+    expected = set() if results.restores_rules else results.old.pairs
+    for node in sorted(tried):
+        lost = expected - results.new.priced.get(node, expected)
+        has_crashed = observed.nodes[node].is_crashing and not observed.is_up(node)
+        earlier = record.earlier_faults.get(node)
+        is_excused = earlier is not None and earlier == _describe_fault(results, node)
+        if (lost or has_crashed) and not is_excused:
+            record = _put_on_trial(record, node, lost)
+    if results.desired.limits_prices:
+        for node in tried.intersection(gap.node for gap in results.moved):
+            moved = [gap.pair for gap in results.moved if gap.node == node]
+            record = _put_on_trial(record, node, moved)
+    return record
+
+
+def _put_on_trial(record: RolloutRecord, node: int, pairs: Collection[str]) -> RolloutRecord:
+    return replace(record, on_trial=record.on_trial | {node}, pairs=record.pairs.union(pairs))
+
+
+def _note_fault(results: Results, record: RolloutRecord, node: int) -> RolloutRecord:
+    """Record how a node fails before it is updated, unless an earlier edit may be the cause."""
+    runs_earlier_edit = node in record.received and results.observed.is_up(node)
+    if runs_earlier_edit or node in record.on_trial or node in record.earlier_faults:
+        return record
+    fault = _describe_fault(results, node)
+    if fault is None:
+        return record
+    return replace(record, earlier_faults={**record.earlier_faults, node: fault})
+
+
+def _describe_fault(results: Results, node: int) -> str | None:
+    """Return a text that stays the same for as long as a node fails in the same way."""
+    workload = results.observed.nodes[node]
+    if not results.observed.is_up(node):
+        cause = workload.cause & (Cause.BAD_IMAGE | Cause.OUT_OF_MEMORY)
+        return f"crash: {cause.name}" if workload.is_crashing else "not ready"
+    health = results.observed.health.get(node)
+    if health is None or health.source_problem_pair not in results.find_priced(results.members):
+        return None
+    if health.source_cause:
+        return f"sources: {health.source_cause.name}"
+    return f"sources: {shorten(make_printable(health.source_problem or ''))}"
+
+
+def _is_faultless(results: Results, node: int) -> bool:
+    """Return whether a node has prices, including every one that another member has."""
+    priced = results.find_priced([node])
+    return bool(priced) and priced == results.find_priced(results.members)
+
+
+# --- How a trial ends ---
+
+
+def _apply_proof(results: Results, record: RolloutRecord) -> RolloutRecord:
+    """Strike off the pairs that updated members price correctly, and end a passed trial."""
+    provers = list_provers(results, record)
+    if not record.on_trial or not provers:
+        return record
+    priced = results.find_priced(provers)
+    if priced & results.find_priced(_list_witnesses(results, record)) and not results.moved:
+        record = replace(record, has_agreed=True)
+    doubted = {gap.pair for gap in find_doubts(results, record, provers)}
+    pairs = record.pairs - priced
+    if results.desired.limits_prices:
+        pairs |= doubted
+    if not pairs or (not doubted and _have_old_sources_failed(results, record, provers)):
+        return _end_trial(record)
+    return replace(record, pairs=pairs)
+
+
+def _have_old_sources_failed(
+    results: Results, record: RolloutRecord, provers: Collection[int]
+) -> bool:
+    """Return whether an updated member has prices and the others have none left to protect.
+
+    Most of the others must show that. A member that restarts or does not respond shows nothing.
+    """
+    witnesses = _list_witnesses(results, record)
+    prover = next((node for node in provers if results.new.priced.get(node)), None)
+    if prover is None or results.find_priced(witnesses):
+        return False
+    failed = [node for node in witnesses if _fails_unlike(results, node, prover)]
+    return 2 * len(failed) > len(witnesses)
+
+
+def _fails_unlike(results: Results, node: int, prover: int) -> bool:
+    """Return whether a member without prices has a fault that the prover does not share."""
+    observed = results.observed
+    if node not in results.old.priced:
+        return Cause.OUT_OF_MEMORY in observed.nodes[node].cause
+    if list_source_urls(results.desired.pricing) - list_source_urls(observed.nodes[node].pricing):
+        return True
+    # With the same sources, an outage may have begun or ended between the two queries.
+    failed_at = observed.health[node].queried_at
+    priced_at = observed.health[prover].queried_at
+    if failed_at is None or priced_at is None:
+        return True
+    return abs(failed_at - priced_at) <= min(results.epoch.skew, results.epoch.interval // 2)
+
+
+def _release_working(results: Results, record: RolloutRecord) -> RolloutRecord:
+    """Release the members that work with an edit that a further one has replaced."""
+    working = set()
+    for node in record.on_trial & results.outdated:
+        is_complete = _has_started(results, node) and record.pairs <= results.find_priced([node])
+        is_doubted = results.desired.limits_prices and find_doubts(results, record, [node])
+        if is_complete and not is_doubted:
+            working.add(node)
+    return _release(record, working)
+
+
+def _replace_departed(results: Results, record: RolloutRecord) -> RolloutRecord:
+    """Choose one other member to try a further edit, once those on trial have left the network."""
+    desired = results.desired
+    if not record.on_trial or desired.edit_id == record.edit_id:
+        return record
+    is_still_signing = record.on_trial & results.members - desired.lost
+    if is_still_signing or not all(has_departed(results, node) for node in record.on_trial):
+        return record
+    candidates = sorted(results.outdated & results.members_ahead)
+    successor = min(candidates, key=results.observed.is_up)  # an unready one costs no signature
+    return replace(record, on_trial=frozenset({successor}))
+
+
+def _release(record: RolloutRecord, nodes: Collection[int]) -> RolloutRecord:
+    rest = record.on_trial.difference(nodes)
+    return replace(record, on_trial=rest) if rest else _end_trial(record)
+
+
+def _end_trial(record: RolloutRecord) -> RolloutRecord:
+    return replace(record, on_trial=frozenset(), pairs=frozenset(), has_agreed=False)
+
+
+def _has_started(results: Results, node: int) -> bool:
+    """Return whether a node is ready, and has reported its prices if any are at stake."""
+    is_silent = node in results.old.silent or node in results.new.silent
+    return results.observed.is_up(node) and not (is_silent and results.needs_report)
+
+
+def _list_witnesses(results: Results, record: RolloutRecord) -> frozenset[int]:
+    """Return the members that do not run the edit on trial."""
+    without_edit = results.outdated | (results.updated - record.received)
+    return (without_edit & results.members) - record.on_trial

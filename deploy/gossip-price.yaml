@@ -4454,6 +4454,13 @@ spec:
                 type: string
                 description: A hash of the image and the pricing rules that all nodes last had in common.
                   The operator uses it to recognise the revert of an unfinished rollout.
+              succeededJobs:
+                type: array
+                description: The current migration and image checks that have succeeded. If one is deleted,
+                  the network stays ready while the operator repeats it.
+                items:
+                  type: string
+                  description: A Job's name.
               rollout:
                 type: object
                 description: Present during a rollout. The operator uses it to keep an edit that has broken
@@ -4642,6 +4649,24 @@ spec:
                     type: string
                     format: date-time
                     description: When the next dump will be overdue.
+                  lastFailure:
+                    type: object
+                    description: The latest dump that has failed, until another succeeds.
+                    required:
+                    - job
+                    - startTime
+                    - message
+                    properties:
+                      job:
+                        type: string
+                        description: The name of its Job, which may have been deleted.
+                      startTime:
+                        type: string
+                        format: date-time
+                        description: When that Job was created.
+                      message:
+                        type: string
+                        description: The cause of the failure.
               readReplicas:
                 type: object
                 description: The state of `spec.readReplicas`. The condition ReplicasReady gives the cause

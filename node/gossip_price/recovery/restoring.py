@@ -29,12 +29,14 @@ from gossip_price.recovery.target import (
     check_no_key_returns,
     check_not_running,
     check_same_network,
+    find_allowed,
     find_leftover,
     get_network_id,
     list_absent,
 )
 from gossip_price.recovery.waiting import NetworkWatch, find_pod_problem, get_condition, wait
 from gossip_price.spec import object_names as names
+from gossip_price.spec.job_results import read_result
 
 #: Journals keep seven days. A database with nothing older than this can be filled again from them.
 _REFILLED_S: Final = 86_400
@@ -263,11 +265,14 @@ class Restore:
     def _migrate(self) -> None:
         """Rerun the migration, which upgrades an older schema and grants the roles' privileges."""
         self.say("waiting for the migration")
-        jobs = ("jobs", f"--selector={names.INSTANCE}={self.name},{names.COMPONENT}=migration")
-        self.kubectl.run("delete", *jobs)
+        selector = f"--selector={names.INSTANCE}={self.name},{names.COMPONENT}=migration"
+        self.kubectl.run("delete", "jobs", selector)
 
         def is_migrated(_: Object) -> bool:
-            return any(get_condition(job, "Complete") for job in self.kubectl.find(*jobs))
+            jobs = self.kubectl.find("jobs", selector)
+            pods = find_allowed(self.kubectl, "pods", selector)
+            results = (read_result(job, pods, [names.MIGRATION_CONTAINER]) for job in jobs)
+            return any(result is not None and result.is_success for result in results)
 
         self._watch.wait("the migration", is_migrated)
 

@@ -51,7 +51,7 @@ def check_not_running(kubectl: Kubectl, contents: Contents, *, is_confirmed: boo
                 f"you may not search all namespaces for the original, and {_TWICE}; check that it"
                 " has stopped, then pass --original-stopped"
             ) from None
-        networks, nodes = (_find_allowed(origin, *of) for of in ([NETWORKS], ["deploy", _NODES]))
+        networks, nodes = (find_allowed(origin, *of) for of in ([NETWORKS], ["deploy", _NODES]))
     others = {_locate(one): one for one in networks if _locate(one) != f"{target}/{contents.name}"}
     original = f"{origin.namespace}/{contents.name}"
     for place, other in others.items():
@@ -71,7 +71,7 @@ def check_not_running(kubectl: Kubectl, contents: Contents, *, is_confirmed: boo
                 f"Deployment {_locate(node)} runs one of these keys, and {_TWICE}; delete it"
             )
     if origin.namespace != target and original not in others:
-        for pod in _find_allowed(origin, "pods", f"{_NODES},{names.INSTANCE}={contents.name}"):
+        for pod in find_allowed(origin, "pods", f"{_NODES},{names.INSTANCE}={contents.name}"):
             raise RecoveryError(
                 f"pod {_locate(pod)} of the original still exists, and {_TWICE}; wait until it"
                 " has stopped"
@@ -191,7 +191,8 @@ def _make_other_network_error(what: str, namespace: str, name: str) -> RecoveryE
     )
 
 
-def _find_allowed(kubectl: Kubectl, *arguments: str) -> list[Object]:
+def find_allowed(kubectl: Kubectl, *arguments: str) -> list[Object]:
+    """Return the objects that kubectl lists, or none if the user may not list them."""
     try:
         return kubectl.find(*arguments)
     except KubectlError as error:

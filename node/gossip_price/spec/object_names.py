@@ -20,6 +20,9 @@ NAME_LENGTH_MAX: Final = 63
 STATEFUL_SET_LENGTH_MAX: Final = 52
 _HASH_LENGTH: Final = 8
 
+#: The operator's own container in the pod of a migration.
+MIGRATION_CONTAINER: Final = "migrate"
+
 INSTANCE: Final = "app.kubernetes.io/instance"
 COMPONENT: Final = "app.kubernetes.io/component"
 MANAGED_BY: Final = "app.kubernetes.io/managed-by"

@@ -6,17 +6,17 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from gossip_price.spec.job_results import JOB_LABEL
 from gossip_price_operator.cluster.causes import FOREIGN_IMAGE, classify_pod, find_volume_major
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import PROBLEM_LENGTH_MAX, shorten
 from gossip_price_operator.model.postgres_log import find_crash_cause
-from gossip_price_operator.model.values import JobState, Manifest, Workload
+from gossip_price_operator.model.values import Manifest, Workload
 from gossip_price_operator.resources.metadata import get_template_hash
 
 #: Container waiting reasons that are part of a normal start.
 _STARTING_REASONS: Final = frozenset({"ContainerCreating", "PodInitializing"})
 _NO_IMAGE: Final = frozenset({"ErrImagePull", "ImagePullBackOff"})
-_JOB_LABEL: Final = "batch.kubernetes.io/job-name"
 #: The key under which `probe_failures` adds a probe's output to a container's status.
 PROBE_FAILURE: Final = "probeFailure"
 #: Exit codes of a container that the kubelet stopped: a clean shutdown, SIGKILL and SIGTERM.
@@ -143,7 +143,7 @@ def find_workload_problem(live: Manifest, pods: Iterable[Manifest]) -> str | Non
     return None
 
 
-def find_pod_problem(pod: Manifest, since: str = "") -> str | None:
+def find_pod_problem(pod: Mapping[str, Any], since: str = "") -> str | None:
     """Return why a pod is failing, or None if no failure is reported.
 
     Failed container runs that started before the Kubernetes timestamp `since` are ignored.
@@ -244,24 +244,6 @@ def _format_reason(details: Mapping[str, Any]) -> str:
     return shorten(f"{reason}: {message}" if message else str(reason))
 
 
-def read_job(live: Manifest | None) -> JobState:
-    """Return a Job's state. A failed Job counts as running because it will be recreated."""
-    if live is None:
-        return JobState.MISSING
-    is_done = _has_condition(live, "Complete", "SuccessCriteriaMet")
-    return JobState.DONE if is_done else JobState.RUNNING
-
-
-def has_failed(job: Manifest) -> bool:
-    """Return whether Kubernetes has marked a Job as failed."""
-    return _has_condition(job, "Failed", "FailureTarget")
-
-
-def _has_condition(live: Manifest, *types: str) -> bool:
-    conditions = (live.get("status") or {}).get("conditions") or ()
-    return any(one.get("type") in types and one.get("status") == "True" for one in conditions)
-
-
 def find_migration_problem(job: str, pods: Iterable[Manifest]) -> str | None:
     """Return why the named migration Job is failing, given all pods of the network.
 
@@ -269,7 +251,7 @@ def find_migration_problem(job: str, pods: Iterable[Manifest]) -> str | None:
     """
     listed = list(pods)
     ready_since = max(map(_find_ready_since, filter(_is_postgres, listed)), default="")
-    ours = [pod for pod in listed if get_labels(pod).get(_JOB_LABEL) == job]
+    ours = [pod for pod in listed if get_labels(pod).get(JOB_LABEL) == job]
     problems = (
         find_pod_problem(pod, ready_since)
         for pod in sorted(ours, key=_get_creation_time, reverse=True)

@@ -48,6 +48,11 @@ def make_status_schema() -> Schema:
                 "A hash of the image and the pricing rules that all nodes last had in common. The"
                 " operator uses it to recognise the revert of an unfinished rollout."
             ),
+            "succeededJobs": _list(
+                _text("A Job's name."),
+                "The current migration and image checks that have succeeded. If one is deleted,"
+                " the network stays ready while the operator repeats it.",
+            ),
             "rollout": _make_rollout_schema(),
             "priceStop": {
                 "type": "object",
@@ -124,6 +129,16 @@ def make_status_schema() -> Schema:
                 "properties": {
                     "lastSuccessTime": _time("When the latest dump finished."),
                     "overdueTime": _time("When the next dump will be overdue."),
+                    "lastFailure": {
+                        "type": "object",
+                        "description": "The latest dump that has failed, until another succeeds.",
+                        "required": ["job", "startTime", "message"],
+                        "properties": {
+                            "job": _text("The name of its Job, which may have been deleted."),
+                            "startTime": _time("When that Job was created."),
+                            "message": _text("The cause of the failure."),
+                        },
+                    },
                 },
             },
             "readReplicas": {

@@ -15,6 +15,7 @@ from gossip_price.spec.object_names import (
     GROUP,
     INSTANCE,
     MANAGED_BY,
+    MIGRATION_CONTAINER,
     NAME_LENGTH_MAX,
     PEER_ID,
     RESTORING,
@@ -75,7 +76,7 @@ BACKUP: Final = "backup"
 NETWORK: Final = "network"
 #: The init container that checks the managed database's parameters.
 PARAMETERS_CHECK: Final = "check-parameters"
-MIGRATION_CONTAINER: Final = "migrate"
+CHECK_CONTAINER: Final = "check"
 
 
 def nodes(network: str) -> str:
@@ -171,6 +172,7 @@ __all__ = [
     "INSTANCE",
     "KIND",
     "MANAGED_BY",
+    "MIGRATION_CONTAINER",
     "NAME_LENGTH_MAX",
     "PEER_ID",
     "RESTORING",

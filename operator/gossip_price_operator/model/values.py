@@ -153,7 +153,7 @@ class Database:
     is_format1: bool = False
     #: The Secret also holds the CA certificates that its URLs refer to.
     has_ca: bool = False
-    #: The image that a managed database keeps, because the default has another major version.
+    #: The image that a managed database and its dumps keep, because the wanted one is not applied.
     kept_image: str | None = None
     #: The managed database's pod puts the end of its log into its termination message.
     reports_log: bool = False

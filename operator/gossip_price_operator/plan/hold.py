@@ -94,20 +94,28 @@ def has_departed(results: Results, node: int) -> bool:
 
 def _start_trial(results: Results, record: RolloutRecord, node: int) -> RolloutRecord:
     """Put a node that is about to be updated on trial, if it has something to lose."""
-    desired = results.desired
-    changes_rules = results.observed.nodes[node].revision != desired.revision
-    if changes_rules:
-        record = replace(record, has_agreed=False)
-    if not results.observed.is_up(node) or node not in results.members_ahead:
+    is_working = results.observed.is_up(node) and node in results.members_ahead
+    if not is_working and node not in record.on_trial:
         return record
-
     provers = list_provers(results, record)
-    # A node with a new key reports no prices until an epoch has that key.
-    will_report = node in results.members and not desired.inputs.nodes[node].replaces
     pairs: set[str] = set()
-    if changes_rules and will_report and not results.restores_rules:
-        pairs = results.old.priced.get(node, results.old.pairs) - results.find_priced(provers)
+    if results.observed.nodes[node].revision != results.desired.revision:
+        record = replace(record, has_agreed=False)
+        pairs = _find_pairs_at_stake(results, record, node) - results.find_priced(provers)
     return _put_on_trial(record, node, pairs) if pairs or not provers else record
+
+
+def _find_pairs_at_stake(results: Results, record: RolloutRecord, node: int) -> set[str]:
+    """Return the pairs that a node must still price once it has another image or other rules."""
+    # A node with a new key reports no prices until an epoch has that key.
+    will_report = node in results.members and not results.desired.inputs.nodes[node].replaces
+    if results.restores_rules or not will_report:
+        return set()
+    pairs = results.old.priced.get(node, results.old.pairs)
+    if node in record.on_trial and not pairs and not record.pairs:
+        # An earlier edit has crashed it, and an outage hides what the other members can price.
+        return results.check.last_signed_pairs & results.pairs
+    return pairs
 
 
 def _add_broken(results: Results, record: RolloutRecord) -> RolloutRecord:

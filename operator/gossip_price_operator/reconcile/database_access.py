@@ -86,12 +86,11 @@ async def _ensure_managed(kube: Kube, ctx: Context, managed: Managed) -> Storage
 
     database = make_managed_database(inputs.name, secret, volume, _find_running_image(server))
     database = _choose_template(database, inputs, managed, gathered)
-    held = frozenset({(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)})
     if secret is None:
         # Postgres must not start before its passwords exist.
         if is_irreplaceable:
             database = replace(database, is_format1=True, owner_key=None)
-        return Storage(database, held, () if obstacle is None else (obstacle,))
+        return _hold_server(ctx, database, () if obstacle is None else (obstacle,))
 
     url = decode((secret.get("data") or {}).get(database.key, ""))
     database = replace(database, target=DatabaseTarget.parse(url))
@@ -100,7 +99,18 @@ async def _ensure_managed(kube: Kube, ctx: Context, managed: Managed) -> Storage
     problem = find_version_problem(image, name, database.major)
     if problem is None:
         return Storage(database)
-    return Storage(database, held, (Wait(problem.reason, problem.message, is_stalled=True),))
+    return _hold_server(ctx, database, (Wait(problem.reason, problem.message, is_stalled=True),))
+
+
+def _hold_server(ctx: Context, database: Database, waits: tuple[Wait, ...]) -> Storage:
+    """Leave a managed server as it is. Its dumps keep its image, so that it can restore them."""
+    name = database.secret_name
+    held = {(k.STATEFUL_SET, name), (k.VOLUME_CLAIM, name)}
+    if (server := ctx.gathered.get(k.STATEFUL_SET, name)) is None:
+        held.add((k.CRON_JOB, names.backup(ctx.inputs.name)))
+    else:
+        database = replace(database, kept_image=read_workload(server).image)
+    return Storage(database, frozenset(held), waits)
 
 
 def _find_password_obstacle(ctx: Context, name: str, *, is_irreplaceable: bool) -> Wait | None:

@@ -9,11 +9,12 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price_operator.cluster import kube as k
-from gossip_price_operator.cluster.gather import Gathered
-from gossip_price_operator.cluster.workloads import has_failed, is_owned, read_job
+from gossip_price_operator.cluster.workloads import is_owned
 from gossip_price_operator.model import names
-from gossip_price_operator.model.values import JobState, Manifest, Observed, Wait
+from gossip_price_operator.model.values import Manifest, Observed, Wait
+from gossip_price_operator.reconcile.backup_jobs import list_dumps
 from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.reconcile.jobs import observe_migration
 from gossip_price_operator.resources.backup import make_first_dump
 from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.status.backup import ObservedBackup
@@ -31,7 +32,7 @@ async def ensure_first_dump(
     migration = gathered.get(k.JOB, get_migration_name(inputs))
     if inputs.spec.backup is None or cron_job is None or not is_owned(cron_job, inputs.uid):
         return None
-    if migration is None or not ctx.may_write or not _is_due(observed, backup):
+    if migration is None or not ctx.may_write or not _is_due(ctx, observed, backup):
         return None
 
     job = make_first_dump(inputs, cron_job["metadata"]["uid"], migration["metadata"]["uid"])
@@ -43,26 +44,24 @@ async def ensure_first_dump(
     writer = ctx.writer.fork()
     if (outdated := gathered.get(k.JOB, recorded)) is not None:
         await writer.delete(outdated, "it was for another pod or migration")
-    is_busy = _is_other_dump_running(gathered, cron_job, name)
+    is_busy = _is_other_dump_running(ctx, cron_job, name)
     if not is_busy and await writer.create(job, "the backup schedule is new"):
         record = {"annotations": {_FIRST_DUMP: name}}
         await writer.patch_metadata(cron_job, record, "its first dump has started")
     return next((wait for wait in writer.waits if wait.is_stalled), None)
 
 
-def _is_due(observed: Observed, backup: ObservedBackup) -> bool:
+def _is_due(ctx: Context, observed: Observed, backup: ObservedBackup) -> bool:
     """Return whether no dump has succeeded yet, and one could now."""
     if backup.last_success or backup.is_suspended or backup.is_restoring:
         return False
-    is_migrated = observed.migration is JobState.DONE
+    # After a restore, only the repeated migration grants the privileges that a dump needs.
+    migration = observe_migration(ctx).result
+    is_migrated = migration is not None and migration.is_success
     return is_migrated and observed.postgres is not None and observed.postgres.is_ready
 
 
-def _is_other_dump_running(gathered: Gathered, cron_job: Manifest, name: str) -> bool:
-    for job in gathered.find(k.JOB):
-        is_other_dump = (
-            is_owned(job, cron_job["metadata"]["uid"]) and job["metadata"]["name"] != name
-        )
-        if is_other_dump and read_job(job) is not JobState.DONE and not has_failed(job):
-            return True
-    return False
+def _is_other_dump_running(ctx: Context, cron_job: Manifest, name: str) -> bool:
+    running = (job for job, result in list_dumps(ctx) if result is None)
+    scheduled = (job for job in running if is_owned(job, cron_job["metadata"]["uid"]))
+    return any(job["metadata"]["name"] != name for job in scheduled)

@@ -12,6 +12,7 @@ from itertools import zip_longest
 from typing import Final
 
 from gossip_price.network.document import NetworkFile
+from gossip_price.spec.job_results import JobResult
 from gossip_price.spec.node_settings import SERVING, find_pusher_versions, find_versions
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price.spec.pods import PodPart
@@ -19,18 +20,19 @@ from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import get_key
 from gossip_price_operator.cluster.causes import classify_pod
 from gossip_price_operator.cluster.workloads import (
-    find_migration_problem,
     get_labels,
-    has_failed,
     is_owned,
-    read_job,
 )
 from gossip_price_operator.model import names
+from gossip_price_operator.model.conditions import format_time
 from gossip_price_operator.model.values import REPLICAS_FIELD, JobState, Manifest, Wait
 from gossip_price_operator.reconcile.context import Context
-from gossip_price_operator.resources.image_check import SETTINGS_VERSION, make_image_check
+from gossip_price_operator.reconcile.jobs import observe_job
+from gossip_price_operator.resources.image_check import SETTINGS_VERSION, TOO_OLD, make_image_check
 
 _FIELDS_NAMED_MAX: Final = 3
+#: Replaces the backoff of Kubernetes, which retries no pod while its sidecar runs.
+_RETRY_S: Final = 60
 
 
 @dataclass(frozen=True)
@@ -65,31 +67,34 @@ def find_image_waits(ctx: Context) -> dict[str | None, Wait]:
     """
     waits = {}
     for check in _list_checks(ctx):
-        key = get_key(make_image_check(ctx.inputs, check.part, check.image, check.version))
-        job = ctx.gathered.get(*key)
-        if read_job(job) is JobState.DONE:
+        name = _get_job_name(ctx, check)
+        job = observe_job(ctx, name, names.CHECK_CONTAINER)
+        if job.state is JobState.DONE:
             continue
         settings = ", ".join(check.settings[:_FIELDS_NAMED_MAX])
         if (more := len(check.settings) - _FIELDS_NAMED_MAX) > 0:
             settings += f" and {more} more"
-        if job is not None and _is_too_old(job):
+        if _is_too_old(ctx, name, job.result):
             message = (
                 f"image {check.image} does not support {settings}; remedy: set {check.image_field}"
                 f" to an image of version {check.version} or later, or remove the settings"
             )
             waits[check.key] = Wait("SettingsUnsupported", message, is_stalled=True)
             continue
-        message = (
-            f"waiting for Job {key[1]} to confirm that image {check.image} supports {settings}"
-        )
-        refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
-        if problem := refusal or find_migration_problem(key[1], ctx.gathered.pods):
-            message += f": {problem}"
-        waits[check.key] = Wait("CheckingImage", message, cause=classify_pod(problem))
+        message = f"waiting for Job {name} to confirm that image {check.image} supports {settings}"
+        if job.problem:
+            message += f": {job.problem}"
+        waits[check.key] = Wait("CheckingImage", message, cause=classify_pod(job.problem))
     return waits
 
 
-async def ensure_image_checks(ctx: Context) -> None:
+def list_passed_checks(ctx: Context) -> set[str]:
+    """Return the names of the Jobs that have confirmed an image."""
+    passed = (check for check in _list_checks(ctx) if check.key not in ctx.image_waits)
+    return {_get_job_name(ctx, check) for check in passed}
+
+
+async def ensure_image_checks(ctx: Context, now: int) -> None:
     """Create the missing Jobs, and delete those that are obsolete or failed without a result."""
     made = (
         make_image_check(ctx.inputs, one.part, one.image, one.version) for one in _list_checks(ctx)
@@ -102,8 +107,19 @@ async def ensure_image_checks(ctx: Context) -> None:
         live = ctx.gathered.get(*key)
         if live is None:
             await ctx.writer.create(manifest, "the image has not been checked")
-        elif has_failed(live) and not _is_too_old(live):
+        elif _needs_retry(ctx, key[1], now):
             await ctx.writer.delete(live, "the Job failed and will be recreated")
+
+
+def _needs_retry(ctx: Context, name: str, now: int) -> bool:
+    result = observe_job(ctx, name, names.CHECK_CONTAINER).result
+    if result is None or result.is_success or _is_too_old(ctx, name, result):
+        return False
+    return not result.is_lingering or result.time <= format_time(now - _RETRY_S)
+
+
+def _get_job_name(ctx: Context, check: _Check) -> str:
+    return get_key(make_image_check(ctx.inputs, check.part, check.image, check.version))[1]
 
 
 def _list_checks(ctx: Context) -> Iterator[_Check]:
@@ -133,6 +149,9 @@ def _select_newest(versions: Mapping[str, str]) -> tuple[Sequence[str], str]:
     return [path for path in versions if versions[path] == newest], newest
 
 
-def _is_too_old(job: Manifest) -> bool:
+def _is_too_old(ctx: Context, name: str, result: JobResult | None) -> bool:
+    if result is not None and result.exit_code == TOO_OLD:
+        return True
+    job = ctx.gathered.get(k.JOB, name) or {}
     conditions = (job.get("status") or {}).get("conditions") or ()
     return any(one.get("reason") == "PodFailurePolicy" for one in conditions)

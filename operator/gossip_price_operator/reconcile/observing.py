@@ -20,10 +20,8 @@ from gossip_price_operator.cluster.gather import (
 )
 from gossip_price_operator.cluster.volumes import read_journal_volumes, read_volume
 from gossip_price_operator.cluster.workloads import (
-    find_migration_problem,
     get_labels,
     get_number,
-    read_job,
     read_workload,
 )
 from gossip_price_operator.model import names
@@ -39,9 +37,9 @@ from gossip_price_operator.model.values import (
     Workload,
 )
 from gossip_price_operator.reconcile.context import Context
+from gossip_price_operator.reconcile.jobs import observe_migration
 from gossip_price_operator.resources.database_secret import sets_own_url
 from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
-from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.resources.network_file import (
     read_network_file,
 )
@@ -142,9 +140,10 @@ def observe(ctx: Context) -> Observed:
     gathered = ctx.gathered
     name = ctx.inputs.name
     pods = _group_by_number(gathered.pods)
-    job = gathered.get(k.JOB, get_migration_name(ctx.inputs))
-    refusal = None if job is None else ctx.pod_errors.get(job["metadata"]["uid"])
-    problem = refusal or find_migration_problem(get_migration_name(ctx.inputs), gathered.pods)
+    migration = observe_migration(ctx)
+    warnings = ctx.inputs.database.warnings
+    if migration.state is JobState.DONE and migration.problem:
+        warnings += (f"the migration cannot be repeated yet ({migration.problem})",)
     nodes = {
         number: replace(
             read_workload(live, pods.get(number, ())),
@@ -164,14 +163,14 @@ def observe(ctx: Context) -> Observed:
         stall_reason=_read_stall_reason(status),
         bootstrap=_read_stateful_set(ctx, names.bootstrap(name), names.BOOTSTRAP),
         postgres=_read_stateful_set(ctx, names.postgres(name), names.POSTGRES),
-        migration=read_job(job),
-        migration_problem=problem,
-        migration_cause=classify_pod(problem),
+        migration=migration.state,
+        migration_problem=migration.problem,
+        migration_cause=classify_pod(migration.problem),
         health=ctx.health,
         file=ctx.file,
         is_file_published=_is_file_published(gathered, name),
         database_target=None if has_own_url else ctx.inputs.database.target,
-        database_warnings=ctx.inputs.database.warnings,
+        database_warnings=warnings,
         database_volume=read_volume(gathered.get(k.VOLUME_CLAIM, names.postgres(name))),
         journal_volumes=read_journal_volumes(gathered),
         blockers=tuple(ctx.blockers),
@@ -230,19 +229,14 @@ def find_blocking_pods(gathered: Gathered) -> Iterator[Manifest]:
             yield pod
 
 
-def has_lost_schema(ctx: Context, job: Manifest, now_s: float) -> bool:
+def has_lost_schema(ctx: Context, migrated: str, now_s: float) -> bool:
     """Return whether nodes request a migration although it completed, as after a database reset.
 
-    The Job must have finished `_REMIGRATE_AFTER_S` ago, so that it cannot rerun in a tight loop.
+    Its timestamp `migrated` must be `_REMIGRATE_AFTER_S` old, so that it cannot rerun in a loop.
     """
     store_down = [health for health in ctx.health.values() if health.store_up is False]
-    done = (job.get("status") or {}).get("completionTime")
-    return (
-        read_job(job) is JobState.DONE
-        and any(Cause.NOT_MIGRATED in health.store_cause for health in store_down)
-        and done is not None
-        and now_s - read_time(done) > _REMIGRATE_AFTER_S
-    )
+    is_requested = any(Cause.NOT_MIGRATED in health.store_cause for health in store_down)
+    return is_requested and bool(migrated) and now_s - read_time(migrated) > _REMIGRATE_AFTER_S
 
 
 def list_nodes(gathered: Gathered) -> Iterator[tuple[int, Manifest]]:

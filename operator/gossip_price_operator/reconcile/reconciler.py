@@ -44,7 +44,6 @@ from gossip_price_operator.cluster.volumes import keep_larger_volume
 from gossip_price_operator.cluster.workloads import (
     find_addresses,
     get_number,
-    has_failed,
     is_owned,
 )
 from gossip_price_operator.model import names
@@ -54,6 +53,7 @@ from gossip_price_operator.model.values import (
     Database,
     Defaults,
     Inputs,
+    JobState,
     Manifest,
     Observed,
     Outcome,
@@ -61,7 +61,7 @@ from gossip_price_operator.model.values import (
     Wait,
 )
 from gossip_price_operator.plan.planner import make_plan
-from gossip_price_operator.reconcile.backup_jobs import observe_backup
+from gossip_price_operator.reconcile.backup_jobs import end_lingering_dumps, observe_backup
 from gossip_price_operator.reconcile.bootstrap_peers import check_bootstrap_peers
 from gossip_price_operator.reconcile.context import Context
 from gossip_price_operator.reconcile.database_access import ensure_database
@@ -78,8 +78,10 @@ from gossip_price_operator.reconcile.image_checks import (
     find_image_waits,
     has_bands,
     is_image_check,
+    list_passed_checks,
 )
 from gossip_price_operator.reconcile.inheritance import ensure_inherited
+from gossip_price_operator.reconcile.jobs import observe_migration
 from gossip_price_operator.reconcile.network_id import check_network_id, find_deleted_record
 from gossip_price_operator.reconcile.observing import (
     find_blocking_pods,
@@ -232,7 +234,7 @@ class Reconciler:
             await self._record_rollout(resource, plan)
             await self._apply(ctx, plan.file, plan, deployments)
             await self._migrate(ctx)
-            await ensure_image_checks(ctx)
+            await ensure_image_checks(ctx, now)
             await self._delete(ctx, plan)
             await self._remind(ctx, plan, mounted)
             # Observe again, because workloads that were just changed are no longer ready.
@@ -246,7 +248,8 @@ class Reconciler:
         ctx.replicas = await reconcile_replicas(self._kube, ctx, observed)
         routes = Routes(self._kube, ctx.inputs, ctx.gathered, ctx.writer, memory, ctx.may_write)
         ctx.routes = await routes.reconcile()
-        backup = observe_backup(resource, ctx.gathered, ctx.pod_errors)
+        backup = observe_backup(ctx)
+        await end_lingering_dumps(ctx)
         ctx.backup = replace(backup, refusal=await ensure_first_dump(ctx, observed, backup))
         ctx.losses = await track_history(ctx, observed, backup.last_success)
         await ensure_inherited(ctx)
@@ -450,13 +453,14 @@ class Reconciler:
             ctx.inputs = replace(ctx.inputs, database=database)
         name = get_migration_name(ctx.inputs)
         job = ctx.gathered.get(k.JOB, name)
+        result = observe_migration(ctx).result
         if job is None:
             await ctx.writer.create(
-                make_migration(ctx.inputs), "no migration has run for this image and database"
+                make_migration(ctx.inputs), "there is none for this image and database"
             )
-        elif has_failed(job):
+        elif result is not None and not result.is_success:
             await ctx.writer.delete(job, "the Job failed and will be recreated")
-        elif has_lost_schema(ctx, job, self._wall_s()):
+        elif result is not None and has_lost_schema(ctx, result.time, self._wall_s()):
             await ctx.writer.delete(job, "nodes find no schema, so the migration will be rerun")
         for other in ctx.gathered.find(k.JOB):
             is_obsolete = other["metadata"]["name"] != name and not is_image_check(other)
@@ -479,6 +483,9 @@ class Reconciler:
     async def _report(self, ctx: Context, observed: Observed, plan: Plan) -> Mapping[str, Any]:
         """Compute the status and, if it changed, write it together with its events."""
         metadata = ctx.resource["metadata"]
+        succeeded = list_passed_checks(ctx)
+        if observed.migration is JobState.DONE:
+            succeeded.add(get_migration_name(ctx.inputs))
         view = View(
             name=ctx.inputs.name,
             generation=metadata["generation"],
@@ -494,6 +501,7 @@ class Reconciler:
             namespace=ctx.inputs.namespace,
             terminating=ctx.terminating,
             losses=ctx.losses,
+            succeeded_jobs=sorted(succeeded),
             is_paused=ctx.network.spec.paused,
         )
         return await self._write_status(ctx.resource, view)

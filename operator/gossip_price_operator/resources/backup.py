@@ -90,6 +90,12 @@ def make_backup(inputs: Inputs) -> Iterator[Manifest]:
     yield _make_cron_job(inputs, backup, managed)
 
 
+def list_containers(backup: BackupPart | None) -> set[str]:
+    """Return the containers that a dump waits for. One from the spec may be uploading it."""
+    added = () if backup is None else make_override(backup)["spec"].get("containers") or ()
+    return {"backup", *(container.get("name") for container in added)}
+
+
 def make_first_dump(inputs: Inputs, cron_job_uid: str, migration_uid: str) -> Manifest:
     """Return the Job that tries the schedule. Its name changes with its pod and the migration.
 

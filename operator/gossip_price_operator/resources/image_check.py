@@ -24,7 +24,7 @@ from gossip_price_operator.resources.pods import (
 #: The first version with `--min-version`, bands and read replicas.
 SETTINGS_VERSION: Final = "0.2.0"
 #: The exit code of an older image, including one that lacks `--min-version`.
-_USAGE_ERROR: Final = 2
+TOO_OLD: Final = 2
 
 
 def make_image_check(
@@ -37,7 +37,7 @@ def make_image_check(
         merge(make_placement(part), make_placement(migration)),
         component=names.IMAGE_CHECK,
         container={
-            "name": "check",
+            "name": names.CHECK_CONTAINER,
             "image": image,
             "imagePullPolicy": inputs.defaults.image_pull_policy,
             "args": [f"--min-version={version}"],
@@ -49,7 +49,7 @@ def make_image_check(
         spec={"serviceAccountName": names.nodes(inputs.name), "restartPolicy": "Never"},
     )
     name = names.image_check(inputs.name, compute_hash(template, length=10))
-    exit_codes = {"containerName": "check", "operator": "In", "values": [_USAGE_ERROR]}
+    exit_codes = {"containerName": names.CHECK_CONTAINER, "operator": "In", "values": [TOO_OLD]}
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",

@@ -315,7 +315,7 @@ def _make_probe(command: Sequence[str], period_s: int, failures: int) -> Manifes
 
 def get_image(inputs: Inputs, managed: Managed) -> str:
     """Return the image of the managed database."""
-    return managed.image or inputs.database.kept_image or inputs.defaults.postgres_image
+    return inputs.database.kept_image or managed.image or inputs.defaults.postgres_image
 
 
 def make_managed_database(

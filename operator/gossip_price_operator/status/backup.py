@@ -29,6 +29,16 @@ _HELD: Final = (
 
 
 @dataclass(frozen=True)
+class DumpFailure:
+    """Why a Job that was created at `start` fails. `has_ended` means that it is not retried."""
+
+    job: str
+    start: str
+    problem: str
+    has_ended: bool
+
+
+@dataclass(frozen=True)
 class ObservedBackup:
     """The state of the backup CronJob and its Jobs. Times are Kubernetes timestamps.
 
@@ -39,6 +49,8 @@ class ObservedBackup:
 
     since: str
     last_success: str = ""
+    #: The newest dump since that success that has failed for good.
+    last_failure: DumpFailure | None = None
     job: str = ""
     problem: str | None = None
     cause: Cause = Cause.NONE
@@ -57,8 +69,10 @@ def describe_backup(
     success = observed.last_success
     gap_s = compute_longest_gap(spec.schedule)
     deadline = _read_time(success or observed.since) + gap_s + max(gap_s // 4, _GRACE_MIN_S)
-    fields = {"lastSuccessTime": success} if success else {}
+    fields: dict[str, Any] = {"lastSuccessTime": success} if success else {}
     fields["overdueTime"] = format_time(deadline)
+    if last := observed.last_failure:
+        fields["lastFailure"] = {"job": last.job, "startTime": last.start, "message": last.problem}
     return {"backup": fields}, [_check(observed, success, is_overdue=now > deadline)]
 
 
@@ -90,6 +104,15 @@ def mark_backup_unchecked(previous: Mapping[str, Any], reason: str) -> list[Cond
     """Return the conditions of a network that cannot be reconciled."""
     is_listed = "backup" in previous
     return [Condition(BACKUP_SUCCEEDED, Truth.UNKNOWN, reason, "not checked")] if is_listed else []
+
+
+def read_last_results(status: Mapping[str, Any] | None) -> tuple[str, DumpFailure | None]:
+    """Return the time of the last success in a status, or "", and any failure since then."""
+    backup = (status or {}).get("backup") or {}
+    success = backup.get("lastSuccessTime", "")
+    if (last := backup.get("lastFailure")) is None:
+        return success, None
+    return success, DumpFailure(last["job"], last["startTime"], last["message"], has_ended=True)
 
 
 def read_backup_times(status: Mapping[str, Any] | None) -> tuple[int, int] | None:

@@ -141,6 +141,8 @@ def compute_status(
         status["networkId"] = document.network_id
     if "networkId" in previous and (document is None or observed.blockers):
         status["networkId"] = previous["networkId"]  # what a lost or foreign record must match
+    if view.succeeded_jobs:
+        status["succeededJobs"] = list(view.succeeded_jobs)
     if observed.completed_revision:
         status["nodeRevision"] = observed.completed_revision
     if stop := next((wait for wait in plan.waits if isinstance(wait, PriceStop)), None):

@@ -41,6 +41,7 @@ _ORDER: Final = (
     "test_survival",
     "test_new_image",
     "test_bad_edit",
+    "test_changed_jobs",
     "test_transport",
     "test_keys",
     "test_replicas",

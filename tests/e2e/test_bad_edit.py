@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from e2e import measured
+from e2e import images, measured
 from e2e.cluster import Cluster
 from e2e.network import INTERVAL_S, Network, make_network
-from e2e.price_feed import make_source
+from e2e.price_feed import NAMESPACE, make_feed, make_source
 from e2e.release import Release
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
@@ -79,6 +79,82 @@ def test_edit_that_breaks_one_of_three_pairs_and_its_revert_harm_no_price(
         values = [one.price for one in prices if one.pair == pair]
         assert max(values) < 2 * min(values)
     measured.report("prices during a bad edit and its revert", f"{len(prices)} stored")
+
+
+def read_generations(network: Network) -> list[int]:
+    names = (f"{network.name}-node-{number}" for number in range(4))
+    found = (network.cluster.api.get("deployments", name, network.namespace) for name in names)
+    return [one["metadata"]["generation"] for one in found]
+
+
+def restart_pod(network: Network, number: int) -> None:
+    network.kubectl("delete", "pod", network.find_node_pods()[number]["metadata"]["name"])
+    network.kubectl("rollout", "status", f"deployment/{network.name}-node-{number}")
+
+
+def switch_to_own_feed(network: Network) -> dict:
+    """Give the network a feed that the test may stop, and return its source."""
+    network.cluster.apply(*make_feed(network.name, str(images.NODE)))
+    scale_feed(network, 1)
+    source = make_source(network.name)
+    network.patch_spec(price={"sources": [source]})
+    network.wait_condition("Ready", "True")
+    return source
+
+
+def scale_feed(network: Network, replicas: int) -> None:
+    feed = f"deployment/{network.name}"
+    network.cluster.kubectl("-n", NAMESPACE, "scale", feed, f"--replicas={replicas}")
+    network.cluster.kubectl("-n", NAMESPACE, "rollout", "status", feed)
+
+
+@pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
+def test_stop_outlasts_an_outage_and_a_deleted_pod_but_not_the_old_vendor(network: Network) -> None:
+    source = switch_to_own_feed(network)
+    others = read_generations(network)[1:]
+    network.patch_spec(price={"sources": [source | {"path": ["data", "ratez", "{quote}"]}]})
+    network.wait_condition("Stalled", "True", "RolloutStopped")
+
+    scale_feed(network, 0)
+    end = time.time() + 60
+    network.wait_condition("PricesFlowing", "False")
+    restart_pod(network, 2)
+    eventually("the outage has lasted a minute", lambda: time.time() > end, 90)
+    scale_feed(network, 1)
+    recovered = int(time.time())
+    network.database.wait_for_price(after=recovered)
+    measured.report("price after an outage during a stop", f"{time.time() - recovered:.0f} s")
+    assert read_generations(network)[1:] == others
+    network.wait_condition("Stalled", "True", "RolloutStopped")
+
+    network.patch_spec(price={"sources": MISTYPED})  # another vendor, which lacks one pair
+    message = network.wait_condition("Stalled", "True", "RolloutStopped")["message"]
+    assert message.startswith("node 0 cannot price SOL-USD")
+    scale_feed(network, 0)
+    eventually("all nodes are updated", lambda: "rollout" not in network.get()["status"], 300)
+    network.database.wait_for_price(after=int(time.time()))
+
+
+@pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
+def test_crashing_edit_does_not_reach_a_member_that_restarts(network: Network) -> None:
+    others = read_generations(network)[1:]
+    network.patch_spec(nodes={"resources": {"limits": {"memory": "24Mi"}}})
+    message = network.wait_condition("Stalled", "True", "RolloutStopped")["message"]
+    assert message.startswith("node 0 does not run since the edit (")
+    measured.report("status after a crashing edit", message)
+    restart_pod(network, 2)
+    network.database.wait_for_price(after=int(time.time()))
+    assert read_generations(network)[1:] == others
+
+    network.patch_spec(nodes={"resources": {"limits": {"memory": "512Mi"}}})
+    network.wait_condition("Ready", "True")
+
+    def have_queried_together() -> bool:
+        pods = (pod["metadata"]["name"] for pod in network.list_pods("node"))
+        times = [network.fetch_status(pod)["sources"]["startTime"] for pod in pods]
+        return None not in times and max(times) - min(times) <= 1
+
+    eventually("the members report queries of the same round", have_queried_together, 120)
 
 
 @pytest.mark.parametrize("network", ["24h"], indirect=True)

@@ -1,4 +1,4 @@
-"""No order of edits, reverts, epochs, restarts and market moves spreads a wrong price.
+"""No order of edits, reverts, epochs, restarts, outages and market moves spreads a bad edit.
 
 The reconciler and the pricing rules are real, and the operator restarts before every step. The API
 server, the exchange and the consensus are imitated.
@@ -13,6 +13,7 @@ import pytest
 
 from support.kube.market_cluster import CENTS, CORRECTED, GOOD, NAMESAKE, start
 from support.kube.pricing_cluster import MARKETS
+from support.kube.stop_stories import run_mistake, run_repair
 
 pytestmark = pytest.mark.slow
 
@@ -117,3 +118,15 @@ async def test_wrong_edit_reaches_no_further_member_and_a_revert_needs_no_overri
             break
     assert cluster.conditions["Ready"]["status"] == "True", cluster.conditions["Ready"]
     assert story.list_wrong() == set()
+
+
+@pytest.mark.parametrize("seed", range(8))
+async def test_stopped_edit_stays_on_one_member_until_it_is_corrected(seed):
+    outcome = await run_mistake(seed)
+    assert (outcome.broken, outcome.wrong) == (1, 0)
+    assert outcome.repair_steps is not None
+
+
+@pytest.mark.parametrize("seed", range(6))
+async def test_repair_arrives_before_the_next_round(seed):
+    assert (await run_repair(seed)).repair_steps in range(4)

@@ -5,7 +5,7 @@ which members are *on trial*, and only proof ends a trial, never a lack of evide
 
 1. A working member goes on trial when it receives an edit that works nowhere yet. So does an
    updated member that crashes, loses a pair or moves a price, unless it had that fault before.
-2. Meanwhile, only the members on trial are updated.
+2. Meanwhile, no other member is updated.
 3. The trial ends when an updated member is ready and has priced the pairs at stake correctly, when
    its sources are the only ones left, or when the user reverts or overrides.
 """
@@ -78,15 +78,16 @@ def find_doubts(results: Results, record: RolloutRecord, nodes: Collection[int])
     return [gap for gap in doubts if gap.pair in pairs]
 
 
-def has_departed(results: Results, node: int) -> bool:
-    """Return whether a node can no longer show its prices, for example after scaling down."""
+def is_outsider(results: Results, node: int) -> bool:
+    """Return whether a node is leaving, has lost its keys, or has yet to be made a member."""
     desired = results.desired
     if node not in desired.numbers or node in desired.lost:
         return True
-    is_rotating = count_retired(desired.inputs, [results.epoch])
     identity = desired.inputs.nodes.get(node)
-    is_joining = is_rotating or identity is None or identity.retired
-    return node not in results.members_ahead and not is_joining
+    if identity is None or node in results.members_ahead:
+        return False
+    # During a key rotation, a member's node is briefly in no epoch.
+    return not (identity.retired or count_retired(desired.inputs, [results.epoch]))
 
 
 # --- How a trial starts ---
@@ -239,7 +240,7 @@ def _replace_departed(results: Results, record: RolloutRecord) -> RolloutRecord:
     if not record.on_trial or desired.edit_id == record.edit_id:
         return record
     is_still_signing = record.on_trial & results.members - desired.lost
-    if is_still_signing or not all(has_departed(results, node) for node in record.on_trial):
+    if is_still_signing or not all(is_outsider(results, node) for node in record.on_trial):
         return record
     candidates = sorted(results.outdated & results.members_ahead)
     successor = min(candidates, key=results.observed.is_up)  # an unready one costs no signature

@@ -13,11 +13,12 @@ from e2e.cluster import open_cluster
 from e2e.database import Database
 from e2e.external_verifier import verify_database
 from e2e.network import Network, make_network
-from e2e.price_feed import make_feed
+from e2e.price_feed import make_feed, make_source
 from e2e.programs import run
 from e2e.release import CHART, NAME, NAMESPACE
 from e2e.suite_name import NAME as SUITE
 from e2e.waiting import eventually
+from support.kube.upgrade_wait import read_rollback
 
 pytestmark = pytest.mark.long
 
@@ -90,3 +91,50 @@ def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_
     after = verify_database(network.database, document, tmp_path)
     assert after["from"] == before["from"]
     assert after["rows"] > before["rows"]
+
+
+def test_stop_survives_an_upgrade_and_the_documented_rollback_drops_no_field(cluster, tmp_path):
+    charts = {}
+    for commit in ("1fec713", "f3b624a"):
+        source = extract_release(commit, tmp_path / commit).path
+        cluster.load(list(build_images(source, commit)))
+        charts[commit] = source / "charts/gossip-price"
+        deploy(cluster, charts[commit], commit)
+    network = Network(cluster, "prices")
+    network.make_namespace()
+    network.apply(make_network())
+    network.wait()
+    feed = make_source("feed")
+    network.patch_spec(price={"sources": [feed | {"scale": "100"}]})
+    network.wait_condition("Stalled", "True", "RolloutStopped")
+
+    def list_tags():
+        pods = sorted(network.find_node_pods().items())
+        return [pod["spec"]["containers"][0]["image"].rpartition(":")[2] for _, pod in pods]
+
+    deploy(cluster, CHART, images.NODE.tag)
+    stopped = [images.NODE.tag, *["f3b624a"] * 3]
+    eventually("the broken member has the new image", lambda: list_tags() == stopped, 300)
+    network.wait_condition("Stalled", "True", "RolloutStopped")
+    assert (list_tags(), network.get()["status"]["rollout"]["onTrial"]) == (stopped, [0])
+
+    # The user reverts the edit, but forgets to remove the field that 0.4.0 lacks.
+    network.patch_spec(price={"sources": [feed]})
+    environ = {
+        "KUBECONFIG": str(cluster.kubeconfig),
+        "OLD_CHART": str(charts["1fec713"]),
+        "OLD_REVISION": "1",
+    }
+    for commands in read_rollback():
+        run("sh", "-ec", f"cd {tmp_path}\n{commands}", environ=environ)
+    assert "maxRolloutChange" in network.wait_condition("Stalled", "True", "InvalidSpec")["message"]
+    assert list_tags() == [images.NODE.tag] * 4
+    network.patch_spec(price={"maxRolloutChange": None})
+    network.wait_for_upgrade()
+    assert list_tags() == ["1fec713"] * 4
+
+    deploy(cluster, CHART, images.NODE.tag)
+    network.wait_for_upgrade()
+    network.database.wait_for_price(after=int(time.time()))
+    prices = [one.price for one in network.database.read()]
+    assert max(prices) < 2 * min(prices)

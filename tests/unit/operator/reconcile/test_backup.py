@@ -183,3 +183,16 @@ async def test_failure_is_reported_until_a_dump_succeeds_and_the_time_outlives_i
     assert success in await check("Succeeded")
     cluster.now_s += 1
     assert success in await check("BackupOverdue")
+
+
+@pytest.mark.parametrize("has_server", [True, False])
+async def test_dumps_do_not_take_a_refused_postgres_image(has_server: bool) -> None:
+    cluster = await add_schedule()
+    objects = cluster.server.objects
+    if not has_server:
+        del objects[k.STATEFUL_SET, "eth-postgres"]
+    managed = {"managed": {"image": "postgres:18"}}
+    cluster.server.change(k.NETWORK, "eth", spec={"postgres": managed})
+    assert (await cluster.reconcile(2)).is_stalled
+    assert len(list_first_dumps(cluster)) == has_server
+    assert "postgres:18" not in str([objects[key] for key in objects if "Job" in key[0].kind])

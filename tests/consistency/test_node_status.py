@@ -323,3 +323,10 @@ def test_old_and_new_wording_of_a_member_problem_count_together() -> None:
         for problem in ("has a clock that is off", "has a skewed clock")
     )
     assert old == new == (MemberProblem(ME.address, "has a skewed clock"),)
+
+
+def test_operator_reads_when_and_for_which_pairs_the_sources_were_queried() -> None:
+    seen = [SourcePrice("ETH-USD", 0, detail="timeout")]
+    status = make_board(get_seen=lambda: seen, get_queried_s=lambda: 600).describe()
+    health = parse_health(json.dumps(status).encode())
+    assert (health.queried_at, health.queried_pairs) == (600, {"ETH-USD"})

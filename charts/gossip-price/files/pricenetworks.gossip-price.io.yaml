@@ -4484,7 +4484,7 @@ spec:
                     description: Its other prices have matched those of the outdated members.
                   edit:
                     type: string
-                    description: A hash of the latest edit that a node has received.
+                    description: A hash of the latest edit that a node was able to try.
               priceStop:
                 type: object
                 description: Present while spec.price.maxRolloutChange stops a rollout.

@@ -43,6 +43,7 @@ _PATTERNS: Final = {
         r"|check the URL and that it is running|network policy",
         re.IGNORECASE,
     ),
+    Cause.CLIENT_REFUSED: re.compile(r"\bstatus (403|429|451)\b"),
     Cause.CERTIFICATE: re.compile("certificate"),
     # A process that exits while starting has connected to nothing but its signer.
     Cause.SIGNER: re.compile(r"[Ss]igner|KMS|\bError: "),

@@ -140,6 +140,7 @@ def parse_health(raw: bytes) -> NodeHealth:
         superseded=None if file is None else file.superseded,
         awaits_database=file is not None and file.awaits_database,
         observations=status.sources.observations or {},
+        queried_pairs=frozenset(status.sources.counted or ()),
         queried_at=status.sources.start_time,
         failing_sources=status.sources.failing or {},
     )

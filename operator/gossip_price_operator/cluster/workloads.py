@@ -21,6 +21,8 @@ _NO_IMAGE: Final = frozenset({"ErrImagePull", "ImagePullBackOff"})
 PROBE_FAILURE: Final = "probeFailure"
 #: Exit codes of a container that the kubelet stopped: a clean shutdown, SIGKILL and SIGTERM.
 _STOPPED_CODES: Final = (0, 137, 143)
+#: A node can exit this often merely because its signer is not reachable yet.
+_HARMLESS_RESTARTS: Final = 2
 #: How older releases reject a newer setting. The end of that log is a list of names.
 _UNKNOWN_SETTING: Final = re.compile(r"^(GP_\w+): an unknown name", re.MULTILINE)
 #: Every error of a migration names the command, or the package in a traceback.
@@ -61,6 +63,8 @@ def read_workload(
     problem = find_workload_problem(live, newest_first) or refusal
     is_current = status.get("observedGeneration", 0) >= metadata.get("generation", 1)
     has_new_pod = is_current and bool(status.get("updatedReplicas"))
+    new_pods = list(filter(_is_alive, newest_first)) if has_new_pod else []
+    loop = _find_crash_loop(new_pods)
     return Workload(
         template_hash=get_template_hash(live),
         image=(metadata.get("annotations") or {}).get(names.REQUESTED_IMAGE)
@@ -69,7 +73,9 @@ def read_workload(
         updated=status.get("updatedReplicas", 0),
         ready=status.get("readyReplicas", 0),
         is_current=is_current,
-        is_crashing=has_new_pod and any(map(_has_failing_container, newest_first)),
+        is_crashing=any(map(_has_failing_container, new_pods)),
+        has_crash_loop=loop is not None,
+        crash_restart=(loop or {}).get("running", {}).get("startedAt", ""),
         problem=problem,
         cause=classify_pod(problem),
         volume_major=find_volume_major(problem),
@@ -96,11 +102,28 @@ def _is_placed(pod: Manifest) -> bool:
 
 def _has_failing_container(pod: Manifest) -> bool:
     status = pod.get("status") or {}
-    if pod["metadata"].get("deletionTimestamp") or status.get("phase") == "Failed":
-        return False  # it was deleted or evicted
     init_containers = status.get("initContainerStatuses") or ()
     containers = status.get("containerStatuses") or ()
     return any(_find_container_problem(one, "") for one in (*init_containers, *containers))
+
+
+def _find_crash_loop(pods: Iterable[Manifest]) -> Mapping[str, Any] | None:
+    """Return the state of a node's container that has run out of memory or keeps exiting."""
+    for pod in pods:
+        for container in (pod.get("status") or {}).get("containerStatuses") or ():
+            state = container.get("state") or {}
+            ended = state.get("terminated") or (container.get("lastState") or {}).get("terminated")
+            if container.get("name") != names.NODE or not ended:
+                continue
+            is_repeated = container.get("restartCount", 0) > _HARMLESS_RESTARTS
+            if is_repeated or ended.get("reason") == "OOMKilled":
+                return state
+    return None
+
+
+def _is_alive(pod: Manifest) -> bool:
+    is_evicted = (pod.get("status") or {}).get("phase") == "Failed"
+    return not (is_evicted or pod["metadata"].get("deletionTimestamp"))
 
 
 def _is_machine_lost(pod: Manifest) -> bool:

@@ -207,7 +207,7 @@ def _make_rollout_schema() -> Schema:
                 "type": "boolean",
                 "description": "Its other prices have matched those of the outdated members.",
             },
-            "edit": _text("A hash of the latest edit that a node has received."),
+            "edit": _text("A hash of the latest edit that a node was able to try."),
         },
     }
 

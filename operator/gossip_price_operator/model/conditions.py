@@ -53,6 +53,8 @@ class Cause(Flag):
     OUT_OF_MEMORY = auto()
     #: Kubernetes cannot start a pod's program, or has stopped it, for any other reason.
     POD_FAILED = auto()
+    #: A source refuses the client, as it does for a blocked region or an exceeded rate limit.
+    CLIENT_REFUSED = auto()
 
 
 @dataclass(frozen=True)

@@ -10,6 +10,7 @@ import json
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
+from urllib.parse import urlsplit
 
 from gossip_price.markets.coverage import assign_pairs, resolve_derived
 from gossip_price.markets.price_bounds import (
@@ -108,9 +109,9 @@ def is_simulated(pricing: Pricing) -> bool:
     return any(source.simulated for source in _parse_sources(pricing))
 
 
-def list_source_urls(pricing: Pricing) -> set[str]:
-    """Return the URL templates of the sources."""
-    return {source.url for source in _parse_sources(pricing)}
+def list_source_hosts(pricing: Pricing) -> set[str]:
+    """Return the hosts from which the sources get their quotes."""
+    return {urlsplit(source.url).netloc for source in _parse_sources(pricing)}
 
 
 def list_restricted(pricing: Pricing, pairs: Collection[str]) -> list[str]:

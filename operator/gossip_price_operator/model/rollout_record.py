@@ -21,7 +21,7 @@ class RolloutRecord:
     pairs: frozenset[str] = frozenset()
     #: The edit's prices have been compared with the outdated members' prices, and were near them.
     has_agreed: bool = False
-    #: The `Desired.edit_id` of the latest edit that a node has received.
+    #: The `Desired.edit_id` of the latest edit that a node was able to try.
     edit_id: str = ""
 
     @classmethod

@@ -287,6 +287,10 @@ class Workload:
     cause: Cause = Cause.NONE
     #: A container with the latest template has failed, or cannot be started.
     is_crashing: bool = False
+    #: A node's container has run out of memory with that template, or has exited repeatedly.
+    has_crash_loop: bool = False
+    #: The Kubernetes timestamp since which that container runs again, if it does.
+    crash_restart: str = ""
     #: The Postgres version that created the volume, if the server refuses to open it.
     volume_major: str | None = None
     #: At least one pod is scheduled to a Kubernetes node and may be running.
@@ -304,6 +308,11 @@ class Workload:
     def is_ready(self) -> bool:
         """Whether every replica is up to date and ready."""
         return self.is_current and min(self.updated, self.ready) >= self.replicas
+
+    @property
+    def is_stranded(self) -> bool:
+        """Whether its Kubernetes node is unreachable, or its pod cannot go where its volume is."""
+        return self.lost_machine is not None or Cause.VOLUME_BOUND in self.cause
 
 
 @dataclass(frozen=True)
@@ -390,6 +399,8 @@ class NodeHealth:
     source_problem_pair: str | None = None
     #: The Unix time at which the last source poll started. Older images report none.
     queried_at: int | None = None
+    #: The pairs of that poll, which can be those of the previous epoch. Older images report none.
+    queried_pairs: frozenset[str] = frozenset()
 
 
 def find_newest_prices(responses: Iterable[NodeHealth]) -> dict[str, LastPrice]:

@@ -14,13 +14,18 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from typing import Final
 
-from gossip_price_operator.model.conditions import Cause, make_printable, shorten
-from gossip_price_operator.model.pair_rules import list_source_urls
+from gossip_price_operator.model.conditions import Cause, format_time, make_printable, shorten
+from gossip_price_operator.model.pair_rules import list_source_hosts
 from gossip_price_operator.model.rollout_record import RolloutRecord
 from gossip_price_operator.model.rotation import count_retired
 from gossip_price_operator.plan.price_check import Gap
 from gossip_price_operator.plan.results import Results
+
+#: How long to wait at most for the round in which a node may crash again, and for its work in it.
+_ROUND_WAIT_MAX_S: Final = 600
+_ROUND_S: Final = 30
 
 
 def review_record(results: Results, record: RolloutRecord) -> RolloutRecord:
@@ -33,7 +38,7 @@ def review_record(results: Results, record: RolloutRecord) -> RolloutRecord:
     record = _release_working(results, record)
     record = _add_broken(results, record)
     record = _apply_proof(results, record)
-    return _replace_departed(results, record)
+    return _choose_successor(results, record)
 
 
 def record_updates(
@@ -51,7 +56,9 @@ def record_updates(
         for node in sorted(nodes):
             record = _note_fault(results, record, node)
             record = _start_trial(results, record, node)
-    return replace(record, received=record.received | nodes, edit_id=results.desired.edit_id)
+    if not all(results.observed.nodes[node].is_stranded for node in nodes):
+        record = replace(record, edit_id=results.desired.edit_id)
+    return replace(record, received=record.received | nodes)
 
 
 def is_reverted(results: Results, record: RolloutRecord) -> bool:
@@ -76,6 +83,13 @@ def find_doubts(results: Results, record: RolloutRecord, nodes: Collection[int])
         pairs |= results.check.last_signed_pairs
     doubts = results.check.find_unconfirmed(nodes, witnesses, results.suspects)
     return [gap for gap in doubts if gap.pair in pairs]
+
+
+def has_just_crashed(results: Results, node: int) -> bool:
+    """Return whether a node has yet to survive a round since it crashed with its settings."""
+    workload = results.observed.nodes.get(node)
+    proof_s = min(results.epoch.interval, _ROUND_WAIT_MAX_S) + _ROUND_S
+    return workload is not None and workload.crash_restart > format_time(results.now - proof_s)
 
 
 def is_outsider(results: Results, node: int) -> bool:
@@ -112,7 +126,7 @@ def _find_pairs_at_stake(results: Results, record: RolloutRecord, node: int) -> 
     will_report = node in results.members and not results.desired.inputs.nodes[node].replaces
     if results.restores_rules or not will_report:
         return set()
-    pairs = results.old.priced.get(node, results.old.pairs)
+    pairs = results.find_priced([node] if node in results.old.priced else results.outdated)
     if node in record.on_trial and not pairs and not record.pairs:
         # An earlier edit has crashed it, and an outage hides what the other members can price.
         return results.check.last_signed_pairs & results.pairs
@@ -123,7 +137,7 @@ def _add_broken(results: Results, record: RolloutRecord) -> RolloutRecord:
     """Put the updated members on trial that have a fault which they did not have before."""
     observed = results.observed
     tried = results.updated & record.received & results.members_ahead
-    expected = set() if results.restores_rules else results.old.pairs
+    expected = set() if results.restores_rules else results.find_priced(results.outdated)
     for node in sorted(tried):
         lost = expected - results.new.priced.get(node, expected)
         has_crashed = observed.nodes[node].is_crashing and not observed.is_up(node)
@@ -213,12 +227,12 @@ def _fails_unlike(results: Results, node: int, prover: int) -> bool:
     observed = results.observed
     if node not in results.old.priced:
         return Cause.OUT_OF_MEMORY in observed.nodes[node].cause
-    if list_source_urls(results.desired.pricing) - list_source_urls(observed.nodes[node].pricing):
+    if _adds_vendor(results, node):
         return True
-    # With the same sources, an outage may have begun or ended between the two queries.
-    failed_at = observed.health[node].queried_at
+    # With the same vendors, an outage may have begun or ended between the two queries.
+    failed_at = observed.health[node].queried_at or results.epoch.get_round(results.now)
     priced_at = observed.health[prover].queried_at
-    if failed_at is None or priced_at is None:
+    if priced_at is None:
         return True
     return abs(failed_at - priced_at) <= min(results.epoch.skew, results.epoch.interval // 2)
 
@@ -234,17 +248,32 @@ def _release_working(results: Results, record: RolloutRecord) -> RolloutRecord:
     return _release(record, working)
 
 
-def _replace_departed(results: Results, record: RolloutRecord) -> RolloutRecord:
-    """Choose one other member to try a further edit, once those on trial have left the network."""
+def _choose_successor(results: Results, record: RolloutRecord) -> RolloutRecord:
+    """Have one other member try a further edit, if those on trial cannot."""
     desired = results.desired
+    observed = results.observed
     if not record.on_trial or desired.edit_id == record.edit_id:
         return record
-    is_still_signing = record.on_trial & results.members - desired.lost
-    if is_still_signing or not all(is_outsider(results, node) for node in record.on_trial):
-        return record
-    candidates = sorted(results.outdated & results.members_ahead)
-    successor = min(candidates, key=results.observed.is_up)  # an unready one costs no signature
-    return replace(record, on_trial=frozenset({successor}))
+    candidates = sorted((results.outdated & results.members_ahead) - record.on_trial)
+    is_still_signing = (record.on_trial & results.members) - desired.lost
+    if not is_still_signing and all(is_outsider(results, node) for node in record.on_trial):
+        successor = min(candidates, key=observed.is_up)  # an unready one costs no signature
+        return replace(record, on_trial=frozenset({successor}))
+
+    stranded = {node for node, workload in observed.nodes.items() if workload.is_stranded}
+    if record.on_trial <= stranded:
+        # They use up the spare, so only a member that has nothing to lose may take the risk.
+        for node in candidates:
+            is_priceless = results.old.priced.get(node) == set()
+            if observed.nodes[node].is_crashing or (is_priceless and _adds_vendor(results, node)):
+                return _put_on_trial(record, node, ())
+    return record
+
+
+def _adds_vendor(results: Results, node: int) -> bool:
+    """Return whether the edit has a source on a host that the outdated node does not use."""
+    old_hosts = list_source_hosts(results.observed.nodes[node].pricing)
+    return not list_source_hosts(results.desired.pricing) <= old_hosts
 
 
 def _release(record: RolloutRecord, nodes: Collection[int]) -> RolloutRecord:
@@ -258,6 +287,8 @@ def _end_trial(record: RolloutRecord) -> RolloutRecord:
 
 def _has_started(results: Results, node: int) -> bool:
     """Return whether a node is ready, and has reported its prices if any are at stake."""
+    if has_just_crashed(results, node):
+        return False
     is_silent = node in results.old.silent or node in results.new.silent
     return results.observed.is_up(node) and not (is_silent and results.needs_report)
 

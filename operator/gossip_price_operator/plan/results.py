@@ -43,6 +43,7 @@ class Results:
 
     desired: Desired
     observed: Observed
+    now: int
     epoch: Document
     members: frozenset[int]
     #: The members of the active epoch, and of those that have yet to start.
@@ -70,9 +71,12 @@ class Results:
         return bool(self.old.pairs or (self.desired.limits_prices and self.old.silent))
 
     def find_priced(self, nodes: Iterable[int]) -> set[str]:
-        """Return the pairs for which any of the nodes has a price."""
+        """Return the pairs for which any of the nodes has queried its sources and got a price."""
         priced = {**self.old.priced, **self.new.priced}
-        return {pair for node in nodes for pair in priced.get(node, ())}
+        found = set()
+        for node in priced.keys() & nodes:
+            found |= priced[node] & (self.observed.health[node].queried_pairs or self.pairs)
+        return found
 
 
 def read_results(desired: Desired, observed: Observed, file: NetworkFile, now: int) -> Results:
@@ -92,6 +96,7 @@ def read_results(desired: Desired, observed: Observed, file: NetworkFile, now: i
     return Results(
         desired=desired,
         observed=observed,
+        now=now,
         epoch=epoch,
         members=members,
         members_ahead=frozenset(list_member_nodes(desired.inputs, chain.list_ahead(now))),

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from gossip_price_operator.model.conditions import Cause
 from gossip_price_operator.model.rollout_record import RolloutRecord
-from gossip_price_operator.model.values import ROLLOUT_STOPPED, Workload, find_newest_prices
+from gossip_price_operator.model.values import ROLLOUT_STOPPED, find_newest_prices
 from gossip_price_operator.plan.results import Results
 
 
@@ -15,7 +14,7 @@ def infer_record(results: Results) -> RolloutRecord:
     if not received:
         return RolloutRecord()
     ready = frozenset(filter(observed.is_up, received))
-    failing = frozenset(node for node in received if not _is_stranded(observed.nodes[node]))
+    failing = frozenset(node for node in received if not observed.nodes[node].is_stranded)
     pairs = results.find_priced(results.members - received)
     if observed.price_stop is not None:
         pairs.add(observed.price_stop.pair)
@@ -41,8 +40,3 @@ def _find_received(results: Results) -> frozenset[int]:
     is_stopped = observed.stall_reason == ROLLOUT_STOPPED
     is_harmed = is_stopped or (ready and ready.isdisjoint(updated))
     return updated if is_harmed and updated != members else frozenset()
-
-
-def _is_stranded(workload: Workload) -> bool:
-    """Return whether a node has lost its Kubernetes node or volume, which no edit explains."""
-    return workload.lost_machine is not None or Cause.VOLUME_BOUND in workload.cause

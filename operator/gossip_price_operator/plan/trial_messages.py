@@ -55,6 +55,11 @@ def make_crash_stop(results: Results, node: int) -> Wait:
     return _make_stop(results, finding, [_WAIT], workload.cause)
 
 
+def make_doubt_stop(results: Results, gaps: Sequence[Gap]) -> Wait:
+    """Describe why an edit that lacks a pair does not replace failed sources, without a limit."""
+    return _make_stop(results, f"{_format_gaps(gaps)}; the edit also lacks a pair", [_WAIT])
+
+
 def make_lasting_stop(results: Results, nodes: Collection[int]) -> Wait:
     """Describe a stop whose cause is hidden, for example while the broken member restarts."""
     finding = f"{format_nodes(nodes)} failed after the edit, and no recovery has been confirmed"

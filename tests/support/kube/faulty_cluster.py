@@ -10,13 +10,16 @@ from dataclasses import replace
 
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.workloads import get_number
+from gossip_price_operator.model.conditions import format_time
 from support.kube.market_cluster import GOOD, PAIRS, MarketCluster
 from support.kube.pricing_cluster import MARKETS, make_source, make_spec
 
 MISTYPED = make_spec(PAIRS, make_source(path=["prise"]))
 NO_SOL = make_spec(PAIRS, make_source(aliases={"SOL": "SLO"}))
 #: The vendor `b` lacks one pair.
-SMALLER_VENDOR = make_spec(PAIRS, make_source("b", aliases={"SOL": "SLO"}))
+SMALLER_VENDOR = make_spec(
+    PAIRS, make_source("b", url="http://127.0.0.1:2/{pair}", aliases={"SOL": "SLO"})
+)
 
 
 def make_memory(limit):
@@ -48,6 +51,8 @@ class FaultyCluster(MarketCluster):
         self.restarting = set()
         self.stranded = set()
         self.hungry = set()
+        #: When each node that runs again after a crash has restarted.
+        self.crash_restarts = {}
         self._queried_at = {}
         self._started = {}
 
@@ -88,6 +93,7 @@ class FaultyCluster(MarketCluster):
         nodes = self.list_nodes()
         killed = {n for n in nodes if self.get_memory(n) == "48Mi"}
         killed |= {n for n in nodes if n in self.hungry and self.get_memory(n) != "1Gi"}
+        killed -= self.crash_restarts.keys()
         updated = {n for n in self._started if n in nodes and self._started[n] != self.get_pod(n)}
         starting = updated | self.restarting
         down = killed | starting | self.stranded
@@ -98,6 +104,10 @@ class FaultyCluster(MarketCluster):
             is_killed = number in killed - starting - self.stranded
             status["containerStatuses"] = [_KILLED] if is_killed else []
             status["conditions"] = [_UNSCHEDULED] if number in self.stranded else []
+            if number in self.crash_restarts:
+                running = {"running": {"startedAt": format_time(self.crash_restarts[number])}}
+                again = {"ready": True, "state": running, "lastState": _KILLED["state"]}
+                status["containerStatuses"] = [_KILLED | again]
             if number in down:
                 self._pods.pop(number, None)  # so that it queries again when it starts
 

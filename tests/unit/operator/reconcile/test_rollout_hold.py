@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from decimal import Decimal
 
 import pytest
 
 from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.causes import classify
 from support.kube.faulty_cluster import (
     CRASHING,
     ENOUGH_MEMORY,
@@ -48,6 +50,16 @@ async def disturb(cluster):
     cluster.restarting = set()
     cluster.failed_vendors = set()
     return cluster.list_edited()
+
+
+def change_reports(cluster, change):
+    """Replace the fields of each node's status by those in `change(number)`."""
+    fetch = cluster.fetch
+
+    async def fetch_changed(addresses):
+        return {n: replace(one, **change(n)) for n, one in (await fetch(addresses)).items()}
+
+    cluster.fetch = fetch_changed
 
 
 # --- The stop lasts ---
@@ -145,8 +157,10 @@ async def test_stop_outlasts_the_broken_member_and_a_correction_goes_to_another(
     await cluster.complete()
 
 
-async def test_member_that_is_first_to_see_the_end_of_an_outage_has_no_better_source():
+@pytest.mark.parametrize("older", [(), (1, 2, 3)])
+async def test_member_that_is_first_to_see_the_end_of_an_outage_has_no_better_source(older):
     cluster = await stop(NO_SOL)
+    change_reports(cluster, lambda number: {"queried_at": None} if number in older else {})
     fail_vendor(cluster)
     await cluster.run(1, 120)
     cluster.failed_vendors = set()
@@ -170,11 +184,78 @@ async def test_wrong_price_does_not_replace_a_failed_vendor(limit):
     cluster.failed_vendors = {"a", "b"}
     cluster.next_round()
     cluster.edit(make_spec(PAIRS, make_source("c", aliases={"SOL": "SLO", "ETH": "TOK"})))
-    assert (await cluster.run(4)).is_stalled
+    await cluster.run(4)
+    assert "node 0 observes ETH-USD at 1" in cluster.conditions["Stalled"]["message"]
     assert cluster.list_edited() == [0]
 
 
+async def test_member_that_has_crashed_must_survive_a_round():
+    cluster = await stop(CRASHING)
+    cluster.crash_restarts[0] = cluster.now_s
+    assert (await cluster.run(3, 300)).is_stalled
+    await cluster.run(1)
+    assert cluster.restarts == [[0], [1]]
+
+
 # --- The stop ends ---
+
+
+async def test_only_a_crashing_member_tries_a_further_edit_for_one_that_has_lost_its_volume():
+    cluster = await stop(MISTYPED)
+    cluster.stranded = {0}
+    cluster.edit(GOOD, **MORE_MEMORY)
+    assert await disturb(cluster) == [0]
+    cluster.next_round()
+    cluster.hungry = {2, 3}
+    await cluster.run(3)
+    assert cluster.restarts[2:] == [[2], [3]]
+
+
+async def test_member_without_prices_tries_a_new_vendor_for_one_whose_kubernetes_node_is_lost():
+    cluster = await stop(MISTYPED, nodes={"count": 7})
+    cluster.stranded = {0}
+    cluster.server.change(k.POD, "eth-node-0-pod", status={"reason": "NodeLost"})
+    fail_vendor(cluster)
+    cluster.edit(SMALLER_VENDOR)
+    await cluster.run(3)
+    assert cluster.restarts == [[0], [0, 1], [2, 3, 4, 5, 6]]
+
+
+@pytest.mark.parametrize(("restarts", "is_stalled"), [(2, False), (3, True)])
+async def test_failed_start_is_a_stall_only_if_it_is_repeated(restarts, is_stalled):
+    cluster = await start()
+    cluster.edit(CORRECTED)
+    await cluster.run(1)
+    cluster.settle = lambda: None
+    failed = {"name": "node", "restartCount": restarts, "state": {"terminated": {"exitCode": 1}}}
+    cluster.server.change(k.POD, "eth-node-0-pod", status={"containerStatuses": [failed]})
+    assert (await cluster.run(1)).is_stalled == is_stalled
+
+
+async def test_pair_that_no_member_has_queried_yet_is_not_at_stake():
+    cluster = await start()
+    change_reports(cluster, lambda _: {"queried_pairs": frozenset(PAIRS[:2])})
+    cluster.edit(SMALLER_VENDOR)
+    await cluster.run(3)
+    cluster.delisted = {"SOL-USD"}
+    cluster.next_round()
+    await cluster.run(5)
+    assert cluster.list_edited() == ALL
+
+
+async def test_member_that_every_vendor_refuses_does_not_keep_the_others_on_a_failed_one():
+    cluster = await start()
+
+    def describe_refusal(number):
+        problem = f"BTC-USD: {cluster.get_vendor(number)}: status 451"
+        return {"source_problem": problem, "source_cause": classify(problem)}
+
+    change_reports(cluster, describe_refusal)
+    cluster.blocked = {1}
+    cluster.next_round()
+    cluster.edit(CORRECTED)
+    assert (await cluster.run(3)).is_stalled
+    assert await disturb(cluster) == ALL
 
 
 @pytest.mark.parametrize("fault", ["stranded", "hungry"])

@@ -161,3 +161,10 @@ async def test_dump_waits_for_a_container_that_the_spec_adds():
     await cluster.reconcile(3)
     assert cluster.list_jobs()
     assert cluster.conditions["BackupSucceeded"]["reason"] == "Starting"
+
+
+async def test_dump_whose_sidecar_exits_is_left_to_kubernetes():
+    cluster = await start("dump", {"backup": BACKUP})
+    cluster.run_pods(0, sidecar_exit_code=0)
+    await cluster.reconcile(3)
+    assert cluster.list_jobs()

@@ -57,26 +57,33 @@ def list_job_pods(job: _Object, pods: Iterable[_Object]) -> list[_Object]:
 
 
 def _read_pod(pod: _Object, containers: Collection[str]) -> JobResult | None:
-    status = pod.get("status") or {}
-    exits = {
-        one.get("name"): (one.get("state") or {}).get("terminated")
-        for one in status.get("containerStatuses") or ()
-    }
-    ours = [ended for name, ended in exits.items() if name in containers and ended]
-    is_running = any(name in containers and not ended for name, ended in exits.items())
-    # Without a sidecar, the Job's own status is right. A deleted pod may have been interrupted.
-    has_sidecar = len(exits) > len(ours)
-    if not ours or is_running or not has_sidecar or pod["metadata"].get("deletionTimestamp"):
+    if pod["metadata"].get("deletionTimestamp"):
+        return None  # the deletion may have interrupted our container
+    exits = _read_exits(pod)
+    ours = [ended for name, ended in exits.items() if name in containers]
+    if len(ours) == len(exits):
+        return None  # without a sidecar, the Job's own status is right
+    if not ours or not all(ours):
         return None
     exit_code = next((ended["exitCode"] for ended in ours if ended["exitCode"]), 0)
-    if exit_code and (pod.get("spec") or {}).get("restartPolicy") == "OnFailure":
-        return None  # the kubelet restarts the container
+    if exit_code and _restarts_failed_containers(pod):
+        return None
     return JobResult(
         is_success=exit_code == 0,
         time=max(ended.get("finishedAt") or "" for ended in ours),
         exit_code=exit_code,
-        is_lingering=not all(exits.values()) and status.get("phase") != "Failed",
+        is_lingering=not all(exits.values()) and pod["status"].get("phase") != "Failed",
     )
+
+
+def _read_exits(pod: _Object) -> dict[str, _Object]:
+    """Return each container's `terminated` state, which is empty until the container exits."""
+    statuses = (pod.get("status") or {}).get("containerStatuses") or ()
+    return {one.get("name"): (one.get("state") or {}).get("terminated") or {} for one in statuses}
+
+
+def _restarts_failed_containers(pod: _Object) -> bool:
+    return (pod.get("spec") or {}).get("restartPolicy") == "OnFailure"
 
 
 def _has_condition(job: _Object, *types: str) -> bool:

@@ -82,7 +82,9 @@ def test_kind_reports_why_it_cannot_start(tools: Path, setting: str, message: st
 
 @pytest.mark.parametrize("target", ["kind", "kind-down"])
 def test_a_foreign_cluster_with_the_same_name_is_left_alone(tools: Path, target: str) -> None:
-    assert "was not set up by make kind" in make(tools, target)
+    output = make(tools, target)
+    assert "was not set up by make kind" in output
+    assert "interrupted make kind, run: kind delete cluster --name example" in output
 
 
 def test_kind_does_not_mix_simulated_and_live_prices(tools: Path) -> None:

@@ -101,6 +101,15 @@ class Network:
         commands = read_upgrade_wait(self.namespace, self.name)
         run("sh", "-c", commands, environ={"KUBECONFIG": str(self.cluster.kubeconfig)})
 
+    def wait_for_stop(self) -> tuple[int, str]:
+        """Wait until a rollout stops, and return the number of the broken node and the message.
+
+        That can be any node, because one whose source has just timed out is updated first.
+        """
+        message = self.wait_condition("Stalled", "True", "RolloutStopped")["message"]
+        assert message.startswith("node "), message
+        return int(message.split()[1]), message
+
     def wait_condition(
         self, name: str, status: str, reason: str | None = None, deadline_s: float = READY_S
     ) -> Object:

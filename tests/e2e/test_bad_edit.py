@@ -45,21 +45,22 @@ def read_pods(network: Network) -> dict[int, str]:
 
 
 @pytest.mark.parametrize(
-    ("sources", "start", "detail"),
+    ("sources", "cause", "detail"),
     [
-        (MISTYPED, "node 0 cannot price SOL-USD (", "status 400"),
-        (INVERTED, "node 0 observes SOL-USD at 0.", "the outdated members observe"),
+        (MISTYPED, "cannot price SOL-USD (", "status 400"),
+        (INVERTED, "observes SOL-USD at 0.", "the outdated members observe"),
     ],
     ids=["mistyped", "inverted"],
 )
 @pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
 def test_edit_that_breaks_one_of_three_pairs_and_its_revert_harm_no_price(
-    network: Network, sources, start, detail
+    network: Network, sources, cause, detail
 ) -> None:
     first = get_round()
     before = read_pods(network)
     network.patch_spec(price={"sources": sources})
-    message = network.wait_condition("Stalled", "True", "RolloutStopped")["message"]
+    broken, message = network.wait_for_stop()
+    start = f"node {broken} {cause}"
     assert message.startswith(start)
     assert detail in message
     assert start in network.kubectl("get", "events", "--field-selector=reason=RolloutStopped")
@@ -69,7 +70,8 @@ def test_edit_that_breaks_one_of_three_pairs_and_its_revert_harm_no_price(
     eventually("more rounds", lambda: any(one.round >= later for one in network.database.read()))
     network.patch_spec(price={"sources": [FEED]})
     network.wait_condition("Ready", "True")
-    assert [number for number, uid in read_pods(network).items() if uid != before[number]] == [0]
+    restarted = [number for number, uid in read_pods(network).items() if uid != before[number]]
+    assert restarted == [broken]
 
     last = get_round() + INTERVAL_S
     check_no_round_lost(network, "rounds during a bad edit and its revert", first, last)
@@ -87,7 +89,13 @@ def read_generations(network: Network) -> list[int]:
     return [one["metadata"]["generation"] for one in found]
 
 
-def restart_pod(network: Network, number: int) -> None:
+def list_updated(network: Network, generations: list[int]) -> list[int]:
+    current = read_generations(network)
+    return [number for number, before in enumerate(generations) if current[number] != before]
+
+
+def restart_another_pod(network: Network, broken: int) -> None:
+    number = (broken + 2) % 4
     network.kubectl("delete", "pod", network.find_node_pods()[number]["metadata"]["name"])
     network.kubectl("rollout", "status", f"deployment/{network.name}-node-{number}")
 
@@ -111,25 +119,25 @@ def scale_feed(network: Network, replicas: int) -> None:
 @pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
 def test_stop_outlasts_an_outage_and_a_deleted_pod_but_not_the_old_vendor(network: Network) -> None:
     source = switch_to_own_feed(network)
-    others = read_generations(network)[1:]
+    generations = read_generations(network)
     network.patch_spec(price={"sources": [source | {"path": ["data", "ratez", "{quote}"]}]})
-    network.wait_condition("Stalled", "True", "RolloutStopped")
+    broken, _ = network.wait_for_stop()
 
     scale_feed(network, 0)
     end = time.time() + 60
     network.wait_condition("PricesFlowing", "False")
-    restart_pod(network, 2)
+    restart_another_pod(network, broken)
     eventually("the outage has lasted a minute", lambda: time.time() > end, 90)
     scale_feed(network, 1)
     recovered = int(time.time())
     network.database.wait_for_price(after=recovered)
     measured.report("price after an outage during a stop", f"{time.time() - recovered:.0f} s")
-    assert read_generations(network)[1:] == others
-    network.wait_condition("Stalled", "True", "RolloutStopped")
+    assert list_updated(network, generations) == [broken]
+    network.wait_for_stop()
 
     network.patch_spec(price={"sources": MISTYPED})  # another vendor, which lacks one pair
-    message = network.wait_condition("Stalled", "True", "RolloutStopped")["message"]
-    assert message.startswith("node 0 cannot price SOL-USD")
+    _, message = network.wait_for_stop()
+    assert message.startswith(f"node {broken} cannot price SOL-USD")
     scale_feed(network, 0)
     eventually("all nodes are updated", lambda: "rollout" not in network.get()["status"], 300)
     network.database.wait_for_price(after=int(time.time()))
@@ -137,14 +145,14 @@ def test_stop_outlasts_an_outage_and_a_deleted_pod_but_not_the_old_vendor(networ
 
 @pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
 def test_crashing_edit_does_not_reach_a_member_that_restarts(network: Network) -> None:
-    others = read_generations(network)[1:]
+    generations = read_generations(network)
     network.patch_spec(nodes={"resources": {"limits": {"memory": "24Mi"}}})
-    message = network.wait_condition("Stalled", "True", "RolloutStopped")["message"]
-    assert message.startswith("node 0 does not run since the edit (")
+    broken, message = network.wait_for_stop()
+    assert message.startswith(f"node {broken} does not run since the edit (")
     measured.report("status after a crashing edit", message)
-    restart_pod(network, 2)
+    restart_another_pod(network, broken)
     network.database.wait_for_price(after=int(time.time()))
-    assert read_generations(network)[1:] == others
+    assert list_updated(network, generations) == [broken]
 
     network.patch_spec(nodes={"resources": {"limits": {"memory": "512Mi"}}})
     network.wait_condition("Ready", "True")

@@ -106,17 +106,19 @@ def test_stop_survives_an_upgrade_and_the_documented_rollback_drops_no_field(clu
     network.wait()
     feed = make_source("feed")
     network.patch_spec(price={"sources": [feed | {"scale": "100"}]})
-    network.wait_condition("Stalled", "True", "RolloutStopped")
+    broken, _ = network.wait_for_stop()
 
     def list_tags():
         pods = sorted(network.find_node_pods().items())
         return [pod["spec"]["containers"][0]["image"].rpartition(":")[2] for _, pod in pods]
 
     deploy(cluster, CHART, images.NODE.tag)
-    stopped = [images.NODE.tag, *["f3b624a"] * 3]
+    stopped = ["f3b624a"] * 4
+    stopped[broken] = images.NODE.tag
     eventually("the broken member has the new image", lambda: list_tags() == stopped, 300)
-    network.wait_condition("Stalled", "True", "RolloutStopped")
-    assert (list_tags(), network.get()["status"]["rollout"]["onTrial"]) == (stopped, [0])
+    network.wait_for_stop()
+    assert list_tags() == stopped
+    assert network.get()["status"]["rollout"]["onTrial"] == [broken]
 
     # The user reverts the edit, but forgets to remove the field that 0.4.0 lacks.
     network.patch_spec(price={"sources": [feed]})

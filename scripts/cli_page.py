@@ -36,7 +36,9 @@ These rules apply to all commands:
 ## Closed terminals and pipes
 
 SIGHUP, which a closing terminal sends, stops a command as SIGTERM does, with exit code 129 in place
-of 143. To keep a command running, start it with `nohup`:
+of 143. The services (`node`, `push`, `feed` and the operator) also exit with 129 in place of 0, so
+that a supervisor restarts them. They ignore SIGHUP as a container's main process. To keep any
+command running, start it with `nohup`:
 
 ```sh
 nohup gossip-price up --feed simulated >up.log 2>&1 &
@@ -46,16 +48,28 @@ A command can also lose its output without a signal, as after `disown` or in a p
 
 | Command | Closed terminal or pipe | Full disk |
 |---|---|---|
-| `up`, `node`, `push`, `feed`, the operator | Shuts down | Drops log lines, and warns once |
+| Services | Keeps running, and drops log lines | Drops log lines |
+| `up` | Shuts down | Drops log lines |
 | `verify`, `simulate` | Stops immediately | Fails |
 | Others | Stops at its next write to standard output | Fails |
 
-The first group then exits with 0, or with 129 if it was still starting. The others exit with 129
-after a closed terminal and with 141 after a closed pipe.
+`up` then exits with 0, or with 129 if it was still starting. The other commands that stop exit with
+129 after a closed terminal and with 141 after a closed pipe. `push --dry-run` is not a service.
 
-A failing log collector does not stop `node`, `push`, `feed` or the operator: they keep running if
-they write to a socket, such as the systemd journal, or to a named pipe. Under `nohup` or as a
-container's main process, they ignore both SIGHUP and any closed output.
+## Stalled log readers
+
+A service also keeps running if the reader of its log stalls, as after Ctrl-S or while a log
+collector hangs. It waits up to 0.1 s for each write, so a reader that keeps up loses nothing, even
+if the service is killed. After a longer delay, it buffers 1 MiB for each destination and drops
+whole lines beyond that. When the reader has caught up, or a full disk has room again, a warning in
+the log's format takes their place, at any log level:
+
+```text
+2026-01-05T12:00:00.000Z WARNING log_dropped  lines=1520
+```
+
+At exit, a service waits up to one second for the buffer to be read. Other commands wait for a slow
+reader without a limit, so a result is never dropped.
 """
 #: Parts of help texts that the introduction or the command's description already states.
 _STATED: Final = (

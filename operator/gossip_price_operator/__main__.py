@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import sys
 
-from gossip_price.system.output import STDERR, run_program, treat_as_log
+from gossip_price.system import hangup
+from gossip_price.system.output import become_service, run_program
 
 
 def main() -> int:
-    """Run until SIGTERM, SIGINT or a hangup; return the exit code."""
-    return run_program("gossip-price-operator", _run, STDERR)
+    """Run until SIGTERM, SIGINT or SIGHUP; return the exit code."""
+    hangup.ignore_as_pid_1()
+    return run_program("gossip-price-operator", _run)
 
 
 def _run() -> int:
-    treat_as_log()
+    become_service()
     # The import takes seconds, so the signal handlers are installed first.
     try:
         from gossip_price_operator.process import app  # noqa: PLC0415  # see above

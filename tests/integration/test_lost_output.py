@@ -1,4 +1,4 @@
-"""Real commands whose terminal closes, whose reader exits or whose output cannot be written."""
+"""Real commands whose terminal closes, whose reader exits or stalls, or whose disk is full."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import termios
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
@@ -31,12 +32,38 @@ pytestmark = pytest.mark.slow
 DEADLINE_S = 60
 COMMAND = (sys.executable, "-m", "gossip_price")
 SIMULATE = (*COMMAND, "simulate", "--seeds", "1000000", "--jobs", "2")
-#: `feed` as if it were a container's main process.
-AS_PID_1 = """
-import os
-from gossip_price.__main__ import main
-os.getpid = lambda: 1
-main()
+#: A command that receives SIGHUP during its imports. The first argument is its process ID.
+HUNG_UP_EARLY = """
+import os, signal, sys
+from gossip_price import __main__, cli
+
+def load_command(*arguments, load=cli.load_command):
+    signal.raise_signal(signal.SIGHUP)
+    load(*arguments)
+
+if sys.argv.pop(1) == "1":
+    os.getpid = lambda: 1
+    os.kill = lambda _, number: signal.raise_signal(number)
+cli.load_command = load_command
+__main__.main()
+"""
+#: A service that runs the statements in its argument.
+SERVICE = """
+import logging, os, signal, sys, time
+from gossip_price.system import log_buffer, service
+from gossip_price.system.log_format import configure_logs
+from gossip_price.system.output import become_service, run_program
+
+def count(lines, *streams):
+    for number in range(lines):
+        print(f"{number:999}", file=streams[number % len(streams)])
+
+def command():
+    become_service()
+    exec(sys.argv[1])
+    return 0
+
+sys.exit(run_program("test", command))
 """
 #: Receives the signal in its argument, and then SIGHUP during the cleanup.
 STOPPED_TWICE = """
@@ -148,54 +175,75 @@ def make_broken_pipe() -> int:
     return writer
 
 
-@pytest.mark.parametrize(
-    ("name", "make_output"),
-    [("feed", os.openpty), *((name, os.pipe) for name in ("feed", "node", "push", "operator"))],
-)
-def test_service_stops_when_its_output_closes(start: Start, services, name, make_output) -> None:
+def make_full_pipe() -> tuple[int, int]:
+    """Return the two ends of a pipe that is full of empty lines."""
+    reader, writer = os.pipe()
+    os.set_blocking(writer, False)
+    with suppress(BlockingIOError):
+        while True:
+            os.write(writer, b"\n" * select.PIPE_BUF)
+    os.set_blocking(writer, True)
+    return reader, writer
+
+
+def read_lines(descriptor: int) -> list[str]:
+    """Read a pipe to its end and close it. Empty lines are omitted."""
+    text = "".join(iter(lambda: read(descriptor), ""))
+    os.close(descriptor)
+    return [line.strip() for line in text.splitlines() if line]
+
+
+def start_service(start: Start, statements: str, **outputs: int) -> Process:
+    return start(sys.executable, "-c", SERVICE, statements, **outputs)
+
+
+@pytest.mark.parametrize("name", ["feed", "node", "push", "operator"])
+def test_service_outlives_its_reader_and_fails_on_sighup(start: Start, services, name) -> None:
     command, variables = services[name]
-    reader, writer = make_output()
-    stderr = writer if name == "operator" else subprocess.PIPE
-    process = start(*command, stdout=writer, stderr=stderr, **variables)
+    reader, writer = os.pipe()
+    process = start(*command, stdout=writer, stderr=writer, **variables)
     read(reader)
     os.close(reader)
-    assert finish(process) == (0, "")
+    with pytest.raises(subprocess.TimeoutExpired):
+        process.wait(0.5)
+    process.send_signal(signal.SIGHUP)
+    assert finish(process) == (129, "")
 
 
-def test_service_whose_reader_has_exited_does_not_start(start: Start, services) -> None:
+def test_sighup_lets_a_service_clean_up(start: Start, services) -> None:
     command, variables = services["node"]
-    assert finish(start(*command, stdout=make_broken_pipe(), **variables)) == (129, "")
-
-
-def test_sighup_stops_a_service_gracefully(start: Start) -> None:
     reader, writer = os.pipe()
-    process = start(*COMMAND, "feed", stdout=writer)
+    process = start(*command, stdout=writer, **variables)
     read(reader)
     process.send_signal(signal.SIGHUP)
-    assert finish(process) == (0, "")
-    os.close(reader)
+    assert finish(process) == (129, "")
+    assert any("leaving" in line for line in read_lines(reader))
 
 
-@pytest.mark.parametrize("sink", ["journal", "named pipe", "full disk", "nohup", "container"])
-def test_service_outlives_its_log_collector(start: Start, tmp_path: Path, sink: str) -> None:
+def test_sighup_stops_a_service_that_is_starting(start: Start) -> None:
+    output = os.open(os.devnull, os.O_WRONLY)
+    process = start(sys.executable, "-c", HUNG_UP_EARLY, "any", "feed", stdout=output)
+    assert finish(process) == (129, "")
+
+
+@pytest.mark.parametrize("sink", ["terminal", "journal", "full disk", "nohup", "container"])
+def test_service_outlives_its_log_collector(start: Start, sink: str) -> None:
     command = COMMAND
     prefix = WITH_SIGHUP
-    if sink == "journal":
+    if sink == "terminal":
+        window, writer = os.openpty()
+        os.close(window)
+    elif sink == "journal":
         ours, theirs = socket.socketpair()
         ours.close()
         writer = theirs.detach()
-    elif sink == "named pipe":
-        os.mkfifo(tmp_path / "log")
-        reader = os.open(tmp_path / "log", os.O_RDONLY | os.O_NONBLOCK)
-        writer = os.open(tmp_path / "log", os.O_WRONLY)
-        os.close(reader)
     elif sink == "full disk":
         writer = os.open("/dev/full", os.O_WRONLY)
     elif sink == "nohup":
         prefix = NOHUP
         writer = make_broken_pipe()
     else:
-        command = (sys.executable, "-c", AS_PID_1)
+        command = (sys.executable, "-c", HUNG_UP_EARLY, "1")
         writer = make_broken_pipe()
     port = find_free_ports(1)
     process = start(*command, "feed", "--port", str(port), stdout=writer, prefix=prefix)
@@ -206,6 +254,68 @@ def test_service_outlives_its_log_collector(start: Start, tmp_path: Path, sink: 
     assert is_serving(port)  # a stopping server could still answer the first request
     process.terminate()
     assert finish(process) == (0, "")
+
+
+@pytest.mark.parametrize("sink", ["pipe", "terminal"])
+def test_service_works_and_exits_while_its_reader_stalls(start: Start, sink: str) -> None:
+    if sink == "pipe":
+        reader, writer = make_full_pipe()
+    else:
+        reader, writer = os.openpty()
+        termios.tcflow(writer, termios.TCOOFF)  # as Ctrl-S does
+    port = find_free_ports(1)
+    process = start(*COMMAND, "feed", "--port", str(port), stdout=writer, stderr=writer)
+    wait_until(lambda: is_serving(port))
+    process.terminate()
+    assert finish(process) == (0, "")
+    os.close(reader)
+
+
+def test_stalled_errors_do_not_hold_up_the_log(start: Start) -> None:
+    stalled, errors = make_full_pipe()
+    reader, writer = os.pipe()
+    statements = "service.FLUSH_TIMEOUT_S = 0.1; count(4, sys.stderr, sys.stdout); 1 / 0"
+    process = start_service(start, statements, stdout=writer, stderr=errors)
+    assert read_lines(reader) == ["1", "3"]
+    assert finish(process) == (1, "")
+    os.close(stalled)
+    os.close(errors)
+
+
+@pytest.mark.parametrize("ending", ["os.kill(os.getpid(), signal.SIGKILL)", "1 / 0"])
+def test_reader_that_keeps_up_loses_nothing_at_a_crash(start: Start, ending: str) -> None:
+    reader, writer = os.pipe()
+    # A busy host must not turn this reader into one that stalls.
+    statements = f"log_buffer.STALL_S = 60; count(3000, sys.stdout, sys.stderr); {ending}"
+    start_service(start, statements, stdout=writer, stderr=writer)
+    lines = read_lines(reader)
+    assert lines[:3000] == [str(number) for number in range(3000)]
+    assert ending != "1 / 0" or lines[-1] == "ZeroDivisionError: division by zero"
+
+
+@pytest.mark.parametrize("ending", ["pass", "1 / 0", "signal.raise_signal(signal.SIGTERM)"])
+def test_exit_flushes_the_buffer_and_reports_the_loss(start: Start, tmp_path, ending) -> None:
+    reader, writer = make_full_pipe()
+    statements = (
+        "service.FLUSH_TIMEOUT_S = 60; configure_logs('json', 'error', sys.stdout);"
+        f"count(3000, sys.stdout); open('logged', 'w').close(); {ending}"
+    )
+    process = start_service(start, statements, stdout=writer)
+    wait_until((tmp_path / "logged").exists)
+    with pytest.raises(subprocess.TimeoutExpired):
+        process.wait(0.2)
+    *kept, last = read_lines(reader)
+    assert kept == [str(number) for number in range(len(kept))]
+    loss = json.loads(last)
+    del loss["ts"]
+    assert loss == {"level": "warning", "event": "log_dropped", "lines": 3000 - len(kept)}
+
+
+def test_forked_child_of_a_service_can_log(start: Start) -> None:
+    reader, writer = os.pipe()
+    statements = "print('parent' if os.fork() and os.wait() else 'child')"
+    start_service(start, statements, stdout=writer)
+    assert read_lines(reader) == ["child", "parent"]
 
 
 @pytest.mark.parametrize(("make_output", "code"), [(os.openpty, 129), (os.pipe, 141)])

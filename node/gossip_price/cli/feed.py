@@ -17,7 +17,7 @@ from gossip_price.localnet.feed import (
     parse_start,
 )
 from gossip_price.system.loop_signals import catch_signals
-from gossip_price.system.output import treat_as_log
+from gossip_price.system.output import become_service
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -58,11 +58,11 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Serve prices until SIGTERM, Ctrl-C or a hangup, then return exit code 0.
+    """Serve prices until SIGTERM, Ctrl-C or SIGHUP, then return 0.
 
     Returns 1 if the server cannot listen on the address and 2 for an invalid option.
     """
-    treat_as_log()
+    become_service()
     try:
         starts = dict(DEFAULT_STARTS)
         starts.update(parse_start(text.upper()) for text in options.start)

@@ -16,7 +16,7 @@ from gossip_price.config.settings import SettingsError, load_settings, read_raw_
 from gossip_price.network.document import DocumentError
 from gossip_price.parsing.problems import ProblemsError
 from gossip_price.ports import ForeignJournalError, JournalError, SignerError
-from gossip_price.system.output import treat_as_log
+from gossip_price.system.output import become_service
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -39,11 +39,11 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> int:
-    """Run the node until SIGTERM, Ctrl-C or a hangup, then return exit code 0.
+    """Run the node until SIGTERM, Ctrl-C or SIGHUP, then return 0.
 
     Returns 1 after a failure that a restart may fix, and 2 for a configuration error.
     """
-    treat_as_log()
+    become_service()
     if find_spec("libp2p") is None:  # report a missing extra before any settings errors
         raise ModuleNotFoundError("No module named 'libp2p'", name="libp2p")
     manifest = None

@@ -38,7 +38,7 @@ from gossip_price.pusher.poll import IDLE_S, Pusher
 from gossip_price.pusher.server import serve_status
 from gossip_price.pusher.shutdown import stopping_on_signal
 from gossip_price.system.log_format import configure_logs
-from gossip_price.system.output import treat_as_log
+from gossip_price.system.output import become_service
 
 log = logging.getLogger(__name__)
 
@@ -130,14 +130,14 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.epilog = (
         "Exit codes: 0 after SIGTERM, Ctrl-C or a successful dry run, 1 if a dry run finds a"
         " problem or the signer is unavailable at startup, 2 if an option or the signer's setup is"
-        " invalid."
+        " invalid, 129 after SIGHUP."
     )
 
 
 def run(options: argparse.Namespace) -> int:
-    """Submit updates until SIGTERM or Ctrl-C, or perform a dry run. Return the exit code."""
+    """Submit updates until a stop signal, or perform a dry run. Return the exit code."""
     if not options.dry_run:
-        treat_as_log()
+        become_service()
     configure_logs(options.log_format, "info", sys.stdout)
     nodes = options.nodes or [DEFAULT_URL]
     with ExitStack() as stack:

@@ -138,7 +138,7 @@ async def run_until_stopped(launch_options: LaunchOptions, command: Sequence[str
             launch.kill()
 
     add_stop_handlers(on_signal=stop_or_kill, on_hangup=stop)
-    treat_as_log(is_service=False)
+    treat_as_log()
     await asyncio.wait([work])
     if not work.cancelled():
         work.result()

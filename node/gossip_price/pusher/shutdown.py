@@ -1,8 +1,7 @@
-"""Stops the pusher on SIGTERM or Ctrl-C, within a deadline."""
+"""Stops the pusher on SIGTERM, Ctrl-C or SIGHUP, within a deadline."""
 
 from __future__ import annotations
 
-import os
 import signal
 import socket
 import threading
@@ -10,13 +9,16 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
+from gossip_price.system import hangup
+from gossip_price.system.service import exit_now
+
 DEADLINE_S: Final = 2
 _SIGNALS: Final = (signal.SIGTERM, signal.SIGINT)
 
 
 @contextmanager
 def stopping_on_signal() -> Iterator[None]:
-    """End the block on a signal, or the process with exit code 0 if that takes over DEADLINE_S.
+    """End the block on a signal, or the whole process if that takes over DEADLINE_S.
 
     The signal raises KeyboardInterrupt, so that it also ends a request. That exception can arise
     anywhere: a finalizer discards it, or it leaves a lock held or a thread half started, so that
@@ -30,8 +32,10 @@ def stopping_on_signal() -> Iterator[None]:
     def enforce_deadline() -> None:
         with receiver:
             while numbers := receiver.recv(1):
-                if numbers[0] in _SIGNALS and not ended.wait(DEADLINE_S):
-                    os._exit(0)
+                if numbers[0] == signal.SIGHUP:
+                    hangup.hang_up()  # sends SIGTERM, which a blocked main thread could not
+                elif numbers[0] in _SIGNALS and not ended.wait(DEADLINE_S):
+                    exit_now(hangup.get_service_exit_code())
 
     threading.Thread(target=enforce_deadline, name="shutdown", daemon=True).start()
     # The interpreter writes each signal's number here even if the main thread is blocked.
@@ -43,7 +47,7 @@ def stopping_on_signal() -> Iterator[None]:
             yield
     except Exception:
         if signal.getsignal(signal.SIGTERM) is _ignore:  # the signal has arrived
-            os._exit(0)
+            exit_now(hangup.get_service_exit_code())
         raise
     finally:
         ended.set()

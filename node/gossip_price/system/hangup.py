@@ -1,8 +1,8 @@
 """Turns a hangup into one request to stop.
 
-A hangup is SIGHUP or the loss of the program's output. A closing terminal causes several of them,
-so only the first counts. By default it sends SIGTERM to this process, which gives it the cleanup
-that the running command has for that signal.
+A hangup is SIGHUP, or the loss of output that the program needs. A closing terminal causes several
+of them, so only the first counts. By default it sends SIGTERM to this process, which gives it the
+cleanup that the running command has for that signal.
 """
 
 from __future__ import annotations
@@ -11,6 +11,8 @@ import os
 import signal
 import threading
 from collections.abc import Callable
+
+from gossip_price.system.service import exit_now
 
 #: Acquired by the first hangup, and never released.
 _first_hangup = threading.Lock()
@@ -26,14 +28,15 @@ _action: Callable[[], None] = _terminate
 def install_handlers() -> None:
     """Exit on SIGTERM until a command replaces that handler, and treat SIGHUP as a hangup."""
     # PID 1 in a container has no default signal actions, so it would ignore SIGTERM without this.
-    signal.signal(signal.SIGTERM, lambda *_: os._exit(get_exit_code()))
-    if not is_sighup_ignored():
+    signal.signal(signal.SIGTERM, lambda *_: exit_now(get_exit_code()))
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # as under `nohup`
         signal.signal(signal.SIGHUP, lambda *_: hang_up())
 
 
-def is_sighup_ignored() -> bool:
-    """Return whether the program must outlive its terminal, as under `nohup`."""
-    return signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
+def ignore_as_pid_1() -> None:
+    """Ignore SIGHUP in a container's main process. A service calls this before anything else."""
+    if os.getpid() == 1:
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
 
 
 def hang_up() -> None:
@@ -56,3 +59,11 @@ def has_happened() -> bool:
 def get_exit_code() -> int:
     """Return the exit code of a command that SIGTERM or a hangup has interrupted."""
     return 128 + (signal.SIGHUP if has_happened() else signal.SIGTERM)
+
+
+def get_service_exit_code() -> int:
+    """Return the exit code of a service that has stopped cleanly.
+
+    It is not 0 after a hangup, because a supervisor would take that for a deliberate stop.
+    """
+    return get_exit_code() if has_happened() else 0

@@ -17,10 +17,12 @@ import re
 import time
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, Final, Literal, TextIO
 
 from gossip_price.network.keys import format_address
 from gossip_price.parsing.redaction import hide_passwords
+from gossip_price.system.service import describe_loss_with
 
 _LEVELS: Final = ("debug", "info", "warning", "error", "critical")
 #: Libraries whose routine messages are noise. Only their warnings and errors are logged.
@@ -56,7 +58,9 @@ def configure_logs(
     number = getattr(logging, level.upper())
     handler = logging.StreamHandler(stream)
     render = _render_json if format == "json" else _render_text
-    handler.setFormatter(_Formatter(render, now_s, always_name_logger=always_name_logger))
+    formatter = _Formatter(render, now_s, always_name_logger=always_name_logger)
+    handler.setFormatter(formatter)
+    describe_loss_with(partial(_describe_loss, formatter))
     root = logging.getLogger()
     root.handlers[:] = [handler]
     root.setLevel(number)
@@ -66,6 +70,12 @@ def configure_logs(
         logger.setLevel(max(number, logging.WARNING))
         logger.handlers.clear()
         logger.propagate = True
+
+
+def _describe_loss(formatter: logging.Formatter, lines: int) -> str:
+    """Return the line that reports dropped lines. It bypasses the loggers, and so the log level."""
+    fields = {"name": __name__, "levelname": "WARNING", "msg": "log_dropped", "lines": lines}
+    return formatter.format(logging.makeLogRecord(fields))
 
 
 class _Formatter(logging.Formatter):

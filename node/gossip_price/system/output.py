@@ -1,10 +1,12 @@
 """Decides what a program does when its output is closed or cannot be written.
 
-There are two kinds of output:
+There are three kinds of output:
 
 - A result. A failed write raises OSError, and the program does not exit with 0.
-- A log, which a command that runs until it is stopped declares with `treat_as_log`. A failed write
-  drops the text, and a closed terminal or pipe is a hangup.
+- The log of `up`, declared with `treat_as_log`. A failed write drops the text, and a closed
+  terminal or pipe is a hangup.
+- The log of a service, declared with `become_service`. Nothing that happens to it has any effect on
+  the program.
 
 Messages on standard error are dropped if they cannot be written.
 """
@@ -23,13 +25,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final, Literal, TextIO
 
-from gossip_price.system import hangup
+from gossip_price.system import hangup, service
 
 if TYPE_CHECKING:
     from typing_extensions import Buffer
 
-STDOUT: Final = 1
-STDERR: Final = 2
+_STDERR: Final = 2
+_LOG_FAILURE_EFFECT: Final = "log lines are dropped until it works again"
 _EXIT_WRITE_FAILED: Final = 2
 _EXIT_CLOSED_TERMINAL: Final = 128 + signal.SIGHUP
 _EXIT_BROKEN_PIPE: Final = 128 + signal.SIGPIPE
@@ -57,12 +59,10 @@ class _Stream(io.FileIO):
 class _Output:
     """The stream that has a program's result or log, and the first error in writing it."""
 
-    def __init__(self, program: str, stream: _Stream) -> None:
-        self._program = program
+    def __init__(self, stream: _Stream) -> None:
         self._stream = stream
-        self._status = os.fstat(stream.fileno())
         # `isatty` would not recognise a terminal that has already closed.
-        self._is_device = stat.S_ISCHR(self._status.st_mode)
+        self._is_device = stat.S_ISCHR(os.fstat(stream.fileno()).st_mode)
         #: How a write fails once the other end has closed.
         self._closed_errno = errno.EIO if self._is_device else errno.EPIPE
         self._error: OSError | None = None
@@ -98,16 +98,10 @@ class _Output:
             self._report(self._error, "the output is incomplete")
         return code or _EXIT_WRITE_FAILED
 
-    def treat_as_log(self, *, is_service: bool) -> None:
-        """Implement the function of this name."""
+    def treat_as_log(self) -> None:
+        """Drop what cannot be written, and keep the command's exit code."""
         self._is_log = True
         self._stream.raises_errors = False
-        if is_service and os.getpid() == 1:
-            # A container's main process has no terminal to lose, and its runtime reads the log.
-            signal.signal(signal.SIGHUP, signal.SIG_IGN)
-        is_terminal_or_pipe = self._is_device or _is_unnamed_pipe(self._status)
-        if not is_service or (is_terminal_or_pipe and not hangup.is_sighup_ignored()):
-            self.watch_reader()
 
     def watch_reader(self) -> None:
         """Hang up if the terminal closes or the reader exits while `needs_reader` is set."""
@@ -126,46 +120,56 @@ class _Output:
             self._stream.raises_errors = False  # an error would interrupt the command's cleanup
             hangup.hang_up()
         elif is_first and self._is_log:
-            self._report(error, "log lines are dropped until it works again")
+            self._report(error, _LOG_FAILURE_EFFECT)
 
     def _report(self, error: OSError, effect: str) -> None:
-        message = (
-            f"{self._program}: cannot write the output: {error.strerror}; {effect};"
-            " check its destination and the free space\n"
-        )
         with suppress(OSError):  # sys.stderr may be the stream whose write has just failed
-            os.write(STDERR, message.encode())
+            os.write(_STDERR, _describe_failure(error, effect).encode())
 
 
+_program: str | None = None
 _output: _Output | None = None
+_is_service = False
 
 
-def run_program(program: str, command: Callable[[], int], output: Literal[1, 2] = STDOUT) -> int:
+def run_program(program: str, command: Callable[[], int]) -> int:
     """Run `command` as the whole process, and return the exit code.
 
-    `output` is the descriptor that has the result or the log, and `program` starts each message.
+    `program` starts each message.
     """
-    global _output  # noqa: PLW0603  # like sys.stdout, it belongs to the process
+    global _program, _output  # noqa: PLW0603  # like sys.stdout, they belong to the process
+    _program = program
     hangup.install_handlers()
     stdout = _replace("stdout")
-    stderr = _replace("stderr")
-    stream = stdout if output == STDOUT else stderr
-    if stream is None:
-        return command()
-    _output = _Output(program, stream)
-    return _output.run(command)
+    _replace("stderr")
+    if stdout is None:
+        code = command()
+    else:
+        _output = _Output(stdout)
+        code = _output.run(command)
+    return code or (hangup.get_service_exit_code() if _is_service else 0)
 
 
-def treat_as_log(*, is_service: bool = True) -> None:
+def become_service() -> None:
+    """Keep running whatever happens to the output, and exit with 129 instead of 0 after SIGHUP.
+
+    Call this before anything keeps a reference to `sys.stdout` or `sys.stderr`. Outside
+    `run_program`, it has no effect.
+    """
+    global _is_service  # noqa: PLW0603  # it belongs to the process
+    if _program is not None:
+        _is_service = True
+        service.buffer_output(lambda error: _describe_failure(error, _LOG_FAILURE_EFFECT))
+
+
+def treat_as_log() -> None:
     """Drop output that cannot be written, and hang up when the terminal or pipe closes.
 
-    A service does not depend on a log collector, so it keeps running if it writes to a socket (the
-    systemd journal) or a named pipe, or is a container's main process. It also keeps running under
-    `nohup`, which does not protect the `tee` in `nohup COMMAND | tee`. Outside `run_program`, this
-    has no effect.
+    Outside `run_program`, this has no effect.
     """
     if _output is not None:
-        _output.treat_as_log(is_service=is_service)
+        _output.treat_as_log()
+        _output.watch_reader()
 
 
 @contextmanager
@@ -198,13 +202,11 @@ def _call_when_closed(stream: _Stream, action: Callable[[], None]) -> None:
         threading.Thread(target=wait, name="output", daemon=True).start()
 
 
-def _is_unnamed_pipe(status: os.stat_result) -> bool:
-    """Return whether a file is a pipe like that of a shell's `|`, which gets no new reader."""
-    reader, writer = os.pipe()
-    pipe_device = os.fstat(writer).st_dev
-    os.close(reader)
-    os.close(writer)
-    return stat.S_ISFIFO(status.st_mode) and status.st_dev == pipe_device
+def _describe_failure(error: OSError, effect: str) -> str:
+    return (
+        f"{_program}: cannot write the output: {error.strerror}; {effect};"
+        " check its destination and the free space\n"
+    )
 
 
 def _replace(name: Literal["stdout", "stderr"]) -> _Stream | None:

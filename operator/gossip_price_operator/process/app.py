@@ -16,6 +16,7 @@ import aiohttp
 from aiohttp import web
 
 from gossip_price.system.loop_signals import catch_signals
+from gossip_price.system.service import exit_now
 from gossip_price_operator.cluster.health import HealthReader
 from gossip_price_operator.cluster.kube import Kube, NoClusterError
 from gossip_price_operator.process.handlers import start_watches
@@ -41,7 +42,7 @@ SHUTDOWN_TIMEOUT_S: Final = 10.0
 
 
 def main() -> int:
-    """Run until SIGTERM, SIGINT or a hangup; return the exit code."""
+    """Run until SIGTERM, SIGINT or SIGHUP; return the exit code."""
     try:
         settings = load_settings(os.environ)
     except SettingsError as error:
@@ -63,7 +64,7 @@ def main() -> int:
 
 
 async def run(settings: Settings) -> None:
-    """Run the operator until SIGTERM, SIGINT or a hangup, and propagate any component's failure."""
+    """Run the operator until SIGTERM, SIGINT or SIGHUP, and propagate any component's failure."""
     stop = catch_signals()
     loop = asyncio.get_running_loop()
     registry = make_registry()
@@ -116,7 +117,7 @@ async def run(settings: Settings) -> None:
         try:
             await _wait_for_shutdown(stop, *leader_tasks)
         finally:
-            deadline = threading.Timer(SHUTDOWN_TIMEOUT_S, os._exit, [1])
+            deadline = threading.Timer(SHUTDOWN_TIMEOUT_S, exit_now, [1])
             deadline.daemon = True
             deadline.start()
             await _cancel(*leader_tasks)

@@ -184,6 +184,7 @@ import signal, sys, threading, time, weakref
 from gossip_price.cli import run
 from gossip_price.evm.provider import BoundedProvider
 from gossip_price.pusher import shutdown
+from gossip_price.system import hangup
 
 def leave_lock_held(provider, _):
     lock = threading.Lock()
@@ -203,6 +204,12 @@ def miss_signal(*_):
     threading.Timer(0.1, signal.raise_signal, [signal.SIGTERM]).start()
     time.sleep(600)
 
+def miss_hangup(*_):
+    signal.signal(signal.SIGHUP, lambda *_: hangup.hang_up())
+    threading.Timer(0.1, signal.raise_signal, [signal.SIGHUP]).start()
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+    time.sleep(600)
+
 shutdown.DEADLINE_S = 0.1
 BoundedProvider._post = globals()[sys.argv[1]]
 run(sys.argv[2:])
@@ -212,11 +219,18 @@ sys.exit("the pusher stopped without the deadline")
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "fault", ["leave_lock_held", "leave_thread_unstarted", "discard_interrupt", "miss_signal"]
+    "fault",
+    [
+        "leave_lock_held",
+        "leave_thread_unstarted",
+        "discard_interrupt",
+        "miss_signal",
+        "miss_hangup",
+    ],
 )
 def test_signal_stops_the_pusher_wherever_it_arrives(tmp_path: Path, endpoint, fault) -> None:
     (tmp_path / "key").write_text("01" * 32)
     command = [sys.executable, "-c", STOPPED_BADLY, fault, "push", "--key", tmp_path / "key"]
     command += ["--contract", "0x" + "12" * 20, "--chain", endpoint.url, "--node", endpoint.url]
     done = subprocess.run(command, env=make_environment(), timeout=60, check=False)
-    assert done.returncode == 0
+    assert done.returncode == (129 if fault == "miss_hangup" else 0)

@@ -293,14 +293,14 @@ def test_reader_that_keeps_up_loses_nothing_at_a_crash(start: Start, ending: str
     assert ending != "1 / 0" or lines[-1] == "ZeroDivisionError: division by zero"
 
 
-@pytest.mark.parametrize("ending", ["pass", "1 / 0", "signal.raise_signal(signal.SIGTERM)"])
+@pytest.mark.parametrize("ending", ["pass", "signal.raise_signal(signal.SIGTERM)"])
 def test_exit_flushes_the_buffer_and_reports_the_loss(start: Start, tmp_path, ending) -> None:
     reader, writer = make_full_pipe()
     statements = (
         "service.FLUSH_TIMEOUT_S = 60; configure_logs('json', 'error', sys.stdout);"
-        f"count(3000, sys.stdout); open('logged', 'w').close(); {ending}"
+        f"count(3000, sys.stdout, sys.stderr); open('logged', 'w').close(); {ending}"
     )
-    process = start_service(start, statements, stdout=writer)
+    process = start_service(start, statements, stdout=writer, stderr=writer)
     wait_until((tmp_path / "logged").exists)
     with pytest.raises(subprocess.TimeoutExpired):
         process.wait(0.2)
@@ -309,6 +309,16 @@ def test_exit_flushes_the_buffer_and_reports_the_loss(start: Start, tmp_path, en
     loss = json.loads(last)
     del loss["ts"]
     assert loss == {"level": "warning", "event": "log_dropped", "lines": 3000 - len(kept)}
+
+
+def test_traceback_reaches_a_reader_that_resumes_during_the_exit(start: Start, tmp_path) -> None:
+    reader, writer = make_full_pipe()
+    statements = "service.FLUSH_TIMEOUT_S = 60; print(1); open('logged', 'w').close(); 1 / 0"
+    process = start_service(start, statements, stdout=writer, stderr=writer)
+    wait_until((tmp_path / "logged").exists)
+    with pytest.raises(subprocess.TimeoutExpired):
+        process.wait(0.2)
+    assert read_lines(reader)[-1] == "ZeroDivisionError: division by zero"
 
 
 def test_forked_child_of_a_service_can_log(start: Start) -> None:

@@ -89,11 +89,10 @@ def read_to_end(descriptor: int) -> bytes:
     return output
 
 
-def drain(reader: int, writer: int, *logs: LogBuffer) -> bytes:
+def drain(reader: int, writer: int, log: LogBuffer) -> bytes:
     with ThreadPoolExecutor() as pool:
         output = pool.submit(read_to_end, reader)
-        for log in logs:
-            log.close(DEADLINE_S)
+        log.close(DEADLINE_S)
         os.close(writer)
         return output.result()
 
@@ -132,18 +131,21 @@ def test_stalled_reader_finds_a_full_buffer_and_no_more(monkeypatch: pytest.Monk
     assert 200_000 <= len(drain(reader, writer, log)) < 300_000
 
 
-def test_writers_that_share_a_pipe_do_not_split_each_others_lines() -> None:
+def test_backlog_is_written_in_parts_that_other_writers_cannot_split(monkeypatch) -> None:
+    writes = []
+
+    def write(descriptor: int, data: bytes) -> int:
+        writes.append(data)
+        return os.write(descriptor, data)
+
+    monkeypatch.setattr(log_buffer, "os", SimpleNamespace(write=write, getpid=os.getpid))
     reader, writer = os.pipe()
-    logs = [LogBuffer(writer, describe_loss) for _ in range(3)]
-    lines = [b"%d" % number * 150 for number in range(3)]
-    for _ in range(400):
-        for log, line in zip(logs, lines, strict=True):
-            log.write(line + b"\n")
-    output = b""
-    while output.count(b"lost") < len(logs):  # small reads make the writers take turns
-        output += os.read(reader, 512)
-    output += drain(reader, writer, *logs)
-    assert {line for line in output.splitlines() if not line.startswith(b"lost")} == set(lines)
+    log = LogBuffer(writer, describe_loss)
+    for _ in range(1000):
+        log.write(b"x" * 150 + b"\n")
+    drain(reader, writer, log)
+    assert all(data.endswith(b"\n") for data in writes)
+    assert select.PIPE_BUF / 2 < max(map(len, writes)) <= select.PIPE_BUF
 
 
 def test_each_write_reaches_a_file_before_it_returns(tmp_path, monkeypatch) -> None:

@@ -13,13 +13,20 @@ export class ClientError extends Unproven {
   }
 }
 
-/** A node gave no usable response. `status` is the HTTP status, if that was the cause. */
+/**
+ * A node gave no usable response. `status` is the HTTP status, if that was the cause, and
+ * `retryAfterS` its Retry-After delay.
+ */
 export class NodeError extends Unproven {
-  constructor(detail, status) {
+  constructor(detail, status, retryAfterS = 0) {
     super("unavailable", detail);
     this.status = status;
+    this.retryAfterS = retryAfterS;
   }
 }
+
+/** The response was not complete in time. */
+export class NodeTimeoutError extends NodeError {}
 
 /** Return an error for a Map from nodes to failures. A refused price determines its reason. */
 export function summarize(detail, failures) {

@@ -11,30 +11,23 @@ export class KnownPrices {
     this.#checker = checker;
   }
 
-  /** Replace the pair's price. */
-  remember(price) {
+  /** Replace the pair's price with one that was requested at a Unix time. */
+  remember(price, requestedAt) {
     // If this host's clock is behind, it cannot tell when the price's round ends.
-    if (this.#checker.isEarly(price)) this.#prices.delete(price.pair);
+    if (requestedAt < price.round) this.#prices.delete(price.pair);
     else this.#prices.set(price.pair, price);
   }
 
-  /** Return the pair's price if it would still be accepted from a node, or else null. */
-  getCurrent(pair) {
+  /** Return the pair's price if it is still valid and no node can have a better one, or null. */
+  getReusable(pair) {
     const price = this.#prices.get(pair);
-    if (!price) return null;
+    if (!price || this.#checker.isEarly(price)) return null;
     try {
       this.#checker.recheck(price);
     } catch (error) {
       asFailure(error);
       return null;
     }
-    return price;
-  }
-
-  /** Return the pair's current price if no node can have a better one, or else null. */
-  getReusable(pair) {
-    const price = this.getCurrent(pair);
-    if (!price || this.#checker.isEarly(price)) return null;
     return this.#checker.isBestPossible(price) ? price : null;
   }
 }

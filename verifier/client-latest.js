@@ -28,11 +28,14 @@ export class LatestPrices {
     // A loop of calls that need no request must not starve the epoch refresh or other tasks.
     await yieldToEventLoop();
     await this.#checker.requirePairs([pair]);
-    let isNew = this.#poller.noteCall(pair);
+    this.#poller.usage.noteCall(pair);
     for (;;) {
-      const reusable = this.#known.getReusable(pair);
-      if (reusable) return reusable;
-      const poll = await this.#poller.getPoll(pair, isNew);
+      const reusable = this.#findReusable(pair);
+      if (reusable) {
+        this.#poller.schedule.notePrice(reusable);
+        return reusable;
+      }
+      const poll = await this.#poller.getPoll(pair);
       const { prices, failures } = this.#recheck(await poll.getResults(pair));
       const fromLaterPoll = this.#known.getReusable(pair);
       if (fromLaterPoll) return fromLaterPoll;
@@ -40,14 +43,28 @@ export class LatestPrices {
         (one, other) => other.round - one.round || !one.band - !other.band,
       );
       if (newest) {
-        this.#known.remember(newest);
+        this.#remember(newest, poll);
         return newest;
       }
       if (!this.#hasEpochJustStarted() || this.#scope.isClosed)
         throw summarize(`no node has a valid current price of ${pair}`, failures);
-      isNew = false;
       await this.#scope.sleep(RETRY_S);
     }
+  }
+
+  /** Return the best possible price from an earlier call or a poll for another pair, or null. */
+  #findReusable(pair) {
+    const known = this.#known.getReusable(pair);
+    if (known) return known;
+    const poll = this.#poller.polls.get(pair);
+    const price = poll?.findBest(pair);
+    if (price) this.#remember(price, poll);
+    return this.#known.getReusable(pair);
+  }
+
+  #remember(price, poll) {
+    this.#known.remember(price, poll.sentAt);
+    this.#poller.schedule.notePrice(price, poll);
   }
 
   /** Return a poll's results as they are now: a price can expire, or its epoch be retired. */

@@ -14,18 +14,13 @@ export class LeakyBucket {
     this.#burst = burst;
   }
 
-  /** Return the seconds until one more fits within the limit, or 0 if it fits now. */
-  getDelayS() {
+  /** Charge one only if it fits within the limit, and return whether it did. */
+  take() {
     const now = monotonicS();
     this.#level = Math.max(0, this.#level - (now - this.#drainedAt) * this.#rate);
     this.#drainedAt = now;
-    return Math.max(0, (this.#level + 1 - this.#burst) / this.#rate);
-  }
-
-  /** Charge one even if it exceeds the limit. Return the seconds to pause for it. */
-  spend() {
-    const delayS = this.getDelayS();
+    if (this.#level + 1 > this.#burst) return false;
     this.#level += 1;
-    return delayS;
+    return true;
   }
 }

@@ -1,11 +1,13 @@
 // HTTP requests to one untrusted node, bounded in time, size and rate.
 
-import { NodeError } from "./client-errors.js";
+import { NodeError, NodeTimeoutError } from "./client-errors.js";
 import { monotonicS } from "./client-waiting.js";
 import { concatBytes } from "./vendor/noble-hashes/utils.js";
 
 /** How long to wait for a node whose previous request timed out. */
 export const GRACE_S = 0.25;
+/** Limit on the pause that a Retry-After header can cause. */
+const RETRY_AFTER_MAX_S = 10;
 /** Limit on a response or a stream event. */
 const BYTES_MAX = 16 * 2 ** 20;
 /** Parsing many tiny values takes far more time and memory than their size suggests. */
@@ -28,6 +30,9 @@ export class RemoteNode {
   #headers = {};
   #secrets;
   #timeoutS;
+  /** The monotonic time until which the node has rate-limited prices, and its error. */
+  #limitedUntil = -Infinity;
+  #limitError = null;
 
   constructor(text, number, timeoutS) {
     const { url, credentials } = parseUrl(text, number);
@@ -72,7 +77,8 @@ export class RemoteNode {
     try {
       return await scope.run(request, controller);
     } catch (error) {
-      throw isLate ? new NodeError(`no complete response within ${this.#timeoutS} s`) : wrap(error);
+      if (isLate) throw new NodeTimeoutError(`no complete response within ${this.#timeoutS} s`);
+      throw wrap(error);
     } finally {
       clearTimeout(timer);
       if (isLate) this.timedOut.add(path);
@@ -80,8 +86,24 @@ export class RemoteNode {
     }
   }
 
-  /** Return the latest proven prices, or the settled ones of a node that has no others. */
+  /**
+   * Return the latest proven prices, or the settled ones of a node that has no others. Throws
+   * NodeError, without a request if the node's Retry-After has not passed.
+   */
   async getPrices(scope, pairs) {
+    if (monotonicS() < this.#limitedUntil) throw this.#limitError;
+    try {
+      return await this.#requestPrices(scope, pairs);
+    } catch (error) {
+      if (error.status === 429) {
+        this.#limitedUntil = monotonicS() + Math.min(error.retryAfterS || 1, RETRY_AFTER_MAX_S);
+        this.#limitError = error;
+      }
+      throw error;
+    }
+  }
+
+  async #requestPrices(scope, pairs) {
     const pair = pairs.join();
     try {
       return (await this.get(scope, "prices/latest", { pair, state: "proven", brief: true })).text;
@@ -145,8 +167,15 @@ export class RemoteNode {
     throw new NodeError(
       `status ${status}${typeof detail === "string" ? `: ${detail}` : ""}`,
       status,
+      parseRetryAfterS(response.headers.get("Retry-After") ?? ""),
     );
   }
+}
+
+/** Convert a Retry-After value (seconds or a date) to seconds from now, or 0 if invalid. */
+function parseRetryAfterS(text) {
+  const seconds = /^[0-9.]+$/.test(text) ? Number(text) : (Date.parse(text) - Date.now()) / 1000;
+  return seconds > 0 ? Math.ceil(seconds) : 0;
 }
 
 /** Return the list of at most `limit` objects under `field` of a JSON text. Throws NodeError. */

@@ -1,131 +1,126 @@
-// Decides when to poll the nodes and for which pairs, so that requests do not grow with calls.
+// Chooses the pairs of each poll, so that a round takes few requests and no pair delays another.
 //
-// A program that calls `latest` now and then gets a new poll for each call. In a busy one, calls
-// share the recent polls, and each poll also requests the pairs that the next calls are likely to
-// need.
+// A node searches its database for a pair without a recent price, and the whole response waits for
+// that. Calls therefore depend on a request for several pairs only if all or none of them are priced.
 
-import { LeakyBucket } from "./client-limiter.js";
+import { Listings } from "./client-listings.js";
 import { Poll } from "./client-poll.js";
-import { PRICES_MAX } from "./client-prices.js";
-import { monotonicS, yieldToEventLoop } from "./client-waiting.js";
+import { PRICES_MAX, getPairs } from "./client-prices.js";
+import { MISSING_S, Schedule } from "./client-schedule.js";
+import { Survey } from "./client-survey.js";
+import { Usage } from "./client-usage.js";
+import { yieldToEventLoop } from "./client-waiting.js";
 import { omitEdges } from "./verify-bands.js";
 
-/** The sustained rate and the burst size of polls, for all pairs together. */
-const POLLS_PER_S = 4;
-const POLLS_BURST = 3;
-/** How long a poll may serve further calls while that limit allows no new one. */
-const SHARED_S = 1;
-/** How long after its last call a pair counts as being in use. */
-const IN_USE_S = 60;
-
-// Pairs of different groups are never requested together, so that one cannot fail another.
-const PRICED = "priced";
-/** A node searches its database for a pair without a recent price, which can be slow or fail. */
-const UNPRICED = "unpriced";
-/** A node that lacks the pair's epoch refuses the whole request. */
-const ANNOUNCED = "announced";
+/** How long a poll that found no price counts as evidence that the pair is unpriced. */
+const UNPRICED_S = 30;
 
 /** Provides the poll from which a call takes its price. */
 export class Poller {
-  #nodes;
   #checker;
   #known;
-  #scope;
-  #limit = new LeakyBucket(POLLS_PER_S, POLLS_BURST);
-  /** The recent polls, newest first. */
-  #polls = [];
-  /** The pairs that calls are waiting for in order of arrival, and whether each is new. */
-  #waiting = new Map();
-  /** A promise of the poll that is about to start, or null. */
-  #next = null;
-  /** The monotonic times of each pair's last call and last poll. */
-  #usedAt = new Map();
-  #polledAt = new Map();
+  #listings;
+  usage = new Usage();
+  /** Each pair's last poll. */
+  polls = new Map();
+  #newest = null;
 
   constructor(nodes, checker, known, scope) {
-    this.#nodes = nodes;
     this.#checker = checker;
     this.#known = known;
-    this.#scope = scope;
+    this.#listings = new Listings(nodes, checker, scope);
+    this.schedule = new Schedule(checker, this.#listings, this.usage);
   }
 
-  /** Record a call, and return whether its pair is new, which means that it was not in use. */
-  noteCall(pair) {
-    const isNew = !this.#isInUse(pair);
-    this.#usedAt.set(pair, monotonicS());
-    return isNew;
+  /** Return the pair's last poll, or a new one if that is due. */
+  async getPoll(pair) {
+    if (this.#isUnknown(pair)) await yieldToEventLoop(); // calls made together join one survey
+    const last = this.polls.get(pair);
+    if (last instanceof Survey && last.isUnanswered) return this.#join(last, pair);
+    if (this.#isUnknown(pair)) return this.#pollUnknown(pair);
+    if (!last || this.schedule.takePoll(pair, last, this.#newest)) return this.#pollKnown(pair);
+    return last;
   }
 
-  /** Return a recent poll that has the pair, or else wait for a new one. */
-  async getPoll(pair, isNew) {
-    let poll = this.#findShared(pair);
-    while (!poll?.pairs.has(pair)) {
-      if (!this.#waiting.has(pair)) this.#waiting.set(pair, isNew);
-      this.#next ??= this.#startPoll().finally(() => (this.#next = null));
-      poll = await this.#next;
-    }
-    return poll;
+  get #active() {
+    return this.#checker.epochs.chain.listLive()[0];
   }
 
-  #findShared(pair) {
-    const poll = this.#polls.find((one) => one.pairs.has(pair));
-    if (!poll) return null;
-    if (this.#isAtLimit()) return poll.ageS < SHARED_S ? poll : null;
-    const isUnderWay = poll.ageS < 1 / POLLS_PER_S && !poll.hasResults(pair);
-    return isUnderWay ? poll : null;
-  }
-
-  /** Start a poll for the pair that has waited longest, as soon as the limit allows. */
-  async #startPoll() {
-    const [[first, isNew]] = this.#waiting;
-    // A pair is new at most once a minute, and waiting would slow a loop over many pairs.
-    const isExempt = isNew && this.#isAtLimit();
-    if (!isExempt) await this.#scope.sleep(this.#limit.spend());
-    await yieldToEventLoop(); // calls that were made together join the poll
-    const pairs = this.#choosePairs(this.#getGroup(first), isNew);
-    for (const pair of pairs) {
-      this.#waiting.delete(pair);
-      this.#polledAt.set(pair, monotonicS());
-    }
-    const poll = new Poll(this.#nodes, pairs, this.#checker, this.#scope);
-    this.#polls = [poll, ...this.#polls.filter((one) => one.ageS < SHARED_S)];
-    return poll;
-  }
-
-  /** Return the waiting pairs of a group, and in a busy program its other likely pairs. */
-  #choosePairs(group, isNew) {
-    const likely = this.#isAtLimit() ? this.#listLikely(isNew) : [];
-    const chosen = [];
-    for (const pair of new Set([...this.#waiting.keys(), ...likely])) {
-      const isNeeded = this.#waiting.has(pair) || !this.#known.getReusable(pair);
-      if (isNeeded && this.#getGroup(pair) === group) chosen.push(pair);
-      if (chosen.length === PRICES_MAX) break;
-    }
+  async #join(survey, pair) {
+    const chosen = await survey.choosePoll(pair);
+    if (this.polls.get(pair) === survey) this.polls.set(pair, chosen);
     return chosen;
   }
 
-  /** Return pairs that later calls may need, those with the oldest poll first. */
-  #listLikely(includeUnused) {
-    const likely = [];
-    for (const { pairs } of this.#checker.epochs.chain.listLive()) {
-      likely.push(...pairs.filter((pair) => this.#isInUse(pair)));
-      if (includeUnused) likely.push(...omitEdges(pairs));
+  /** Whether a pair may be unpriced, and no poll is finding that out. */
+  #isUnknown(pair) {
+    if (this.#listings.isPriced(pair)) return false;
+    const last = this.polls.get(pair);
+    if (!last || last.ageS >= UNPRICED_S) return true;
+    return last instanceof Survey && last.isFinished && last.hasTimedOut;
+  }
+
+  #pollUnknown(pair) {
+    const isActive = getPairs(this.#active).has(pair);
+    const pairs = isActive && this.usage.isExploring ? this.#chooseUnknown(pair) : [pair];
+    if (pairs.length === 1) return this.#start(Poll, pairs);
+    return this.#join(this.#start(Survey, pairs), pair);
+  }
+
+  #pollKnown(pair) {
+    // After such a pause, the next call will need a new poll anyway.
+    const isRare = this.usage.pauseS >= Math.max(this.#active.interval, MISSING_S);
+    if (isRare) return this.#start(Poll, [pair]);
+    return this.#start(Poll, this.#choosePairs(pair), this.schedule.witness);
+  }
+
+  /** Return `first` and other unknown pairs, beginning with those in use. */
+  #chooseUnknown(first) {
+    const { pairs } = this.#active;
+    const inUse = pairs.filter((pair) => this.usage.isInUse(pair));
+    const candidates = new Set([first, ...inUse, ...omitEdges(pairs)]);
+    return [...candidates].filter((pair) => this.#isUnknown(pair)).slice(0, PRICES_MAX);
+  }
+
+  /** Return `first`, and the pairs of its kind that the next calls are likely to need. */
+  #choosePairs(first) {
+    const live = this.#checker.epochs.chain.listLive();
+    const activePairs = getPairs(live[0]);
+    const isPriced = this.#listings.isPriced(first);
+    const likely = live.flatMap(({ pairs }) => pairs.filter((pair) => this.usage.isInUse(pair)));
+    if (isPriced && this.usage.isExploring) {
+      const listed = omitEdges(live[0].pairs);
+      if (listed.length <= PRICES_MAX) likely.push(...listed);
     }
-    const getPolledAt = (pair) => this.#polledAt.get(pair) ?? 0;
-    return likely.sort((one, other) => getPolledAt(one) - getPolledAt(other));
+    const getStarted = (pair) => this.polls.get(pair)?.started ?? -1;
+    const chosen = new Set([first]);
+    for (const pair of likely.sort((one, other) => getStarted(one) - getStarted(other))) {
+      if (chosen.size === PRICES_MAX) break;
+      // A node that lacks an announced pair's epoch refuses the whole request.
+      const isSameEpoch = activePairs.has(pair) === activePairs.has(first);
+      const isSameKind = isSameEpoch && this.#listings.isPriced(pair) === isPriced;
+      if (isSameKind && this.#isNeeded(pair)) chosen.add(pair);
+    }
+    return [...chosen];
   }
 
-  #getGroup(pair) {
-    if (this.#known.getCurrent(pair)) return PRICED;
-    const [active] = this.#checker.epochs.chain.listLive();
-    return active.pairs.includes(pair) ? UNPRICED : ANNOUNCED;
+  #isNeeded(pair) {
+    if (this.#isUnknown(pair) || this.#known.getReusable(pair)) return false;
+    const last = this.polls.get(pair);
+    if (last instanceof Survey && last.isUnanswered) return false;
+    return !last?.hasUnreadBest(pair);
   }
 
-  #isAtLimit() {
-    return this.#limit.getDelayS() > 0;
-  }
-
-  #isInUse(pair) {
-    return monotonicS() - (this.#usedAt.get(pair) ?? -Infinity) < IN_USE_S;
+  /** Start a poll. The price of `witness` shows which round a node has, if no other does. */
+  #start(Kind, pairs, witness = null) {
+    const requested = new Set(pairs);
+    if (witness && this.#listings.isPriced(witness) && pairs.length < PRICES_MAX)
+      requested.add(witness);
+    const poll = new Kind(this.#listings, requested, this.#checker);
+    this.#newest = poll;
+    const keptS = this.#active.interval + UNPRICED_S;
+    for (const [pair, one] of this.polls) if (one.ageS >= keptS) this.polls.delete(pair);
+    for (const pair of pairs) this.polls.set(pair, poll);
+    return poll;
   }
 }

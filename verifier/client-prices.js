@@ -10,9 +10,18 @@ import { Unproven } from "./verify-errors.js";
 
 /** Limit on the prices in a response or a stream event. */
 export const PRICES_MAX = 100;
+/** The default maximum age of a current price is two intervals plus this margin. */
+export const AGE_MARGIN_S = 60;
 const PROOF_HASHES_MAX = 16;
 
 const bands = new WeakMap();
+const pairSets = new WeakMap();
+
+/** Return the Set of an epoch's pairs, which must not change. */
+export function getPairs(document) {
+  if (!pairSets.has(document)) pairSets.set(document, new Set(document.pairs));
+  return pairSets.get(document);
+}
 
 /** Return the result of findBands for an epoch, which must not change. */
 export function getBands(document) {
@@ -88,7 +97,7 @@ export class PriceChecker {
     const live = this.epochs.chain.listLive();
     const list = (has) =>
       pairs.filter((pair) => !live.some((one) => has(one, pair))).slice(0, 10).join(", ");
-    const unknown = list((one, pair) => one.pairs.includes(pair));
+    const unknown = list((one, pair) => getPairs(one).has(pair));
     if (unknown) return new ClientError("unknown_pair", `the network has no pair ${unknown}`);
     const bandless = this.#requireBand && list((one, pair) => getBands(one).has(pair));
     return bandless && new ClientError("unknown_band", `the network has no band for ${bandless}`);
@@ -107,8 +116,14 @@ export class PriceChecker {
 
   /** Whether no node can have a newer price, or a band that this one lacks. */
   isBestPossible(price) {
-    const nextRound = price.round + this.epochs.chain.listLive()[0].interval;
-    return Math.max(Date.now() / 1000, this.streamedRound) < nextRound && !this.lacksBand(price);
+    return this.isNewestPossible(price.round) && !this.lacksBand(price);
+  }
+
+  /** Whether no round has begun after this one. */
+  isNewestPossible(round) {
+    const [active] = this.epochs.chain.listLive();
+    const hasEnded = Math.max(Date.now() / 1000, this.streamedRound) >= round + active.interval;
+    return round >= active.start && !hasEnded;
   }
 
   /** Whether the price's round has not begun by this host's clock. */
@@ -120,6 +135,11 @@ export class PriceChecker {
   async admit(report) {
     await this.epochs.ensureFresh();
     if (this.epochs.chain.view(report.epoch) === null) await this.epochs.refresh();
+    return this.admitKnown(report);
+  }
+
+  /** Return a current report's epoch, if the epochs are fresh. Throws Unproven. */
+  admitKnown(report) {
     this.recheck(report);
     return this.epochs.chain.view(report.epoch)[0].document;
   }

@@ -2,7 +2,7 @@
 
 import { NodeError, asFailure, summarize } from "./client-errors.js";
 import { GRACE_S } from "./client-node.js";
-import { listPrices, peekRound, readPrice } from "./client-prices.js";
+import { AGE_MARGIN_S, listPrices, peekRound, readPrice } from "./client-prices.js";
 import { prove } from "./client-proof.js";
 import { monotonicS, within } from "./client-waiting.js";
 import { AHEAD_MAX_S } from "./verify-epochs.js";
@@ -21,8 +21,6 @@ const RECENT_EVENTS_MAX = 8;
 const RECENT_CHARS_MAX = 2 ** 20;
 /** The shortest timer, which lets other nodes' events run. */
 const YIELD_S = 0.001;
-/** The default maximum age is two intervals plus this margin (VERIFY-3). */
-const AGE_MARGIN_S = 60;
 
 /** The prices of `pairs` until `scope` is closed. Rounds increase unless the clock steps back. */
 export class Subscription {

@@ -61,7 +61,7 @@ export class Client {
   /**
    * Return the newest verified price that any node has, or throw ClientError. Call it as often as
    * you like. A price is reused until its round ends, and calls share their requests. In a busy
-   * program, a new price can therefore arrive up to 1 s late.
+   * program, a new price can therefore arrive 0.25 s late, or 2 s if it was missing.
    */
   latest(pair: string): Promise<CurrentPrice>;
   /**

@@ -12,9 +12,12 @@ const commands = {
   trustedEpoch: () => client.trustedEpoch,
   latest: (pair) => client.latest(pair),
   startLatest(pair) {
-    started = client.latest(pair);
+    started = client.latest(pair).then(
+      (price) => price.round,
+      (error) => error.reason,
+    );
   },
-  finishLatest: async () => (await started).round,
+  finishLatest: () => started,
   async latestTogether(pairs) {
     const results = await Promise.allSettled(pairs.map((pair) => client.latest(pair)));
     return results.map((one) => one.value?.round ?? one.reason.reason);

@@ -78,7 +78,8 @@ class Client:
         """Return the newest price of a pair that any node has and that passes verification.
 
         Call it as often as you like. A price is reused until its round ends, and calls share their
-        requests. In a busy program, a new price can therefore arrive up to 1 s late.
+        requests. In a busy program, a new price can therefore arrive 0.25 s late, or 2 s if it was
+        missing.
 
         Args:
             pair: A pair in upper case, such as `ETH-USD`.

@@ -10,7 +10,7 @@ from typing import Final
 from gossip_price.client.errors import ClientError
 from gossip_price.client.known import KnownPrices
 from gossip_price.client.node import Node, summarize
-from gossip_price.client.poll import Results
+from gossip_price.client.poll import Poll, Results
 from gossip_price.client.poller import Poller
 from gossip_price.client.prices import CurrentPrice, PriceChecker
 from gossip_price.verifier import UnprovenError
@@ -37,21 +37,34 @@ class LatestPrices:
         # A loop of calls that need no request must not starve the epoch refresh or other tasks.
         await asyncio.sleep(0)
         await self._checker.require_pairs(frozenset([pair]))
-        is_new = self._poller.note_call(pair)
-        while (price := self._known.get_reusable(pair)) is None:
-            poll = await self._poller.get_poll(pair, is_new=is_new)
+        self._poller.usage.note_call(pair)
+        while (price := self._find_reusable(pair)) is None:
+            poll = await self._poller.get_poll(pair)
             prices, failures = self._recheck(await poll.get_results(pair))
             if price := self._known.get_reusable(pair):  # a later poll was faster
                 return price
             if prices:
                 newest = max(prices.values(), key=lambda one: (one.round, one.band is not None))
-                self._known.remember(newest)
+                self._remember(newest, poll)
                 return newest
             if not self._has_epoch_just_started():
                 raise summarize(f"no node has a valid current price of {pair}", failures)
-            is_new = False
             await asyncio.sleep(_RETRY_S)
+        self._poller.schedule.note_price(price)
         return price
+
+    def _find_reusable(self, pair: str) -> CurrentPrice | None:
+        """Return the best possible price, from an earlier call or a poll for another pair."""
+        if price := self._known.get_reusable(pair):
+            return price
+        poll = self._poller.polls.get(pair)
+        if poll and (price := poll.find_best(pair)):
+            self._remember(price, poll)
+        return self._known.get_reusable(pair)
+
+    def _remember(self, price: CurrentPrice, poll: Poll) -> None:
+        self._known.remember(price, poll.sent_at)
+        self._poller.schedule.note_price(price, poll)
 
     def _recheck(self, results: Results) -> Results:
         """Return a poll's results as they are now: a price can expire, or its epoch be retired."""

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import re
+import time
 import urllib.request
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -20,6 +22,8 @@ from gossip_price.verifier import UnprovenError
 BYTES_MAX: Final = 16 << 20
 #: How long to wait for a node whose previous request timed out.
 GRACE_S: Final = 0.25
+#: Limit on the pause that a Retry-After header can cause.
+RETRY_AFTER_MAX_S: Final = 10
 
 _get_ssl_context: Final = cache(make_standard_tls)
 
@@ -34,6 +38,9 @@ class Node(NodeApi):
         parsed = _parse_url(url, number)
         #: The paths whose latest request timed out.
         self.timed_out: set[str] = set()
+        #: The monotonic time until which the node has rate-limited prices, and its explanation.
+        self._limited_until = -math.inf
+        self._limit_detail = ""
         is_direct = urllib.request.proxy_bypass(parsed.host)
         proxy = None if is_direct else urllib.request.getproxies().get(parsed.scheme)
         self._transport = Transport(verify=_get_ssl_context(), proxy=proxy)
@@ -67,7 +74,22 @@ class Node(NodeApi):
         return body, tag if re.fullmatch("[!-~]{1,200}", tag) else None
 
     async def get_prices(self, pairs: Sequence[str]) -> bytes:
-        """Return the latest proven prices, or the settled ones of a node that has no others."""
+        """Return the latest proven prices, or the settled ones of a node that has no others.
+
+        Raises NodeError, without a request if the node's Retry-After has not passed.
+        """
+        if time.monotonic() < self._limited_until:
+            raise NodeError(self._limit_detail, 429)
+        try:
+            return await self._request_prices(pairs)
+        except NodeError as error:
+            if error.status == 429:
+                pause_s = min(error.retry_after_s or 1, RETRY_AFTER_MAX_S)
+                self._limited_until = time.monotonic() + pause_s
+                self._limit_detail = error.detail
+            raise
+
+    async def _request_prices(self, pairs: Sequence[str]) -> bytes:
         query = {"pair": ",".join(pairs)}
         try:
             body, _ = await self.get("prices/latest", query | {"state": "proven", "brief": "true"})

@@ -210,8 +210,13 @@ class PriceChecker:
 
     def is_best_possible(self, price: CurrentPrice) -> bool:
         """Return whether no node can have a newer price, or a band that this one lacks."""
-        next_round = price.round + self.list_live()[0].interval
-        return max(time.time(), self.streamed_round) < next_round and not self.lacks_band(price)
+        return self.is_newest_possible(price.round) and not self.lacks_band(price)
+
+    def is_newest_possible(self, round_: float) -> bool:
+        """Return whether no round has begun after this one."""
+        active = self.list_live()[0]
+        has_ended = max(time.time(), self.streamed_round) >= round_ + active.interval
+        return round_ >= active.start and not has_ended
 
     def is_early(self, price: CurrentPrice) -> bool:
         """Return whether the price's round has not begun by this host's clock."""
@@ -226,6 +231,10 @@ class PriceChecker:
         await self.epochs.ensure_fresh()
         if report.epoch not in self.epochs.chain.book:
             await self.epochs.refresh()
+        return self.admit_known(report)
+
+    def admit_known(self, report: Report) -> Document:
+        """Return a current report's epoch, if the epochs are fresh. Raises UnprovenError."""
         if report.epoch not in self.epochs.chain.book:
             raise UnprovenError(
                 "epoch_untrusted",

@@ -1,6 +1,7 @@
 """These tests run the Python client. scripts/test-js runs the shared ones for JavaScript too."""
 
 import os
+import sys
 import time
 from contextlib import ExitStack
 from pathlib import Path
@@ -8,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from gossip_price.client import Client, epochs, latest, poll, poller, prices, subscription
+from gossip_price.client import Client, epochs, subscription
 from support.client.js_client import JsClient
 from support.client.scripted_nodes import (
     FORGED,
@@ -90,8 +91,9 @@ def offsets(monkeypatch):
         time=lambda: time.time() + ahead.wall,
         monotonic=lambda: time.monotonic() + ahead.monotonic,
     )
-    for module in (epochs, latest, poll, poller, prices, subscription):
-        monkeypatch.setattr(module, "time", clock)
+    for name, module in list(sys.modules.items()):
+        if name.startswith("gossip_price.client.") and vars(module).get("time") is time:
+            monkeypatch.setattr(module, "time", clock)
     return ahead
 
 

@@ -173,7 +173,7 @@ def test_requests_do_not_grow_with_calls(start, state):
     seconds = time.monotonic() - began_s
     reasons = {"unpriced": "unavailable", "down": "unavailable", "refused": "band_missing"}
     assert set(results) == {reasons.get(state, network.round(index))}
-    assert node.requests["latest"] <= 4 + 5 * seconds
+    assert node.requests["latest"] <= 10 + 5 * seconds
 
 
 def test_simultaneous_first_calls_share_requests_of_100_pairs(start):
@@ -211,19 +211,19 @@ def test_slow_poll_does_not_displace_a_newer_price(start, way, advance):
         assert arrived.wait(30)
         del node.faults["latest"]
         node.prices = sign(way[0], 10)
-        advance(client, 0.3)
+        advance(client, 3.1)
         assert call(client, PAIRS[0]) == way[0].round(10)
         released.set()
         assert finish() == call(client, PAIRS[0]) == way[0].round(10)
     assert node.requests["latest"] == 2
 
 
-def test_result_is_shared_for_at_most_a_second(start, way, advance):
+def test_calls_for_other_pairs_do_not_prolong_a_result(start, way, advance):
     node, client = start(way[0], sign(way[0], 9))
     assert call(client, PAIRS[0]) == way[0].round(9)
     advance(client, 0.9)
     node.prices = [one for one in sign(way[0], 10) if one["pair"] != PAIRS[1]]
-    assert set(call_in_turn(client, PAIRS[1:2] * 3)) == {"unavailable"}  # this reaches the limit
+    assert set(call_in_turn(client, PAIRS[1:2] * 3)) == {"unavailable"}
     advance(client, 0.11)
     assert call(client, PAIRS[0]) == way[0].round(10)
 
@@ -246,6 +246,107 @@ def test_pair_without_a_price_cannot_fail_the_others(start, way):
     expected = [way[0].round(9), "unavailable"]
     assert call_together(client, [priced, "NEW-USD"]) == expected
     assert call_together(client, [priced, unpriced]) == expected
+
+
+def explore(node, client):
+    """Call for so many pairs that the client requests all, and wait until it has their prices."""
+    call_in_turn(client, PAIRS[:4])
+    call(client, PAIRS[-1])
+    for pair in PAIRS[4:-2]:
+        before = node.requests["latest"]
+        call(client, pair)
+        if node.requests["latest"] == before:
+            return
+    pytest.fail("every pair needed a request")
+
+
+def test_one_request_serves_all_pairs_of_a_round(start, way, enter_round):
+    node, client = start(way[0], sign(way[0], 10))
+    explore(node, client)
+    node.prices = sign(way[0], 11)
+    node.seen.clear()
+    enter_round(client, 11)
+    assert set(call_in_turn(client, PAIRS)) == {way[0].round(11)}
+    assert [pairs for pairs in list_requested(node) if len(pairs) > 1] == [list(PAIRS)]
+
+
+@pytest.mark.parametrize("reason", ["too_old", "epoch_retired", "wrong_root"])
+def test_price_that_was_requested_in_advance_is_checked(start, way, enter_round, advance, reason):
+    prices = sign(way[0], 10)
+    if reason == "wrong_root":
+        prices[-2]["price"] = "1"
+    node, client = start(way[0], prices, max_age=600)
+    explore(node, client)
+    if reason == "epoch_retired":
+        node.epochs = list_epochs(way[0], follow(way[0], way[0].round(10)))
+    enter_round(client, 10, 601 if reason == "too_old" else 60)
+    advance(client, 11)
+    assert call(client, PAIRS[-2]) == reason
+
+
+@pytest.mark.parametrize("is_used", [False, True])
+def test_call_does_not_wait_for_an_unpriced_pair(start, way, enter_round, is_used):
+    """This node never answers a request with that pair, as if it waited for its database."""
+    unpriced, *priced = PAIRS[:12]
+    node, client = start(way[0], sign(way[0], 10)[1:])
+    node.faults["latest"] = lambda handler: unpriced not in handler.path or nodes.hang(handler)
+    with ThreadPoolExecutor() as pool:
+        finish = start_call(client, unpriced, pool) if is_used else None
+        try:
+            assert set(call_together(client, priced)) == {way[0].round(10)}
+            node.prices = sign(way[0], 11)[1:]
+            enter_round(client, 11)
+            assert set(call_in_turn(client, PAIRS[1:20])) == {way[0].round(11)}
+        finally:
+            node.stopped.set()
+        assert finish is None or finish() == "unavailable"
+
+
+def test_pair_that_a_round_lacks_is_requested_again_in_the_next(start, way, enter_round, advance):
+    node, client = start(way[0], sign(way[0], 10)[1:])
+    assert call_in_turn(client, PAIRS[1::-1]) == [way[0].round(10), "unavailable"]
+    began_s = time.monotonic()
+    for _ in range(4):
+        advance(client, 2)
+        assert call(client, PAIRS[0]) == "unavailable"
+    assert node.requests["latest"] <= 3 + (time.monotonic() - began_s) // 2
+    node.prices = sign(way[0], 11)
+    enter_round(client, 11)
+    assert call(client, PAIRS[0]) == way[0].round(11)
+
+
+@pytest.mark.parametrize("reason", ["too_old", "epoch_retired", None])
+def test_last_price_stands_while_the_node_limits_the_rate(start, way, enter_round, advance, reason):
+    node, client = start(way[0], sign(way[0], 10), max_age=INTERVAL + 600)
+    assert call(client, PAIRS[0]) == way[0].round(10)
+    node.faults["latest"] = nodes.reply(429, **{"Retry-After": "3600"})
+    enter_round(client, 11)
+    began_s = time.monotonic()
+    for _ in range(2):
+        assert call(client, PAIRS[0]) == way[0].round(10)
+        advance(client, 2)
+    assert node.requests["latest"] <= 2 + (time.monotonic() - began_s) // 6
+    if reason == "epoch_retired":
+        node.epochs = list_epochs(way[0], follow(way[0], way[0].round(11)))
+    elif reason is None:
+        del node.faults["latest"]
+        node.prices = sign(way[0], 11)
+    enter_round(client, 11, 601 if reason == "too_old" else 60)
+    advance(client, 11)
+    if reason is None:
+        assert call(client, PAIRS[0]) == way[0].round(11)
+    else:
+        with pytest.raises(ClientError, match="status 429"):
+            client.latest(PAIRS[0])
+
+
+def test_oversized_price_is_not_kept(start, way):
+    prices = sign(way[0], 10)
+    prices[0]["document"] = prices[1]["id"] = "0" * 200_000
+    _, client = start(way[0], prices)
+    assert call(client, PAIRS[0]) == way[0].round(10)
+    with pytest.raises(ClientError, match="exceeds 128 KiB"):
+        client.latest(PAIRS[1])
 
 
 def test_caller_cannot_change_the_price_of_another(start, way):

@@ -57,7 +57,7 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "accept unsigned observations": 30,
     "vote again in each epoch": 3,
     "sign under an unknown protocol version": 11,
-    "skip the journal sync": 19,
+    "skip the journal sync": 56,
     "retry expired votes after a full disk": 2,
     "forget votes on restart": 19,
     "forget the journal's creation time": 3,

@@ -17,7 +17,7 @@ from gossip_price.simulator.run import run_plan
 #: change to the protocol or the simulator. `gossip-price simulate --seed N` prints them.
 _GOLDEN: Final = {
     2: "efb655b64485ad474a18d6291b2f05af",
-    20: "a160b1097a6e119773a3afd74400dc3b",
+    20: "da77f57bce3923871c2a17e77860c530",
 }
 
 _PROGRAM = """

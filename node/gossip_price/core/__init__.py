@@ -26,7 +26,8 @@ Stateful components, from the top layer down. No component depends on its caller
     consensus      runs rounds: observe, propose, validate, vote, merge, settle, expire
     audit          compares the database's rows with the proven reports
     repair         schedules requests for reports and signatures that gossip lost
-    missed_rounds  asks members about scheduled rounds that are overdue
+    missed_rounds  schedules the inquiries about rounds that are overdue
+    inquiry        asks members about one period, and decides whether their responses suffice
     catchup        schedules requests for reports missed during a longer outage
     heartbeats     tracks other members' heartbeats, and schedules and builds this node's
     adoption       compares the members' network files with this node's
@@ -55,12 +56,15 @@ Data types:
     quorum         a report and the signatures collected for it
     pruned_votes   the rounds whose votes a journal has deleted
     proven_rounds  the rounds that are known to have a proven report
+    lacking_rounds the scheduled rounds without one, unless they are known to have had no price
+    periods        a bounded set of time ranges
     key_list       a compact list of report keys
     days           hourly and daily hashes of the proven reports
     events         the inputs and outputs of the state machine
     wire           the encoding of network messages
     limits         the protocol's timeouts and size limits
 
-`reqresp`, `repair` and `catchup` are in `sync`. `storing`, `write_queue`, `overflow` and `audit`
-are in `storage`. The values and rules that verifiers share are in `gossip_price.proofs`.
+`reqresp`, `repair`, `missed_rounds`, `inquiry` and `catchup` are in `sync`. `storing`,
+`write_queue`, `overflow` and `audit` are in `storage`. The values and rules that verifiers share
+are in `gossip_price.proofs`.
 """

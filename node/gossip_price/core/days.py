@@ -153,6 +153,11 @@ class ProvenDays:
         hours = sorted(self._hours)[-2:]
         return min((round_ for hour in hours for round_, _ in self._hours[hour]), default=None)
 
+    def list_rounds_from(self, start: int) -> list[int]:
+        """Return the sorted rounds of the proven reports from `start` on."""
+        hours = [keys for hour, keys in self._hours.items() if hour >= start // HOUR_S]
+        return sorted(round_ for keys in hours for round_, _ in keys if round_ >= start)
+
     def list_reports(self, hour: int) -> tuple[tuple[int, bytes], ...]:
         """Return the sorted (round, id) keys of an hour's proven reports before the cut."""
         return tuple(sorted([key for key in self._hours.get(hour, ()) if key[0] < self.cut]))

@@ -154,6 +154,10 @@ class Document(
         """Return the round that contains time `unix_s`. A round is identified by its start time."""
         return unix_s - unix_s % self.interval
 
+    def find_next_round(self, unix_s: int) -> int:
+        """Return this epoch's first round that starts at or after time `unix_s`."""
+        return max(self.start, unix_s + -unix_s % self.interval)
+
     def to_mapping(self) -> dict[str, Any]:
         """Return the document as plain JSON values, keys in canonical order."""
         mapping: dict[str, Any] = msgspec.to_builtins(self)

@@ -253,6 +253,20 @@ class StatusDegraded(ResponseBody):
     detail: Annotated[str, Meta(description="Details that may change, such as a duration.")]
 
 
+class StatusGap(ResponseBody):
+    """A period in which the network may have prices that this node lacks."""
+
+    start: Round
+    end: Annotated[int, Meta(ge=0, description="The Unix time before which the rounds start.")]
+    fetching: Annotated[
+        bool,
+        Meta(
+            description="True while the node is catching up on the period. False if its peers"
+            " cannot confirm that the rounds that it lacks had no price."
+        ),
+    ]
+
+
 class Status(ResponseBody):
     """The status of one node, which the operator polls. See docs/status.md."""
 
@@ -287,8 +301,12 @@ class Status(ResponseBody):
     network_file: StatusNetworkFile | None = None
     catching_up_from: Annotated[
         Round | None,
-        Meta(description="From this round on, the node may still lack prices that members have."),
+        Meta(
+            description="From this round on, the node is still catching up, or has seen no price"
+            " and cannot confirm that there was none."
+        ),
     ] = None
+    gaps: list[StatusGap] | None = None
 
 
 def make_status_decoder(

@@ -24,6 +24,7 @@ from gossip_price.core.reachability import (
     is_present,
     make_matrix,
 )
+from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.formats.responses import network as responses
 from gossip_price.formats.rfc3339 import format_ms, format_valid_ms, format_valid_s
 from gossip_price.network.document import Document
@@ -65,8 +66,8 @@ class NetworkFacts:
     which receives no heartbeats. `deviations` gives each member's deviation from the agreed prices.
     `me` is this node's address, or None without a signing key. `is_simulated` describes this node's
     price sources and is None if it has none. `describe_observations` returns a member's latest
-    prices. `store` is the ID of this node's database, and `catching_up_from` the oldest round that
-    its journal may lack.
+    prices. `store` is the ID of this node's database, and `completeness` has the rounds that its
+    journal may lack.
     """
 
     now: Now
@@ -82,7 +83,7 @@ class NetworkFacts:
     disagreement: Disagreement | None = None
     adoption: Adoption | None = None
     store: bytes | None = None
-    catching_up_from: int | None = None
+    completeness: Completeness = COMPLETE
 
 
 def describe_network(facts: NetworkFacts) -> responses.Network:
@@ -127,12 +128,20 @@ def describe_network(facts: NetworkFacts) -> responses.Network:
     )
 
 
-def find_catching_up_from(facts: NetworkFacts) -> int | None:
-    """Return the oldest round that may be missing from both the journal and the database."""
-    stores = {one.store for one in facts.presences if not one.is_me}
-    # Another member has written the rounds that this node missed to a database that they share.
-    is_shared = facts.store is not None and facts.store in stores
-    return None if is_shared else facts.catching_up_from
+def describe_completeness(facts: NetworkFacts) -> Completeness:
+    """Return the rounds that may be missing from both the journal and the database."""
+    return COMPLETE if _is_database_shared(facts) else facts.completeness
+
+
+def _is_database_shared(facts: NetworkFacts) -> bool:
+    """Return whether another member writes to this node's database what the node has missed."""
+    if facts.store is None:
+        return False
+    heard = [one for one in facts.presences if not one.is_me and one.received is not None]
+    if not heard:
+        # A replica never writes, so it need not wait for a heartbeat to know that a member does.
+        return facts.me is None
+    return any(one.store == facts.store for one in heard)
 
 
 def find_degraded(network: responses.Network) -> list[StatusDegraded]:

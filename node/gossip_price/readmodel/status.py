@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
+from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
@@ -28,6 +29,7 @@ from gossip_price.network.status_response import (
     StatusDatabase,
     StatusDegraded,
     StatusEvidence,
+    StatusGap,
     StatusNetworkFile,
     StatusOutlier,
     StatusPeers,
@@ -97,7 +99,7 @@ class StatusBoard:
         list_outliers: Callable[[int], list[StatusOutlier]] = lambda _since_s: [],
         get_evidence: Callable[[], StatusEvidence | None] = lambda: None,
         describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
-        get_catching_up_from: Callable[[], int | None] = lambda: None,
+        describe_completeness: Callable[[], Completeness] = lambda: COMPLETE,
         find_own_problems: Callable[[], Iterable[tuple[str, str]]] = tuple,
         get_location: Callable[[], str | None] = lambda: None,
     ) -> None:
@@ -114,7 +116,7 @@ class StatusBoard:
         self._list_outliers = list_outliers
         self._get_evidence = get_evidence
         self._describe_file = describe_file
-        self._get_catching_up_from = get_catching_up_from
+        self._describe_completeness = describe_completeness
         self._find_own_problems = find_own_problems
         self._get_location = get_location
         self._duplicate_seen_s: int | None = None
@@ -205,6 +207,7 @@ class StatusBoard:
         proven = self._proven_epoch
         # A pair is still priced until the epoch that removes it starts.
         pairs = sorted({*chain.get_current(self._wall_s()).listed_pairs, *newest.listed_pairs})
+        completeness = self._describe_completeness()
         status = Status(
             role=self._find_role(newest),
             address=self._me.address,
@@ -236,7 +239,11 @@ class StatusBoard:
             outliers=self._list_outliers(self._wall_s() - OUTLIER_AFTER_S),
             evidence=self._get_evidence(),
             network_file=self._describe_file(),
-            catching_up_from=self._get_catching_up_from(),
+            catching_up_from=completeness.catching_up_from,
+            gaps=[
+                StatusGap(start=gap.start, end=gap.end, fetching=gap.is_fetching)
+                for gap in completeness.gaps
+            ],
         )
         values: dict[str, Any] = msgspec.to_builtins(status)
         return values

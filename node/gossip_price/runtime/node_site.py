@@ -140,7 +140,7 @@ class NodeSite:
             get_disagreement=live.get_disagreement,
             evidence=evidence,
             describe_file=network.describe_file,
-            get_catching_up_from=network.get_catching_up_from,
+            describe_completeness=network.describe_completeness,
         )
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)

@@ -25,6 +25,7 @@ from gossip_price.api import (
     make_status_routes,
 )
 from gossip_price.core.machine import Machine
+from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.formats.responses.network import MemberSeen
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
@@ -73,7 +74,7 @@ def make_status(
     get_disagreement: Callable[[], Disagreement | None] = lambda: None,
     evidence: EvidenceSite | None = None,
     describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
-    get_catching_up_from: Callable[[], int | None] = lambda: None,
+    describe_completeness: Callable[[], Completeness] = lambda: COMPLETE,
 ) -> StatusBoard:
     """Create the status read model. `settled` holds the newest prices from before the restart."""
     return StatusBoard(
@@ -91,7 +92,7 @@ def make_status(
         list_outliers=lambda since_s: evidence.watch.list_outliers(since_s) if evidence else [],
         get_evidence=lambda: evidence.recorder.describe() if evidence else None,
         describe_file=describe_file,
-        get_catching_up_from=get_catching_up_from,
+        describe_completeness=describe_completeness,
         find_own_problems=context.find_own_problems,
         get_location=context.get_database_location,
     )
@@ -118,7 +119,7 @@ def gather(
         is_simulated=is_simulated,
         presences=presences,
         adoption=None if machine is None else machine.describe_adoption(presences, now),
-        catching_up_from=None if machine is None else machine.find_catching_up_from(now),
+        completeness=COMPLETE if machine is None else machine.describe_completeness(now),
         store=None if machine is None else machine.store,
         deviations=deviations,
         describe_observations=describe_observations,

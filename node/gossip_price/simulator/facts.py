@@ -6,7 +6,7 @@ code with the core, so this module does not use the core's types.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import ClassVar, Final, NamedTuple
 
 import msgspec
@@ -275,8 +275,8 @@ class Watcher:
     def counted(self, at: Moment, node: int, able: set[bytes]) -> None:
         """Called with the members that a node counts as able to sign."""
 
-    def caught_up(self, at: Moment, node: int, lacking_from: int | None) -> None:
-        """Called with the round from which a node says that it is catching up, or with None."""
+    def caught_up(self, at: Moment, node: int, gaps: Sequence[tuple[int, int, bool]]) -> None:
+        """Called with the (start, end, is being fetched) of each period that a node may lack."""
 
     def doubted_file(self, at: Moment, node: int, newest: bytes) -> None:
         """Called when a node believes its peers that its file, up to `newest`, is outdated."""

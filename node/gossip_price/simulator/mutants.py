@@ -257,8 +257,7 @@ MUTANTS: Final = (
            _only("away", long=True)),
     Mutant("trust an id without signatures", "proof", days.trust_responses,
            _only("away", behaviours=("days",), long=True)),
-    Mutant("never compare days", "agreement", days.never_compare_days,
-           _only("away", long=True)),
+    Mutant("never compare days", "agreement", days.never_compare_days, _only("mislead")),
     Mutant("leave an hour's reports unsorted", "agreement", days.leave_hours_unsorted,
            _only("away", long=True)),
     Mutant("list only an hour's closed rounds", "completeness", days.list_only_closed_rounds,
@@ -267,6 +266,8 @@ MUTANTS: Final = (
            days.conclude_without_responses, _honest("partition")),
     Mutant("never ask for overdue rounds", "completeness", days.never_ask_for_overdue_rounds,
            _honest("kill")),
+    Mutant("take other new journals for witnesses", "completeness", days.trust_new_journals,
+           _only("mislead")),
     # --- verify as a consumer
     Mutant("forget expiry after a rival handover", "revocation", trust.date_by_trusted_epochs,
            _ROTATION),

@@ -49,7 +49,9 @@ _BANDED_PERMILLE: Final = 100
 _STORAGE: Final = ("compact", "packed", "flood", "backlog")
 _STORAGE_PERMILLE: Final = 300
 #: Faults that follow a script. They occur only when they are selected by name, and then alone.
-SCRIPTED: Final = ("pages", "crawl", "expire", "rewind", "relive", "amnesia", "fork", "outage")
+SCRIPTED: Final = (
+    "pages", "crawl", "expire", "rewind", "relive", "amnesia", "mislead", "fork", "outage"
+)  # fmt: skip
 #: The longest `outage`, and the most by which the members' recoveries from one differ.
 _OUTAGE_MS: Final = 25_000
 _STAGGER_MS: Final = 3_000
@@ -325,6 +327,7 @@ _SCRIPTS: Final = {
     "rewind": _Script(interval=15, rounds=24, start_s=0, end_s=305),
     "relive": _Script(interval=15, rounds=48, start_s=0, end_s=660),
     "amnesia": _Script(interval=15, rounds=20, start_s=0, end_s=230),
+    "mislead": _Script(interval=15, rounds=32, start_s=0, end_s=130),
     "fork": _Script(interval=15, rounds=6, start_s=0, end_s=90),
 }
 

@@ -88,6 +88,16 @@ def repeat_stored(world: World) -> None:
     world.schedule(220_000, partial(_set_clocks, world, 0))
 
 
+def mislead(world: World) -> None:
+    """Let a member ask two others with new journals for rounds that only the fourth still has."""
+    world.kill(3)
+    world.schedule(60_000, partial(world.kill, 2))
+    world.schedule(60_000, partial(_lose_journals, world, (0, 1)))
+    world.schedule(60_000, partial(world.begin, 3))
+    world.schedule(119_000, world.inspect)
+    world.schedule(120_000, partial(world.begin, 2))
+
+
 def offer_rival(world: World) -> None:
     """Restore all nodes with a rival of an epoch that only the database, which is down, has."""
     first = world.nodes[0].chain.newest

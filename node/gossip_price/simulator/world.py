@@ -249,10 +249,10 @@ class World:
                 moment = self.get_moment(node)
                 now = self.now(node)
                 adoption = machine.describe_adoption(machine.describe_presence(now), now)
-                lacking_from = machine.find_catching_up_from(now)
+                gaps = machine.describe_completeness(now).gaps
                 for watcher in self.watchers:
                     watcher.inspected(moment, node.index, machine, node.journal)
-                    watcher.caught_up(moment, node.index, lacking_from)
+                    watcher.caught_up(moment, node.index, gaps)
                     if adoption.verdict is not None:
                         watcher.doubted_file(moment, node.index, adoption.newest.hash)
 

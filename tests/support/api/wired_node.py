@@ -7,6 +7,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
+from gossip_price.core.sync.missed_rounds import COMPLETE
 from gossip_price.markets.presets import PRESETS
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.proofs.types import SignedReport
@@ -25,7 +26,7 @@ def make_site(node: ApiNode, database_url: Any, own_problems: Any = (), **option
         get_handover=node.handovers.get,
         describe_presence=lambda now: (),
         describe_adoption=lambda presences, now: None,
-        find_catching_up_from=lambda now: None,
+        describe_completeness=lambda now: COMPLETE,
         store=None,
         presence_changes=0,
     )

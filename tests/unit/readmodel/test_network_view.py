@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 from typing import Any
 
 import msgspec
 import pytest
 
+from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness, Gap
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import INTEGER_MAX
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
-from gossip_price.readmodel.network_view import NetworkFacts, find_catching_up_from
+from gossip_price.readmodel.network_view import NetworkFacts, describe_completeness
 from support.api.response_json import describe_network, find_degraded
 from support.protocol.networks import PAIR, START, make_network
 from support.protocol.world import World
@@ -225,9 +227,21 @@ def test_member_without_support_for_the_epochs_bands_is_degraded() -> None:
     assert [one["member"] for one in find_degraded(view | {"bands": [PAIR]})] == NAMES[1:3]
 
 
+LACKING = Completeness((Gap(START, START + 15, is_fetching=True),), START)
+
+
 def test_only_a_shared_database_makes_up_for_missed_rounds() -> None:
     world = World(NETWORK)
     world.run_until(START)
     for store, expected in ((None, START), (b"own" * 8, START), (world.server.store, None)):
-        facts = make_facts(world, 0, store=store, catching_up_from=START)
-        assert find_catching_up_from(facts) == expected
+        facts = make_facts(world, 0, store=store, completeness=LACKING)
+        assert describe_completeness(facts).catching_up_from == expected
+
+
+def test_replica_relies_on_its_database_before_the_first_heartbeat() -> None:
+    world = World(NETWORK, alive=[0])
+    world.run_until(START)
+    member = make_facts(world, 0, store=world.server.store, completeness=LACKING)
+    assert describe_completeness(member) == LACKING
+    assert describe_completeness(dataclasses.replace(member, me=None)) == COMPLETE
+    assert describe_completeness(dataclasses.replace(member, me=None, store=None)) == LACKING

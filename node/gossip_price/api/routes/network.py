@@ -12,11 +12,12 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.http.parameters import Parameters
+from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.network.status_response import StatusDegraded, StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
+    describe_completeness,
     describe_network,
-    find_catching_up_from,
     find_degraded,
 )
 
@@ -36,7 +37,7 @@ class NetworkPage:
         self._body = b""
         self._degraded: Sequence[StatusDegraded] = ()
         self._file: StatusNetworkFile | None = None
-        self._catching_up_from: int | None = None
+        self._completeness = COMPLETE
         self._fresh_until_s = 0.0
 
     def read(self) -> bytes:
@@ -54,10 +55,10 @@ class NetworkPage:
         self._refresh()
         return self._file
 
-    def get_catching_up_from(self) -> int | None:
-        """Return the round from which this node's history may be incomplete, from that snapshot."""
+    def describe_completeness(self) -> Completeness:
+        """Return the rounds that this node's history may lack, from that snapshot."""
         self._refresh()
-        return self._catching_up_from
+        return self._completeness
 
     def _refresh(self) -> None:
         began_s = self._mono_s()
@@ -65,7 +66,7 @@ class NetworkPage:
             return
         facts = self._gather()
         described = describe_network(facts)
-        self._catching_up_from = find_catching_up_from(facts)
+        self._completeness = describe_completeness(facts)
         self._body = msgspec.json.encode(described)
         self._degraded = find_degraded(described)
         self._file = described.network_file

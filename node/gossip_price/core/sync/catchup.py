@@ -7,7 +7,8 @@ A search narrows down the difference from one peer in four steps (SYNC-2):
     3. `HourRequest` fetches the report ids of each hour that differs.
     4. `ReportsRequest` fetches the missing reports, which are validated like gossip.
 
-`missed_rounds` knows which hour it needs, so its searches begin at the third step.
+An `inquiry` knows which rounds it needs, so its searches begin at the second step, or at the third
+if the hashes do not cover those rounds yet.
 
 Catch-up only pulls; the peer runs its own search for anything that it lacks. Hashes and id lists
 are only hints, because an honest peer's may change between messages. Reports are proven by their
@@ -118,14 +119,19 @@ class Catchup:
                 return True
         return False
 
-    def search_from(self, peer: str, round_: int, mono_ms: int) -> Search | None:
-        """Start a search from a round to the end of its hour, unless another has to end first."""
+    def search_from(
+        self, peer: str, round_: int, mono_ms: int, *, is_closed: bool
+    ) -> Search | None:
+        """Start a search from a round on, or return None if another search has to end first.
+
+        It covers the day's further closed rounds if `is_closed`, or else the rest of the hour.
+        """
         day = round_ // DAY_S
         is_day_searched = any(search.day == day for search in self._searches.values())
         if is_day_searched or peer in self._searches or len(self._searches) >= SEARCHES_MAX:
             return None
         search = Search(day, mono_ms + SEARCH_PACE_MS)
-        search.hours = [round_ // HOUR_S]
+        search.hours = None if is_closed else [round_ // HOUR_S]
         search.first = round_
         self._searches[peer] = search
         return search
@@ -157,13 +163,14 @@ class Catchup:
         """Handle a peer's hour hashes by queueing each non-empty hour that differs."""
         search = self._searches[peer]
         search.due_ms = mono_ms + SEARCH_PACE_MS
-        search.hours = [
+        differing = [
             search.day * HOURS + hour
             for hour, (theirs, ours) in enumerate(
                 zip(hashes, days.list_hours(search.day), strict=True)
             )
             if theirs not in (ours, EMPTY_HOUR)
         ]
+        search.hours = [hour for hour in differing if hour >= search.first // HOUR_S]
 
     def take_hour(self, peer: str, keys: Sequence[tuple[int, bytes]], mono_ms: int) -> None:
         """Handle a peer's list of the (round, id) of each proven report in the requested hour."""

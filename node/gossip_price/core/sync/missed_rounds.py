@@ -1,97 +1,126 @@
-"""Fetches the rounds that a node has just missed, without waiting for day hashes (SYNC-5).
+"""Fetches the rounds that a node lacks, without waiting for day hashes to differ (SYNC-5).
 
 A node cannot tell a round that it missed from one that had no price. When a scheduled round is
-overdue, it therefore asks members for the reports of that hour, one member after another. It moves
-on once it has the round, or once enough members lack it too. A wrong conclusion loses nothing,
-because the day hashes reveal it later.
+overdue, it therefore starts an inquiry among the members. That either delivers the round, shows
+that it had no price, or leaves it unconfirmed. The node is catching up only until it has asked
+once; it retries unconfirmed rounds in the background.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from typing import Final, NamedTuple
 
 from gossip_price.core.days import HOUR_S, compute_cut
 from gossip_price.core.limits import (
+    CONNECT_WAIT_MS,
     DAY_SLOT_S,
     DAYS_KEPT,
     INQUIRY_RETRY_MAX_MS,
     INQUIRY_RETRY_MS,
 )
+from gossip_price.core.periods import Periods, select_periods
 from gossip_price.core.quorum import Tally
 from gossip_price.core.reports import Reports
 from gossip_price.core.round_clock import RoundClock
-from gossip_price.core.sync.catchup import Catchup, Search
-from gossip_price.network.document import DAY_S, Document
+from gossip_price.core.sync.catchup import Catchup
+from gossip_price.core.sync.inquiry import Inquiry
+from gossip_price.network.document import DAY_S, INTEGER_MAX, Document
 from gossip_price.network.protocols import lists_open_rounds
 from gossip_price.proofs.types import Now
 
 
-@dataclass
-class _Inquiry:
-    """One attempt to find the overdue rounds before `end`, which lie in one hour."""
+class Gap(NamedTuple):
+    """The rounds from `start` until before `end`, which may have prices that this node lacks.
 
+    If `is_fetching`, the node is catching up on them. Otherwise its peers could not say.
+    """
+
+    start: int
     end: int
-    #: The peer IDs of the connected members, and how many of them have been asked.
-    peers: list[str]
-    asked: int = 0
-    #: The running search, and whether its member's list covers all of the rounds.
-    search: Search | None = None
-    is_covered: bool = False
-    #: The number of members whose reports of those rounds this node now has in full.
-    witnesses: int = 0
+    is_fetching: bool
+
+
+class Completeness(NamedTuple):
+    """How complete a node's history is. `gaps` are sorted by their start, and may overlap."""
+
+    gaps: tuple[Gap, ...]
+    catching_up_from: int | None
+
+
+COMPLETE: Final = Completeness((), None)
 
 
 class MissedRounds:
-    """Follows the schedule of rounds, and inquires about each that is overdue.
+    """Schedules one inquiry at a time about the rounds that this node lacks.
 
-    `me` is this node's address. `reports` must already index the journal.
+    `me` is this node's address, and `journal_created_ms` the wall time of its journal's creation.
     """
 
-    def __init__(self, me: bytes, clock: RoundClock, reports: Reports, catchup: Catchup) -> None:
+    def __init__(
+        self,
+        *,
+        me: bytes,
+        clock: RoundClock,
+        reports: Reports,
+        catchup: Catchup,
+        journal_created_ms: int,
+        now: Now,
+    ) -> None:
         self._me = me
         self._clock = clock
         self._reports = reports
+        self._lacking = reports.lacking
         self._catchup = catchup
-        #: Each round before this time is proven here, had no price, or is left to the day hashes.
-        self._known_until = min(self._find_beginning(), clock.started_ms // 1000)
+        self._journal_created_s = journal_created_ms // 1000
         self._connected: frozenset[str] = frozenset()
         #: The members whose release also lists the reports of rounds that are not closed.
         self._upgraded: set[str] = set()
-        self._inquiry: _Inquiry | None = None
-        #: The monotonic time before which no inquiry starts, and the next such delay.
+        self._inquiry: Inquiry | None = None
+        #: Whether that inquiry is about unconfirmed rounds.
+        self._is_retry = False
+        #: Inquiries and retries each go from new rounds to old ones, and continue before this time.
+        self._ask_before = INTEGER_MAX
+        self._retry_before = INTEGER_MAX
+        #: The monotonic time of the first inquiry, unless a member connects earlier.
+        self._start_ms = now.mono_ms + (CONNECT_WAIT_MS if self._list_others(now) else 0)
+        #: The monotonic time of the next retry, and the delay after that one.
         self._retry_ms = 0
         self._backoff_ms = INQUIRY_RETRY_MS
+        #: The oldest round to ask about and the age of an overdue one, as of the latest step.
+        self._oldest = self._find_oldest(now)
+        self._overdue_s = _compute_overdue_s(clock.get_current(now))
 
-    def find_lacking(self, settling: Iterable[Tally], now: Now) -> int | None:
-        """Return the oldest round that is overdue, or whose report is `settling` late."""
-        rounds = [tally.report.round for tally in settling if _settles_late(tally, now)]
-        overdue = self._find_overdue(now)
-        if overdue is not None:
-            rounds.append(overdue)
-        return min(rounds, default=None)
+    def describe(self, settling: Iterable[Tally], now: Now) -> Completeness:
+        """Return the rounds that other members may have settled and this node has not."""
+        now_s = now.wall_ms // 1000
+        oldest = self._find_oldest(now)
+        settled_end = self._round_up(now_s - self._clock.get_current(now).settle + 1)
+        fetching = self._lacking.unasked.clip(oldest, settled_end)
+        if late := [tally.report.round for tally in settling if _settles_late(tally, now)]:
+            fetching.append(range(min(late), max(late) + 1))
+        unconfirmed = self._lacking.unconfirmed.clip(oldest)
+        # Without a later price, this node may be disconnected from a network that is running.
+        unended = [one for one in unconfirmed if one.stop > self._reports.days.newest_round]
+        catching_up_from = min((one.start for one in (*fetching, *unended)), default=None)
 
-    def _find_overdue(self, now: Now) -> int | None:
-        """Return the oldest overdue round that may be proven although this node lacks it."""
-        if now.wall_ms < self._known_until * 1000:
-            return None  # The usual case: the next round has not begun.
-        round_ = self._find_unproven()
-        return round_ if self._compute_due_s(round_) * 1000 <= now.wall_ms else None
-
-    def get_deadline_ms(self) -> int | None:
-        """Return when the next inquiry is due in monotonic time, or None while one is running."""
-        if self._inquiry is not None:
-            return None  # It waits for a search, which has deadlines of its own.
-        due_ms = self._compute_due_s(self._find_unproven()) * 1000
-        return max(self._retry_ms, due_ms - self._clock.clock_offset_ms)
+        first = self._clock.chain.documents[0].start
+        if first < oldest and self._list_others(now):
+            unconfirmed.append(range(first, oldest))
+        gaps = [Gap(one.start, one.stop, is_fetching=True) for one in fetching]
+        gaps += [Gap(one.start, one.stop, is_fetching=False) for one in unconfirmed]
+        return Completeness(tuple(sorted(gaps)), catching_up_from)
 
     # --- Events ---------------------------------------------------------------------------------
 
-    def take_peers(self, peers: frozenset[str]) -> None:
-        """Update the connected peer IDs. A new peer may have what the others lacked."""
-        if peers - self._connected:
-            self._retry_at_once()
+    def take_peers(self, peers: frozenset[str], now: Now) -> None:
+        """Update the connected peer IDs. A member that connects may have what the others lacked."""
+        has_new_member = not (peers - self._connected).isdisjoint(self._list_others(now))
         self._connected = peers
+        if has_new_member:
+            self._start_ms = 0
+            self._lacking.ask_again()
+            self._retry_at_once()
 
     def take_version(self, peer: str, version: str) -> None:
         """Record the `version` in a member's heartbeat."""
@@ -102,12 +131,16 @@ class MissedRounds:
 
     def follow_clock_step(self, now: Now) -> None:
         """Undo the conclusions about rounds that only a wrong clock had made overdue."""
-        self.start_over(min(self._find_beginning(), now.wall_ms // 1000))
+        recent_start = self._reports.days.find_recent_start() or 0
+        self.start_over(min(recent_start, now.wall_ms // 1000))
 
     def start_over(self, start: int) -> None:
         """Look again at the rounds from `start` on, whose schedule may have changed."""
-        self._known_until = min(self._known_until, start)
+        start = self._round_up(start)
+        self._lacking.start_over(start, self._reports.days.list_rounds_from(start))
         self._inquiry = None
+        self._ask_before = INTEGER_MAX
+        self._retry_before = INTEGER_MAX
         self._retry_at_once()
 
     def forget_all_but(self, peers: frozenset[str]) -> None:
@@ -120,95 +153,116 @@ class MissedRounds:
 
     # --- Inquiries ------------------------------------------------------------------------------
 
+    def get_deadline_ms(self) -> int | None:
+        """Return when the next inquiry is due in monotonic time, or None while one is running."""
+        if self._inquiry is not None:
+            return None  # It waits for a search, which has deadlines of its own.
+        first = self._lacking.unasked.clip(self._oldest)[0].start
+        due_ms = (first + self._overdue_s) * 1000 - self._clock.clock_offset_ms
+        if self._lacking.unconfirmed.clip(self._oldest):
+            due_ms = min(due_ms, self._retry_ms)
+        return max(due_ms, self._start_ms)
+
     def advance(self, now: Now) -> None:
         """Start, continue or conclude inquiries until one has to wait."""
-        oldest_kept = (now.wall_ms // 1000 // DAY_S - DAYS_KEPT + 1) * DAY_S
-        self._known_until = max(self._find_unproven(), oldest_kept)
+        self._oldest = self._find_oldest(now)
+        self._overdue_s = _compute_overdue_s(self._clock.get_current(now))
         while inquiry := self._inquiry or self._start(now):
             self._inquiry = inquiry
-            if not self._ask_members(inquiry, now):
+            period = inquiry.period
+            is_needed = self._lacking.has_any(period.start, period.stop)
+            if is_needed and not inquiry.advance(
+                self._catchup, self._connected, self._upgraded, now.mono_ms
+            ):
                 return
             self._inquiry = None
-            if self._is_conclusive(inquiry):
-                self._known_until = max(self._known_until, inquiry.end)
-                self._retry_at_once()
-            else:
-                self._retry_ms = now.mono_ms + self._backoff_ms
-                self._backoff_ms = min(2 * self._backoff_ms, INQUIRY_RETRY_MAX_MS)
+            self._conclude(inquiry, now, is_conclusive=not is_needed or inquiry.is_conclusive())
 
-    def _start(self, now: Now) -> _Inquiry | None:
-        first = self._find_overdue(now)
-        if first is None or now.mono_ms < self._retry_ms:
+    def _start(self, now: Now) -> Inquiry | None:
+        """Return an inquiry about overdue rounds, or else a retry if one is due."""
+        due_ms = self.get_deadline_ms()
+        if due_ms is None or now.mono_ms < due_ms:
             return None
-        chain = self._clock.chain
-        overdue_end = now.wall_ms // 1000 - _compute_patience_s(chain.get_current(first)) + 1
-        hour_end = (first // HOUR_S + 1) * HOUR_S
-        epoch_ends = [epoch.start for epoch in chain.documents if epoch.start > first]
-        return _Inquiry(min(overdue_end, hour_end, *epoch_ends), self._list_members(now))
+        end = self._find_overdue_end(now)
+        ongoing = self._lacking.unasked.clip(self._oldest)[-1]
+        if ongoing.start - 1 in self._lacking.unconfirmed:
+            self._lacking.give_up(ongoing.start, end)  # The retries cover a gap that only grows.
+        if unasked := self._list_next(self._lacking.unasked, self._ask_before, end):
+            self._is_retry = False
+            return self._make_inquiry(unasked, now)
+        unconfirmed = self._list_next(self._lacking.unconfirmed, self._retry_before, INTEGER_MAX)
+        if unconfirmed and now.mono_ms >= self._retry_ms:
+            self._is_retry = True
+            return self._make_inquiry(unconfirmed, now)
+        return None
 
-    def _list_members(self, now: Now) -> list[str]:
-        """Return the connected members' peer IDs, in an order that differs from node to node."""
-        members = self._clock.get_current(now).members
-        peers = [member.peer_id for member in members if member.peer_id in self._connected]
+    def _list_next(self, rounds: Periods, before: int, end: int) -> list[range]:
+        """Return the rounds before `end` that precede `before`, or all of them if none does."""
+        return rounds.clip(self._oldest, min(before, end)) or rounds.clip(self._oldest, end)
+
+    def _make_inquiry(self, periods: list[range], now: Now) -> Inquiry:
+        """Return an inquiry about as many of the newest rounds in `periods` as one can cover."""
+        self._reports.close_rounds(now)
+        end = periods[-1].stop
+        document = self._clock.chain.get_current(end - 1)
+        last = document.get_round(end - 1)
+        # A peer's cut can be one slot behind.
+        cut = compute_cut(self._clock.get_current(now), now.wall_ms // 1000) - DAY_SLOT_S
+        is_closed = last < cut
+        span_s = DAY_S if is_closed else HOUR_S
+        boundaries = (last - last % span_s, document.start, cut, self._journal_created_s)
+        start = self._round_up(max(one for one in boundaries if one <= last))
+        start = max(start, select_periods(periods, start)[0].start)
+        return Inquiry(
+            period=range(start, end),
+            document=document,
+            is_closed=is_closed,
+            was_member=self._me in document.index_by_address,
+            had_journal=self._journal_created_s <= start,
+            others=self._list_others(now),
+        )
+
+    def _conclude(self, inquiry: Inquiry, now: Now, *, is_conclusive: bool) -> None:
+        """Record the result of an inquiry, and where the next one continues."""
+        period = inquiry.period
+        if is_conclusive:
+            self._lacking.remove(period.start, period.stop)
+        elif inquiry.has_response:
+            self._lacking.give_up(period.start, period.stop)
+        else:
+            self._lacking.give_up(self._oldest, self._find_overdue_end(now))
+
+        if not self._is_retry:
+            self._ask_before = period.start
+            return
+        self._retry_before = period.start
+        if is_conclusive:
+            self._retry_at_once()
+        else:
+            self._retry_ms = now.mono_ms + self._backoff_ms
+            self._backoff_ms = min(2 * self._backoff_ms, INQUIRY_RETRY_MAX_MS)
+
+    def _list_others(self, now: Now) -> list[str]:
+        """Return the other members' peer IDs, in an order that differs from node to node."""
+        document = self._clock.get_current(now)
+        members = zip(document.addresses, document.members, strict=True)
+        peers = [member.peer_id for address, member in members if address != self._me]
         first = self._me[-1] % max(1, len(peers))
         return peers[first:] + peers[:first]
 
-    def _ask_members(self, inquiry: _Inquiry, now: Now) -> bool:
-        """Search at the next member if necessary, and return whether the inquiry is finished."""
-        if inquiry.search is not None:
-            if not inquiry.search.has_ended:
-                return False
-            if inquiry.search.is_complete and inquiry.is_covered:
-                inquiry.witnesses += 1
-            inquiry.search = None
-        first = self._find_unproven()
-        needed = _count_needed(self._clock.chain.get_current(first))
-        has_asked_all = inquiry.asked == len(inquiry.peers)
-        if first >= inquiry.end or inquiry.witnesses >= needed or has_asked_all:
-            return True
-        peer = inquiry.peers[inquiry.asked]
-        inquiry.search = self._catchup.search_from(peer, first, now.mono_ms)
-        if inquiry.search is not None:
-            inquiry.asked += 1
-            # An earlier release lists the rounds before its cut, which can be one slot behind.
-            cut = compute_cut(self._clock.get_current(now), now.wall_ms // 1000) - DAY_SLOT_S
-            inquiry.is_covered = peer in self._upgraded or inquiry.end <= cut
-        return False
-
-    def _is_conclusive(self, inquiry: _Inquiry) -> bool:
-        """Return whether this node now has each of the inquiry's rounds that had a price."""
-        first = self._find_unproven()
-        if first >= inquiry.end:
-            return True
-        document = self._clock.chain.get_current(first)
-        needed = _count_needed(document)
-        if inquiry.witnesses >= needed or document.addresses == (self._me,):
-            return True
-        if inquiry.witnesses < max(1, len(inquiry.peers)):
-            return False
-        # Nobody else can be asked. A later price shows that the witnesses reach a quorum.
-        has_later_price = self._reports.days.newest_round > first
-        is_member = self._me in document.index_by_address
-        return has_later_price or (is_member and inquiry.witnesses + 1 >= needed)
-
     # --- The schedule ---------------------------------------------------------------------------
 
-    def _find_beginning(self) -> int:
-        """Return a time before any gap that a previous process may have been filling."""
-        started_s = self._clock.started_ms // 1000
-        return self._reports.days.find_recent_start() or started_s
+    def _find_oldest(self, now: Now) -> int:
+        """Return the oldest round that members still serve."""
+        return self._round_up((now.wall_ms // 1000 // DAY_S - DAYS_KEPT + 1) * DAY_S)
 
-    def _find_unproven(self) -> int:
-        """Return the first round from `_known_until` on without a proof. It may lie ahead."""
-        chain = self._clock.chain
-        time_s = max(self._known_until, chain.documents[0].start)
-        round_ = time_s + -time_s % chain.get_current(time_s).interval
-        while round_ in self._reports.held_rounds:
-            round_ += chain.get_current(round_).interval
-        return round_
+    def _find_overdue_end(self, now: Now) -> int:
+        """Return the first round that is not overdue."""
+        return self._round_up(now.wall_ms // 1000 - self._overdue_s + 1)
 
-    def _compute_due_s(self, round_: int) -> int:
-        return round_ + _compute_patience_s(self._clock.chain.get_current(round_))
+    def _round_up(self, time_s: int) -> int:
+        """Return the first scheduled round that starts at or after a time."""
+        return self._clock.chain.get_current(time_s).find_next_round(time_s)
 
 
 def _settles_late(tally: Tally, now: Now) -> bool:
@@ -218,11 +272,6 @@ def _settles_late(tally: Tally, now: Now) -> bool:
     return tally.is_caught_up or expected_s * 1000 < now.wall_ms
 
 
-def _compute_patience_s(document: Document) -> int:
+def _compute_overdue_s(document: Document) -> int:
     """Return the age at which a round is overdue. The first fallback leader has had its turn."""
     return max(document.settle, 3 * document.fallback_delay)
-
-
-def _count_needed(document: Document) -> int:
-    """Return the size of a group of members that includes a signer of every proven report."""
-    return len(document.members) - document.minimum_signers + 1

@@ -58,7 +58,7 @@ from gossip_price.proofs.types import ACCEPT, Action, Now, ProvenRecord, SignedR
 class Requests:
     """Sends requests, at most one per peer at a time, and responds to incoming requests.
 
-    `me` is this node's address. `reports` must already index the journal.
+    `me` is this node's address, and `journal_created_ms` the wall time of its journal's creation.
     """
 
     def __init__(
@@ -71,6 +71,8 @@ class Requests:
         journal: JournalState,
         effects: StepEffects,
         deadlines: Deadlines,
+        journal_created_ms: int,
+        now: Now,
     ) -> None:
         self._me = me
         self._clock = clock
@@ -81,7 +83,14 @@ class Requests:
         self._deadlines = deadlines
         self._repair = Repair()
         self._catchup = Catchup(me, effects)
-        self.missed = MissedRounds(me, clock, reports, self._catchup)
+        self.missed = MissedRounds(
+            me=me,
+            clock=clock,
+            reports=reports,
+            catchup=self._catchup,
+            journal_created_ms=journal_created_ms,
+            now=now,
+        )
         #: This node's in-flight request to each peer.
         self._in_flight: dict[str, SyncRequest] = {}
         #: Requests received from each peer in the current second, for rate limiting.
@@ -104,9 +113,9 @@ class Requests:
 
     # --- Detecting missing data -----------------------------------------------------------------
 
-    def take_peers(self, peers: frozenset[str]) -> None:
+    def take_peers(self, peers: frozenset[str], now: Now) -> None:
         """Update the connected peer IDs, which may allow a request."""
-        self.missed.take_peers(peers)
+        self.missed.take_peers(peers, now)
         self._schedule_requests()
 
     def take_heartbeat(self, heartbeat: Heartbeat, author: str, now: Now) -> None:
@@ -264,6 +273,7 @@ class Requests:
             self._effects.apply_verdict(Verdict(Action.IGNORE, "too_many_questions"), event.peer)
             self._effects.append(ev.SendResponse(event.token, b""))
         elif isinstance(request, HoursRequest):
+            self._reports.close_rounds(now)  # The peer relies on a recent cut (SYNC-5).
             self._send_response(
                 event.token, event.peer, encode_hours(days.list_hours(request.day)), 1
             )

@@ -16,6 +16,7 @@ from typing import Final, NamedTuple, Protocol
 
 from msgspec import structs
 
+from gossip_price.core.periods import select_periods
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
@@ -25,7 +26,7 @@ from gossip_price.proofs.proof import EpochBook, UnprovenError
 from gossip_price.proofs.types import Key, Report, StoredRow
 from gossip_price.readmodel.archive.epochs import KnownEpochs
 from gossip_price.readmodel.archive.found import FoundPrice, HistoryRow, make_band
-from gossip_price.readmodel.archive.gaps import Gaps, select_gaps
+from gossip_price.readmodel.archive.gaps import Gaps
 from gossip_price.readmodel.archive.older import read_verified_row, try_read_verified_row
 from gossip_price.readmodel.archive.proven import ProvenPrices, ProvenReport
 from gossip_price.readmodel.archive.recent import RecentPage, RecentPrices, Wanted
@@ -259,9 +260,9 @@ class Archive:
         """Make a page of the recent prices, with database rows for rounds that they may lack."""
         live_from = max(self.recent.live_from, recent.complete_from)
         first = recent.prices[-1].key[0] if len(recent.prices) == limit else from_round
-        gaps = select_gaps(gaps, first, before[0] + bool(before[1]))
+        gaps = select_periods(gaps, first, before[0] + bool(before[1]))
         try:
-            stored_end = await self.gaps.find_stored_end(select_gaps(gaps, live_from))
+            stored_end = await self.gaps.find_stored_end(select_periods(gaps, live_from))
             live_from = max(live_from, stored_end)
             live = [price for price in recent.prices if price.key[0] >= live_from]
             if len(live) == limit or from_round >= live_from:

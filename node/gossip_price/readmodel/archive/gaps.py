@@ -7,13 +7,11 @@ price. Catch-up decides that only minutes later, so until then the database does
 from __future__ import annotations
 
 import asyncio
-from bisect import bisect_left, bisect_right
 from collections.abc import Awaitable, Callable, Collection, Sequence
-from operator import attrgetter
 from typing import Final, NamedTuple
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind, RestoredState
-from gossip_price.network.document import INTEGER_MAX
+from gossip_price.core.periods import Periods
 from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import StoreUnavailableError
 
@@ -24,9 +22,6 @@ REUSE_MS: Final = 10_000
 #: The same after a failure, and for a round that became due within RECENT_S and may yet be stored.
 REUSE_RECENT_MS: Final = 1_000
 RECENT_S: Final = 60
-
-_START: Final = attrgetter("start")
-_STOP: Final = attrgetter("stop")
 
 SelectStored = Callable[[Sequence[range]], Awaitable[Collection[range]]]
 """Returns the ranges in which the database has a round. Raises StoreUnavailableError."""
@@ -57,7 +52,9 @@ class Gaps:
         self._get_chain = get_chain
         self._wall_ms = wall_ms
         #: Oldest first. The last one includes the future.
-        self._gaps = [range(INTEGER_MAX)] if select_stored else []
+        self._gaps = Periods(GAPS_MAX)
+        if select_stored:
+            self._gaps.add(0)
         #: Unsettled rounds that were proven on time, and so settle here before they are stored.
         self._settling: set[int] = set()
         self._is_journal_failing = False
@@ -69,10 +66,10 @@ class Gaps:
         stop = 0
         for round_, _ in restored.on_disk:
             if round_ > stop:
-                self._fill(start, stop)
+                self._gaps.remove(start, stop)
                 start = round_
             stop = round_ + chain.get_current(round_).interval
-        self._fill(start, stop)
+        self._gaps.remove(start, stop)
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Record that a report was proven or settled, or that the journal cannot keep it."""
@@ -87,7 +84,7 @@ class Gaps:
                 self._due_at_s = None
                 document = self._get_chain().get_current(round_)
                 if document.hash == diagnostic.epoch and not self._is_journal_failing:
-                    self._fill(round_, round_ + document.interval)
+                    self._gaps.remove(round_, round_ + document.interval)
             case DiagnosticKind.JOURNAL_FAILED | DiagnosticKind.JOURNAL_RECOVERED:
                 self._is_journal_failing = diagnostic.kind is DiagnosticKind.JOURNAL_FAILED
 
@@ -144,14 +141,6 @@ class Gaps:
         reuse_ms = REUSE_RECENT_MS if is_recent or has_failed else REUSE_MS
         return 0 <= self._wall_ms() - query.started_ms < reuse_ms
 
-    def _fill(self, start: int, stop: int) -> None:
-        gaps = self._gaps
-        place = _locate(gaps, start, stop)
-        rests = ((range(gap.start, start), range(stop, gap.stop)) for gap in gaps[place])
-        gaps[place] = [rest for both in rests for rest in both if rest]
-        if len(gaps) > GAPS_MAX:
-            gaps[:2] = [range(gaps[0].start, gaps[1].stop)]
-
     def _trim(self, gap: range, now_s: int) -> range:
         """Return a gap up to its last round that should have settled by `now_s`."""
         time_s = min(gap.stop - 1, now_s)
@@ -162,15 +151,6 @@ class Gaps:
                 return range(gap.start, round_ + 1)
             time_s = max(round_, document.start) - 1
         return range(0)
-
-
-def select_gaps(gaps: Sequence[range], start: int, stop: int = INTEGER_MAX) -> Sequence[range]:
-    """Return those of the sorted `gaps` that overlap the times from `start` until before `stop`."""
-    return gaps[_locate(gaps, start, stop)] if start < stop else ()
-
-
-def _locate(gaps: Sequence[range], start: int, stop: int) -> slice:
-    return slice(bisect_right(gaps, start, key=_STOP), bisect_left(gaps, stop, key=_START))
 
 
 async def _try_select(

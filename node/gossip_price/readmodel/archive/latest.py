@@ -11,11 +11,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
+from gossip_price.core.periods import select_periods
 from gossip_price.formats.responses.prices import MissingReason
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.archive.archive import Archive, InvalidRowError
 from gossip_price.readmodel.archive.found import FoundPrice
-from gossip_price.readmodel.archive.gaps import select_gaps
 from gossip_price.readmodel.archive.settled import LEAVES_MAX
 
 #: Maximum pairs that one search looks up in the database one by one.
@@ -60,7 +60,7 @@ class LatestSearch:
             **{pair: begin for pair, reason in self.missing.items() if reason == "no_price"},
             **{pair: price.key[0] + 1 for pair, price in self.prices.items()},
         }
-        gaps = select_gaps(gaps, max(live_from, min(unknown.values(), default=0)))
+        gaps = select_periods(gaps, max(live_from, min(unknown.values(), default=0)))
         with suppress(StoreUnavailableError):
             live_from = max(live_from, await self._archive.gaps.find_stored_end(gaps, GAPS_WAIT_S))
         unknown = {pair: round_ for pair, round_ in unknown.items() if round_ < live_from}

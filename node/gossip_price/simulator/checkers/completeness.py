@@ -1,32 +1,39 @@
-"""Completeness invariant (SYNC-5): a node soon fetches what it missed, and says so until then.
+"""Completeness invariant (SYNC-5): a node soon fetches what it missed, and names it until then.
 
-Runs with Byzantine members or lost volumes are exempt, because both can hide a report until the day
-hashes reveal it. So are runs with epoch changes, after which its signers may be gone.
+Runs with Byzantine members are exempt, because they can hide a report until the day hashes reveal
+it. So are runs with epoch changes, after which its signers may be gone.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from gossip_price.simulator.checkers.checker import Checker, Setting
 from gossip_price.simulator.facts import LoggedEvent, Moment, Proven
 
+#: Members serve today and the previous six days.
+_SERVED_S = 6 * 86_400
+
 
 class CompletenessChecker(Checker):
-    """Compares the rounds that a node claims to have with those that a quorum saw proven."""
+    """Compares the rounds that a node claims to have with those that others saw proven."""
 
     name = "completeness"
 
     def __init__(self, setting: Setting) -> None:
         super().__init__(setting)
-        #: For each round, the nodes that know its proof, and those that knew it promptly.
+        #: For each round, the nodes that have its proof, and those that had it promptly.
         self._holders: dict[int, set[int]] = {}
         self._prompt_holders: dict[int, set[int]] = {}
-        #: The first round that each node saw proven. It need not ask for earlier ones.
-        self._first_rounds: dict[int, int] = {}
-        self._has_lost_volume = False
+        #: When each node last lost its journal.
+        self._lost_s: dict[int, int] = {}
         self._faults_end_s: int | None = None
 
     def began(self, at: Moment, node: int, *, lost_volume: bool) -> None:
-        self._has_lost_volume |= lost_volume
+        if lost_volume:
+            self._lost_s[node] = at.true_ms // 1000
+            for holders in (*self._holders.values(), *self._prompt_holders.values()):
+                holders.discard(node)
 
     def faults_ended(self, at: Moment) -> None:
         self._faults_end_s = at.true_ms // 1000
@@ -38,24 +45,27 @@ class CompletenessChecker(Checker):
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
         if event.kind != "proven":
             return
-        self._first_rounds.setdefault(node, event.round)
         self._holders.setdefault(event.round, set()).add(node)
         if at.true_ms // 1000 < event.round + self.epochs[0].settle // 2:
             self._prompt_holders.setdefault(event.round, set()).add(node)
 
-    def caught_up(self, at: Moment, node: int, lacking_from: int | None) -> None:
-        if self.byzantine or self._has_lost_volume or len(self.epochs) > 1:
-            return
+    def caught_up(self, at: Moment, node: int, gaps: Sequence[tuple[int, int, bool]]) -> None:
         params = self.epochs[0]
-        if abs(at.wall_ms - at.true_ms) > params.skew * 1000 or node not in self._first_rounds:
+        is_skewed = abs(at.wall_ms - at.true_ms) > params.skew * 1000
+        if self.byzantine or len(self.epochs) > 1 or is_skewed:
             return
-        complete_until = lacking_from or at.wall_ms // 1000 - params.settle
+        now_s = at.wall_ms // 1000
         for round_, holders in self._prompt_holders.items():
-            is_claimed = self._first_rounds[node] < round_ < complete_until
-            if is_claimed and len(holders) >= params.quorum and node not in self._holders[round_]:
-                self.add_violation(at, node, "lacks a proven round, but is not catching up", round_)
+            # A node asks everybody about the rounds from before its journal.
+            holders_min = 1 if round_ < self._lost_s.get(node, 0) - params.settle else params.quorum
+            is_due = round_ < now_s - params.settle and len(holders) >= holders_min
+            is_named = any(start <= round_ < end for start, end, _ in gaps)
+            if is_due and not is_named and node not in self._holders[round_]:
+                self.add_violation(at, node, "lacks a proven round, but does not say so", round_)
+        if self._faults_end_s is None:
+            return
         # The first inspection after the faults leaves time for two rounds and their settlement.
-        is_late = self._faults_end_s is not None and complete_until < self._faults_end_s
-        is_settling = node in self._holders.get(complete_until, ())
-        if is_late and not is_settling:
-            self.add_violation(at, node, "is still catching up", complete_until)
+        for start, _, is_fetching in gaps:
+            is_settling = is_fetching and node in self._holders.get(start, ())
+            if now_s - _SERVED_S < start < self._faults_end_s and not is_settling:
+                self.add_violation(at, node, "still has a gap", start)

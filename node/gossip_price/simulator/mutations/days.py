@@ -8,7 +8,7 @@ from typing import Any
 from gossip_price.core import consensus
 from gossip_price.core.days import ProvenDays
 from gossip_price.core.sync.catchup import Catchup
-from gossip_price.core.sync.missed_rounds import MissedRounds
+from gossip_price.core.sync.inquiry import Inquiry
 from gossip_price.core.sync.reqresp import Requests
 from gossip_price.proofs.types import ACCEPT
 from gossip_price.simulator.mutations.patching import change_all, changed
@@ -37,11 +37,22 @@ def list_only_closed_rounds() -> AbstractContextManager[None]:
 
 
 def conclude_without_responses() -> AbstractContextManager[None]:
-    return changed(MissedRounds, "_is_conclusive", lambda self, inquiry: True)
+    return changed(Inquiry, "is_conclusive", lambda self: True)
 
 
 def never_ask_for_overdue_rounds() -> AbstractContextManager[None]:
-    return changed(MissedRounds, "_list_members", lambda self, now: [])
+    return changed(Inquiry, "advance", lambda self, *given: True)
+
+
+def trust_new_journals() -> AbstractContextManager[None]:
+    """Rely on a few witnesses even for rounds from before this node's journal."""
+    original = Inquiry._includes_holder
+
+    def includes_holder(self: Any, count: int) -> bool:
+        self.had_journal = True
+        return original(self, count)
+
+    return changed(Inquiry, "_includes_holder", includes_holder)
 
 
 def leave_hours_unsorted() -> AbstractContextManager[None]:

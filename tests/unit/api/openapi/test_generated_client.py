@@ -25,6 +25,7 @@ from starlette.types import Receive, Scope, Send
 from gossip_price.api import AppServer, make_app, make_metrics_routes
 from gossip_price.core.adoption import Adoption
 from gossip_price.core.events import DiagnosticKind
+from gossip_price.core.sync.missed_rounds import COMPLETE
 from gossip_price.markets.presets import PRESETS
 from gossip_price.ports import StoreUnavailableError
 from gossip_price.readmodel.status import Self
@@ -55,7 +56,7 @@ async def url(tmp_path: Path) -> AsyncIterator[str]:
         find_settled=node.find_settled,
         get_handover=lambda _epoch: (),
         describe_presence=lambda _now: (),
-        find_catching_up_from=lambda _now: None,
+        describe_completeness=lambda _now: COMPLETE,
         store=None,
         describe_adoption=lambda *_: Adoption(NETWORK.document, {}),
         presence_changes=0,

@@ -179,6 +179,7 @@ async def test_rounds_that_a_failing_journal_lost_are_served(node, monkeypatch):
 
 async def test_the_limit_on_gaps_hides_no_round(node, monkeypatch):
     monkeypatch.setattr(gaps, "GAPS_MAX", 2)
+    node.restart()
     play(node, "d+d+d+d+")
     assert (len(node.gaps.list_due()), await list_rounds(node)) == (1, ALL)
 

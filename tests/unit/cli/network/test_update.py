@@ -170,6 +170,7 @@ def test_export_fails_for_rounds_that_an_outdated_node_may_lack(tmp_path, capsys
     assert expected in capsys.readouterr().err
 
 
+# These statuses are those of 0.5.0. `test_export_gaps.py` has those of later releases.
 @pytest.mark.parametrize(
     ("changes", "catches_up", "code", "message"),
     [

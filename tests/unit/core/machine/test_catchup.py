@@ -1,6 +1,7 @@
 """A node fetches older proven reports from its peers, never from the database.
 
-Most tests start with journals that contain a full day of reports.
+Most tests start with journals that contain a full day of reports. These tests cover the day hashes,
+so the inquiries of `test_missed_rounds.py`, which would fetch the reports first, are switched off.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from gossip_price.core import events as ev
 from gossip_price.core.days import compute_day_hash, compute_hour_hash
 from gossip_price.core.events import DiagnosticKind
 from gossip_price.core.limits import CATCHUP_DELAY_MS, HOUR_REPORTS_MAX, SYNC_REQUEST_BYTES_MAX
+from gossip_price.core.sync.missed_rounds import MissedRounds
 from gossip_price.core.wire import (
     Days,
     HourRequest,
@@ -52,18 +54,19 @@ from support.protocol.world import Node, World
 YESTERDAY = NEXT_DAY // DAY_S - 1
 
 
+@pytest.fixture(autouse=True)
+def _without_inquiries(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(MissedRounds, "get_deadline_ms", lambda _self: None)
+
+
 def get_newest_days(node: Node) -> bytes:
     beats = [beat for data in node.published for beat in decode(data).heartbeats]
     return beats[-1].days
 
 
 def count_requests(node: Node) -> tuple[int, int]:
-    """Return a node's number of day and hour requests, and the number of ids it requested.
-
-    The first rounds of today have no price, and the requests about them are not counted.
-    """
+    """Return a node's number of day and hour requests, and the number of ids it requested."""
     requests = [decode_sync_request(data) for _, data in node.sent_requests]
-    requests = [one for one in requests if getattr(one, "hour", 0) // 24 <= YESTERDAY]
     ids = sum(len(one.ids) for one in requests if isinstance(one, ReportsRequest))
     return sum(not isinstance(one, ReportsRequest) for one in requests), ids
 

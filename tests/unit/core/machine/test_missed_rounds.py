@@ -1,21 +1,30 @@
 """A node fetches the rounds that it missed within seconds, and says so until then (SYNC-5)."""
 
 import random
+from types import SimpleNamespace
 
 import pytest
 
 from gossip_price.core import events as ev
 from gossip_price.core.days import ProvenDays
 from gossip_price.core.events import DiagnosticKind
-from gossip_price.core.wire import HourRequest, decode_sync_request, encode_hour
+from gossip_price.core.sync.inquiry import Inquiry
+from gossip_price.core.wire import HourRequest, HoursRequest, decode_sync_request, encode_hour
+from gossip_price.network.document import DAY_S
 from gossip_price.network.epochs import EpochChain
 from support.protocol.networks import START, make_network
+from support.protocol.prior_history import NEXT_DAY, make_history, start_with_history
 from support.protocol.world import PRICE, World
 
 
 def find_lacking(world, index):
     node = world.nodes[index]
-    return node.stepper.machine.find_catching_up_from(world.now(node))
+    return node.stepper.machine.describe_completeness(world.now(node)).catching_up_from
+
+
+def list_gaps(world, index):
+    node = world.nodes[index]
+    return list(node.stepper.machine.describe_completeness(world.now(node)).gaps)
 
 
 def list_rounds(world, index, kind=DiagnosticKind.PROVEN):
@@ -153,7 +162,7 @@ def test_restart_does_not_forget_a_gap():
     assert START + 90 in list_rounds(world, 3)
     be_stopped(world, {3}, START + 101)
     world.run_until(START + 133)
-    assert find_lacking(world, 3) == START + 15
+    assert list_gaps(world, 3) == [(START + 15, START + 75, False)]
 
 
 def test_unstored_reports_count_as_lacking_while_they_settle_again_after_a_restart():
@@ -171,7 +180,127 @@ def test_earlier_release_is_no_witness_of_rounds_that_it_does_not_list(monkeypat
     world.run_until(START + 50)
     be_stopped(world, {3}, START + 170)
     world.run_until(START + 290)
-    assert find_lacking(world, 3) == START + 60
+    assert list_gaps(world, 3) == [(START + 60, START + 180, False)]
+    assert find_lacking(world, 3) is None
     world.run_until(START + 700)
     assert START + 60 in list_rounds(world, 3)
-    assert find_lacking(world, 3) is None
+    world.run_until(START + 900)
+    assert list_gaps(world, 3) == []
+
+
+def test_earlier_release_confirms_closed_rounds_although_later_ones_fail():
+    def quote(_member, unix_s):
+        return None if unix_s // 60 % 2 else PRICE
+
+    world = World(make_network(4, interval=60), version="0.4.0+p3", price=quote)
+    world.run_until(START + 1500)
+    assert START + 600 < list_gaps(world, 3)[0].start < START + 1000
+
+
+def test_node_waits_for_its_first_connection_but_not_for_ever():
+    world = World(make_network(4), alive=(), start_s=START + 100)
+    world.restart(0)
+    world.run_until(START + 110)
+    assert list_gaps(world, 0) == [(START, START + 90, True)]
+    world.run_until(START + 121)
+    assert list_gaps(world, 0) == [(START, START + 105, False)]
+    assert find_lacking(world, 0) == START
+
+
+def test_new_disk_looks_back_seven_days_with_few_requests():
+    world = World(make_network(4, interval=600), alive=(), start_s=START + 10 * DAY_S + 300)
+    for index in range(4):
+        world.restart(index, lost_volume=True)
+    world.run_until(START + 10 * DAY_S + 340)
+    assert list_gaps(world, 0) == [(START, START + 4 * DAY_S, False)]
+    requests = [decode_sync_request(data) for _, data in world.nodes[0].sent_requests]
+    days = {request.day for request in requests if isinstance(request, HoursRequest)}
+    assert days == {START // DAY_S + day for day in range(4, 10)}
+    assert len(requests) < 50
+
+
+def test_new_disk_fetches_a_day_within_seconds_and_each_report_once():
+    network = make_network(4, interval=600)
+    past = list(make_history(network, range(144)).values())
+    world = start_with_history(network, {0: past, 1: past, 2: past})
+    world.restart(3, lost_volume=True)
+    world.run_until(NEXT_DAY + 20)
+    assert len(list_rounds(world, 3)) >= 144
+    assert find_lacking(world, 3) == START
+    world.run_until(NEXT_DAY + 60)
+    assert list_gaps(world, 3) == []
+    requests = [decode_sync_request(data) for _, data in world.nodes[3].sent_requests]
+    assert sum(len(getattr(request, "ids", ())) for request in requests) == 144
+
+
+def test_unlisted_listener_stops_catching_up_and_rarely_asks_again():
+    world = lose_second_round()
+    listener = world.add_listener(b"\1" * 32)
+    world.filter_response = lambda _, requester, data: b"" if requester == listener.index else data
+    world.run_until(START + 48)
+    assert list_gaps(world, listener.index) == [(START + 15, START + 30, False)]
+    assert find_lacking(world, listener.index) is None
+    world.run_until(START + 345)
+    assert len(listener.sent_requests) <= 4 * 15
+
+
+def test_listener_cannot_conclude_from_one_member():
+    world = lose_second_round()
+    listener = world.add_listener(b"\1" * 32).index
+    world.give(listener, ev.PeersChanged(frozenset({world.nodes[0].peer_id})))
+    world.run_until(START + 90)
+    assert list_gaps(world, listener) == [(START + 15, START + 30, False)]
+
+
+def test_new_disk_asks_nothing_before_the_first_epoch():
+    world = World(make_network(4), journal_age_s=0)
+    world.run_rounds(3)
+    assert not any(node.sent_requests for node in world.nodes)
+
+
+def test_restart_does_not_forget_an_older_gap():
+    world = World(make_network(4, interval=3600))
+    world.filter_response = lambda *_: None
+    world.run_until(START + 100)
+    be_stopped(world, {3}, START + 3700)
+    world.run_until(START + 4 * 3600 + 100)
+    be_stopped(world, {3}, START + 4 * 3600 + 101)
+    world.run_until(START + 4 * 3600 + 200)
+    assert list_gaps(world, 3) == [(START + 3600, START + 7200, False)]
+
+
+def test_new_disks_do_not_confirm_each_other():
+    world = World(make_network(4))
+    world.run_until(START + 100)
+    for index in range(4):
+        world.kill(index)
+    for index in range(3):
+        world.restart(index, lost_volume=True)
+    world.run_until(START + 170)
+    assert list_gaps(world, 0)[0].start == START
+    world.restart(3)
+    world.run_until(START + 210)
+    assert list_gaps(world, 0) == []
+    assert START in list_rounds(world, 0, DiagnosticKind.SETTLED)
+
+
+def test_members_of_a_later_epoch_are_no_witnesses():
+    old = make_network(4).document
+    inquiry = Inquiry(
+        period=range(START, START + 15),
+        document=old,
+        is_closed=True,
+        was_member=True,
+        had_journal=True,
+        others=["new 1", "new 2", *(member.peer_id for member in old.members[1:])],
+    )
+    asked = []
+
+    def search_from(peer, *_, **__):
+        asked.append(peer)
+        return SimpleNamespace(has_ended=True, is_complete=True)
+
+    while not inquiry.advance(SimpleNamespace(search_from=search_from), inquiry.others, (), 0):
+        pass
+    assert asked == inquiry.others[:4]
+    assert inquiry.is_conclusive()

@@ -1,0 +1,82 @@
+"""One attempt to fetch the rounds of a period, or to learn that they had no price (SYNC-5)."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Sequence
+from dataclasses import dataclass, field
+
+from gossip_price.core.sync.catchup import Catchup, Search
+from gossip_price.network.document import Document
+
+
+@dataclass(kw_only=True)
+class Inquiry:
+    """Searches at one connected member after another, until there are enough witnesses.
+
+    A witness is a member whose reports of the period this node now has in full.
+    """
+
+    period: range
+    #: The epoch in which the period lies.
+    document: Document
+    #: Whether the day hashes cover the period. It then lies in one day, and otherwise in one hour.
+    is_closed: bool
+    #: Whether this node was a member in the period, and whether its journal already existed.
+    was_member: bool
+    had_journal: bool
+    #: The peer IDs of all other current members, in the order in which to ask them.
+    others: Sequence[str]
+    #: Whether any member has served a whole search, even one that is no witness.
+    has_response: bool = False
+    _asked: list[str] = field(default_factory=list)
+    _witnesses: list[str] = field(default_factory=list)
+    #: The search at the member that was asked last.
+    _search: Search | None = None
+
+    def advance(
+        self, catchup: Catchup, connected: Container[str], upgraded: Container[str], mono_ms: int
+    ) -> bool:
+        """Search at the next member if necessary, and return whether the inquiry is finished.
+
+        `upgraded` are the members whose release also lists the rounds that are not closed.
+        """
+        if self._search is not None:
+            if not self._search.has_ended:
+                return False
+            if self._search.is_complete:
+                self.has_response = True
+                if self.is_closed or self._asked[-1] in upgraded:
+                    self._witnesses.append(self._asked[-1])
+            self._search = None
+        waiting = [peer for peer in self.others if peer in connected and peer not in self._asked]
+        if not waiting or self._includes_holder(self._count_past_members()):
+            return True
+        self._search = catchup.search_from(
+            waiting[0], self.period.start, mono_ms, is_closed=self.is_closed
+        )
+        if self._search is not None:
+            self._asked.append(waiting[0])
+        return False
+
+    def is_conclusive(self) -> bool:
+        """Return whether the rounds that this node still lacks had no price."""
+        if len(self._witnesses) == len(self.others):
+            return True
+        count = self._count_past_members()
+        # A member counts itself only as a last resort, so that one false list cannot hide a round.
+        if self.was_member and self._witnesses and self._witnesses == self._asked:
+            count += 1
+        return self._includes_holder(count)
+
+    def _count_past_members(self) -> int:
+        """Count the witnesses that were members in the period."""
+        return sum(peer in self.document.index_by_peer for peer in self._witnesses)
+
+    def _includes_holder(self, count: int) -> bool:
+        """Return whether any `count` members of the epoch include one that has each report.
+
+        They include a signer if the others are fewer than a quorum. But journals are often replaced
+        together, so a node does not assume that signers have kept rounds from before its own.
+        """
+        remaining = len(self.document.members) - count
+        return self.had_journal and remaining < self.document.minimum_signers

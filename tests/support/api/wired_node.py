@@ -17,7 +17,13 @@ from gossip_price.runtime.site import NodeContext
 from support.api.api_node import ApiNode, make_diagnostic, make_source
 
 
-def make_site(node: ApiNode, database_url: Any, own_problems: Any = (), **options: Any) -> NodeSite:
+def make_site(
+    node: ApiNode,
+    database_url: Any,
+    own_problems: Any = (),
+    completeness: Any = COMPLETE,
+    **options: Any,
+) -> NodeSite:
     """Return the site of a process that starts with the node's journal."""
     transport: Any = SimpleNamespace(get_peers=tuple, get_connections=tuple)
     machine: Any = SimpleNamespace(
@@ -26,7 +32,7 @@ def make_site(node: ApiNode, database_url: Any, own_problems: Any = (), **option
         get_handover=node.handovers.get,
         describe_presence=lambda now: (),
         describe_adoption=lambda presences, now: None,
-        describe_completeness=lambda now: COMPLETE,
+        describe_completeness=lambda now: completeness,
         store=None,
         presence_changes=0,
     )

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from gossip_price.api import NetworkPage, make_app
+from gossip_price.core.sync.missed_rounds import Completeness, Gap
 from gossip_price.network.status_response import StatusDegraded
 from gossip_price.runtime import node_site
 from gossip_price.runtime import site as common_site
@@ -73,3 +74,17 @@ async def test_status_reports_a_fork_before_it_advises_an_edit_of_the_manifest(
     node.journal.close()
     problems = [one["problem"] for one in response.json()["degraded"]]
     assert problems == ["has a different epoch", "has no rules"]
+
+
+async def test_status_lists_the_gaps_in_the_history(tmp_path):
+    gaps = (Gap(15, 30, is_fetching=False), Gap(60, 90, is_fetching=True))
+    node = ApiNode(NETWORK, tmp_path)
+    site = make_site(node, pytest.fail, completeness=Completeness(gaps, 60))
+    response = await connect(make_app(site.routes)).get("/api/v1/status")
+    await site.aclose()
+    node.journal.close()
+    assert response.json()["catchingUpFrom"] == 60
+    assert response.json()["gaps"] == [
+        {"start": 15, "end": 30, "fetching": False},
+        {"start": 60, "end": 90, "fetching": True},
+    ]

@@ -254,7 +254,7 @@ class StatusDegraded(ResponseBody):
 
 
 class StatusGap(ResponseBody):
-    """A period in which the network may have prices that this node lacks."""
+    """A period in which the network may have prices that this node's journal lacks."""
 
     start: Round
     end: Annotated[int, Meta(ge=0, description="The Unix time before which the rounds start.")]
@@ -303,7 +303,7 @@ class Status(ResponseBody):
         Round | None,
         Meta(
             description="From this round on, the node is still catching up, or has seen no price"
-            " and cannot confirm that there was none."
+            " and cannot confirm that there was none. Null if it shares its database with a member."
         ),
     ] = None
     gaps: list[StatusGap] | None = None

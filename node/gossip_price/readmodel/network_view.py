@@ -130,11 +130,14 @@ def describe_network(facts: NetworkFacts) -> responses.Network:
 
 def describe_completeness(facts: NetworkFacts) -> Completeness:
     """Return the rounds that may be missing from both the journal and the database."""
-    return COMPLETE if _is_database_shared(facts) else facts.completeness
+    if not _is_database_shared(facts):
+        return facts.completeness
+    # There is no need to wait. The gaps stay, because the other member may have missed them too.
+    return facts.completeness._replace(catching_up_from=None, expired=None)
 
 
 def _is_database_shared(facts: NetworkFacts) -> bool:
-    """Return whether another member writes to this node's database what the node has missed."""
+    """Return whether another member writes to this node's database."""
     if facts.store is None:
         return False
     heard = [one for one in facts.presences if not one.is_me and one.received is not None]

@@ -242,7 +242,7 @@ class StatusBoard:
             catching_up_from=completeness.catching_up_from,
             gaps=[
                 StatusGap(start=gap.start, end=gap.end, fetching=gap.is_fetching)
-                for gap in completeness.gaps
+                for gap in completeness.list_all()
             ],
         )
         values: dict[str, Any] = msgspec.to_builtins(status)

@@ -16,14 +16,17 @@ from support.protocol.networks import PAIR, START, make_network
 
 NETWORK = make_network(4, interval=10)
 PRICES = "/api/v1/prices?limit=500&from=2027-01-16T00%3A00%3A20Z&to=2027-01-16T00%3A01%3A00Z"
+OLDEST = "/api/v1/prices?limit=1&from=2027-01-16T00%3A00%3A20Z&to=2027-01-16T00%3A00%3A21Z"
 
 
 def make_status(*gaps):
+    fetching = [START + start for start, _, is_fetching in gaps if is_fetching]
     return {
+        "catchingUpFrom": min(fetching, default=None),
         "gaps": [
             {"start": START + start, "end": START + end, "fetching": is_fetching}
             for start, end, is_fetching in gaps
-        ]
+        ],
     }
 
 
@@ -46,7 +49,7 @@ def export(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr("gossip_price.cli.export.node.CATCH_UP_TOTAL_S", 8)
     monkeypatch.setattr("time.time", lambda: START + 1000)
 
-    def export(statuses, rounds=(50, 40, 20)):
+    def export(statuses, rounds=(50, 40, 20), oldest_code=200):
         rows = [NETWORK.rows(NETWORK.signed(round_ // 10))[0] for round_ in rounds]
         responses = {
             "/api/v1/epochs": make_epochs({NETWORK.document: ()}),
@@ -57,6 +60,7 @@ def export(tmp_path, capsys, monkeypatch):
         def serve():
             status = statuses[min(len(waits), len(statuses) - 1)]
             node.serve(responses | ({} if status is None else {"/api/v1/status": status}))
+            node.responses[OLDEST] = (oldest_code, b"{}")
 
         with run_node() as node:
             monkeypatch.setattr("time.sleep", lambda seconds: (waits.append(seconds), serve()))
@@ -88,7 +92,7 @@ def test_rounds_that_the_node_serves_after_all_are_not_named(export):
 
 
 def test_export_fails_if_the_node_makes_no_progress(export):
-    assert export([make_status((0, 40, True))]) == (2, 3, [(20, 40)])
+    assert export([make_status((0, 40, True))]) == (2, 3, [(30, 40)])
 
 
 def test_export_waits_while_the_node_makes_progress(export):
@@ -96,8 +100,33 @@ def test_export_waits_while_the_node_makes_progress(export):
     assert export([*statuses, make_status()]) == (0, 6, [])
 
 
+def test_progress_on_newer_rounds_counts_too(export):
+    statuses = [make_status((0, end, True)) for end in (900, 800, 700, 600, 500, 400)]
+    assert export([*statuses, make_status()]) == (0, 6, [])
+
+
+def test_gaps_that_appear_during_the_wait_are_named_but_not_awaited(export):
+    statuses = [make_status((20, 30, True)), make_status((30, 40, True))]
+    assert export(statuses) == (0, 1, [(30, 40)])
+
+
+@pytest.mark.parametrize("status", [make_status((0, 90, True)), {"catchingUpFrom": START}])
+def test_export_succeeds_if_the_node_has_every_round_despite_catching_up(export, status):
+    reach = {"settledRound": START + 50, "peers": {"members": 3}}
+    assert export([status | reach], rounds=(50, 40, 30, 20)) == (0, 3, [])
+
+
+def test_gap_of_a_shared_database_is_named_without_a_wait(export):
+    assert export([make_status((0, 90, True)) | {"catchingUpFrom": None}]) == (0, 0, [(30, 40)])
+
+
+def test_range_that_needs_a_missing_database_fails_before_the_wait(export, monkeypatch):
+    monkeypatch.setattr("gossip_price.cli.export.node.ATTEMPTS", 1)
+    assert export([make_status((0, 90, True))], oldest_code=503) == (2, 0, [])
+
+
 def test_wait_is_limited(export):
-    statuses = [make_status((0, end, True)) for end in range(59, 30, -1)]
+    statuses = [make_status((0, end, True)) for end in range(59, 40, -1)]
     assert export(statuses)[:2] == (2, 8)
 
 

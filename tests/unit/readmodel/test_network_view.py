@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 import pytest
 
-from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness, Gap
+from gossip_price.core.sync.missed_rounds import Completeness, Gap
 from gossip_price.formats.rfc3339 import format_ms, format_s
 from gossip_price.network.document import INTEGER_MAX
 from gossip_price.network.keys import format_address
@@ -227,7 +227,9 @@ def test_member_without_support_for_the_epochs_bands_is_degraded() -> None:
     assert [one["member"] for one in find_degraded(view | {"bands": [PAIR]})] == NAMES[1:3]
 
 
-LACKING = Completeness((Gap(START, START + 15, is_fetching=True),), START)
+LACKING = Completeness(
+    (Gap(START, START + 15, is_fetching=True),), START, Gap(0, START, is_fetching=False)
+)
 
 
 def test_only_a_shared_database_makes_up_for_missed_rounds() -> None:
@@ -236,6 +238,7 @@ def test_only_a_shared_database_makes_up_for_missed_rounds() -> None:
     for store, expected in ((None, START), (b"own" * 8, START), (world.server.store, None)):
         facts = make_facts(world, 0, store=store, completeness=LACKING)
         assert describe_completeness(facts).catching_up_from == expected
+        assert describe_completeness(facts).gaps == LACKING.gaps
 
 
 def test_replica_relies_on_its_database_before_the_first_heartbeat() -> None:
@@ -243,5 +246,5 @@ def test_replica_relies_on_its_database_before_the_first_heartbeat() -> None:
     world.run_until(START)
     member = make_facts(world, 0, store=world.server.store, completeness=LACKING)
     assert describe_completeness(member) == LACKING
-    assert describe_completeness(dataclasses.replace(member, me=None)) == COMPLETE
+    assert describe_completeness(dataclasses.replace(member, me=None)) == Completeness(LACKING.gaps)
     assert describe_completeness(dataclasses.replace(member, me=None, store=None)) == LACKING

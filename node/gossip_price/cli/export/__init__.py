@@ -87,8 +87,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.epilog = (
         "Every price is verified before it is written. Without --trust or --network, the list of"
         " members comes from the same database or node as the prices, so a forgery of both would"
-        " pass. Exit codes: 0 the export is complete; 1 a row failed verification; 2 the export"
-        " could not run; 130 it was interrupted."
+        " pass. Exit codes: 0 the export is complete, except for any period that a warning"
+        " names; 1 a row failed verification; 2 the export could not run;"
+        " 130 it was interrupted."
     )
 
 

@@ -64,7 +64,8 @@ class Inquiry:
             return True
         count = self._count_past_members()
         # A member counts itself only as a last resort, so that one false list cannot hide a round.
-        if self.was_member and self._witnesses and self._witnesses == self._asked:
+        all_asked_are_witnesses = 0 < len(self._witnesses) == len(self._asked)
+        if self.was_member and all_asked_are_witnesses:
             count += 1
         return self._includes_holder(count)
 
@@ -73,10 +74,8 @@ class Inquiry:
         return sum(peer in self.document.index_by_peer for peer in self._witnesses)
 
     def _includes_holder(self, count: int) -> bool:
-        """Return whether any `count` members of the epoch include one that has each report.
-
-        They include a signer if the others are fewer than a quorum. But journals are often replaced
-        together, so a node does not assume that signers have kept rounds from before its own.
-        """
+        """Return whether any `count` members of the epoch include one that has each report."""
+        if not self.had_journal:
+            return False  # Journals are often replaced together, so a signer may have lost its own.
         remaining = len(self.document.members) - count
-        return self.had_journal and remaining < self.document.minimum_signers
+        return remaining < self.document.minimum_signers

@@ -42,13 +42,20 @@ class Gap(NamedTuple):
 
 
 class Completeness(NamedTuple):
-    """How complete a node's history is. `gaps` are sorted by their start, and may overlap."""
+    """How complete a node's history is."""
 
-    gaps: tuple[Gap, ...]
-    catching_up_from: int | None
+    #: Sorted by their start. They may overlap.
+    gaps: tuple[Gap, ...] = ()
+    catching_up_from: int | None = None
+    #: The network's rounds that are too old for its members to offer them.
+    expired: Gap | None = None
+
+    def list_all(self) -> tuple[Gap, ...]:
+        """Return the gaps, preceded by the expired rounds."""
+        return self.gaps if self.expired is None else (self.expired, *self.gaps)
 
 
-COMPLETE: Final = Completeness((), None)
+COMPLETE: Final = Completeness()
 
 
 class MissedRounds:
@@ -103,13 +110,12 @@ class MissedRounds:
         # Without a later price, this node may be disconnected from a network that is running.
         unended = [one for one in unconfirmed if one.stop > self._reports.days.newest_round]
         catching_up_from = min((one.start for one in (*fetching, *unended)), default=None)
-
-        first = self._clock.chain.documents[0].start
-        if first < oldest and self._list_others(now):
-            unconfirmed.append(range(first, oldest))
         gaps = [Gap(one.start, one.stop, is_fetching=True) for one in fetching]
         gaps += [Gap(one.start, one.stop, is_fetching=False) for one in unconfirmed]
-        return Completeness(tuple(sorted(gaps)), catching_up_from)
+        first = self._clock.chain.documents[0].start
+        has_expired = first < oldest and bool(self._list_others(now))
+        expired = Gap(first, oldest, is_fetching=False) if has_expired else None
+        return Completeness(tuple(sorted(gaps)), catching_up_from, expired)
 
     # --- Events ---------------------------------------------------------------------------------
 
@@ -184,9 +190,7 @@ class MissedRounds:
         if due_ms is None or now.mono_ms < due_ms:
             return None
         end = self._find_overdue_end(now)
-        ongoing = self._lacking.unasked.clip(self._oldest)[-1]
-        if ongoing.start - 1 in self._lacking.unconfirmed:
-            self._lacking.give_up(ongoing.start, end)  # The retries cover a gap that only grows.
+        self._extend_unconfirmed(end)
         if unasked := self._list_next(self._lacking.unasked, self._ask_before, end):
             self._is_retry = False
             return self._make_inquiry(unasked, now)
@@ -195,6 +199,12 @@ class MissedRounds:
             self._is_retry = True
             return self._make_inquiry(unconfirmed, now)
         return None
+
+    def _extend_unconfirmed(self, end: int) -> None:
+        """Leave the newest rounds to the retries if they merely continue an unconfirmed gap."""
+        ongoing = self._lacking.unasked.clip(self._oldest)[-1]
+        if ongoing.start - 1 in self._lacking.unconfirmed:
+            self._lacking.give_up(ongoing.start, end)
 
     def _list_next(self, rounds: Periods, before: int, end: int) -> list[range]:
         """Return the rounds before `end` that precede `before`, or all of them if none does."""

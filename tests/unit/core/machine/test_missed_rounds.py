@@ -24,7 +24,7 @@ def find_lacking(world, index):
 
 def list_gaps(world, index):
     node = world.nodes[index]
-    return list(node.stepper.machine.describe_completeness(world.now(node)).gaps)
+    return list(node.stepper.machine.describe_completeness(world.now(node)).list_all())
 
 
 def list_rounds(world, index, kind=DiagnosticKind.PROVEN):

@@ -18,6 +18,7 @@ const STREAM_IDLE_S = 35;
 const STREAM_BYTES_PER_S = 2 * 2 ** 20;
 /** The least that a line or chunk counts towards the stream's rate, since each costs CPU time. */
 const LINE_BYTES_MIN = 1024;
+const DISCONNECTS = ["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"];
 const LINE_FEED = 0x0a;
 const PROBLEM_BYTES_MAX = 4096;
 const CAUSE_CHARS_MAX = 300;
@@ -66,7 +67,16 @@ export class RemoteNode {
       controller.abort();
     }, 1000 * this.#timeoutS);
     const request = async (signal) => {
-      const response = await this.#open(path, query, etag ? { "If-None-Match": etag } : {}, signal);
+      const headers = etag ? { "If-None-Match": etag } : {};
+      // Node.js decompresses over many turns of the event loop, which can take seconds on a busy
+      // host. Browsers ignore this header.
+      if (path === "prices/latest") headers["Accept-Encoding"] = "identity";
+      const open = () => this.#open(path, query, headers, signal);
+      // A node may close an idle connection as it is reused. Browsers retry by themselves.
+      const response = await open().catch((error) => {
+        if (DISCONNECTS.includes(error.cause?.code)) return open();
+        throw error;
+      });
       if (response.status === 304) return { text: null, etag };
       const tag = response.headers.get("ETag") ?? "";
       return {

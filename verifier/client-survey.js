@@ -4,9 +4,14 @@ import { GRACE_S } from "./client-node.js";
 import { Poll } from "./client-poll.js";
 import { within } from "./client-waiting.js";
 
+/** A nearby node answers a survey within this time, which saves all other requests. */
+const HEAD_START_S = 0.1;
+/** A request that succeeds within this time shows that neither a node nor this host is overloaded. */
+const QUICK_S = 0.5;
+
 /**
  * One unpriced pair can stall this poll, so a call also requests its own pair alone. Those requests
- * go one at a time, which costs little while the nodes are merely slow. Once one has clearly
+ * go one at a time, which costs little while the nodes are merely slow. Once a quick one has
  * overtaken the survey, the others go at once.
  */
 export class Survey extends Poll {
@@ -42,13 +47,14 @@ export class Survey extends Poll {
 
   /** Return whether a request for the pair alone was necessary, and got a price. */
   async #pollAlone(pair) {
+    await within(HEAD_START_S - this.ageS, this.getResults(pair));
     this.#queue = this.#queue.then(() => this.#startAlone(pair));
     await this.#queue;
     const poll = this.#alone.get(pair);
     if (!poll) return false;
     const hasPrice = (await poll.getResults(pair)).prices.size > 0;
-    if (hasPrice && this.isUnanswered && poll.started >= this.started + GRACE_S)
-      this.#isStalled = true;
+    const hasOvertaken = this.isUnanswered && poll.started >= this.started + GRACE_S;
+    if (hasPrice && hasOvertaken && poll.ageS < QUICK_S) this.#isStalled = true;
     return hasPrice;
   }
 
@@ -56,6 +62,9 @@ export class Survey extends Poll {
     if (!this.isUnanswered) return;
     const poll = new Poll(this.#listings, [pair], this.#checker);
     this.#alone.set(pair, poll);
-    if (!this.#isStalled) await within(GRACE_S, poll.getResults(pair));
+    if (this.#isStalled) return;
+    // This pair may be the unpriced one, so the next must not wait for it for long.
+    const unanswered = [...this.#alone.values()].filter((one) => one.isUnanswered).length;
+    await within(GRACE_S * unanswered ** 2, poll.getResults(pair));
   }
 }

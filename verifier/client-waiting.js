@@ -18,6 +18,8 @@ export function sleep(seconds, signal) {
 
 /** Let timers and responses run. A timer would take 1 ms, or 1 s in a browser's hidden tab. */
 export function yieldToEventLoop() {
+  // In Node.js, a channel would take most of the CPU time of a call that reuses a price.
+  if (globalThis.setImmediate) return new Promise((resolve) => globalThis.setImmediate(resolve));
   const { port1, port2 } = new MessageChannel();
   return new Promise((resolve) => {
     port1.onmessage = () => {

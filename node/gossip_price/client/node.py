@@ -14,7 +14,13 @@ from typing import Final
 import httpx
 
 from gossip_price.adapters.http_client import Transport, make_standard_tls
-from gossip_price.adapters.node_api import NodeApi, NodeError, NodeTimeoutError, parse_url
+from gossip_price.adapters.node_api import (
+    NodeApi,
+    NodeDisconnectError,
+    NodeError,
+    NodeTimeoutError,
+    parse_url,
+)
 from gossip_price.client.errors import ClientError
 from gossip_price.verifier import UnprovenError
 
@@ -60,7 +66,7 @@ class Node(NodeApi):
         Raises NodeError.
         """
         try:
-            body, found = await self.request(path, query, etag)
+            body, found = await self._request_with_retry(path, query, etag)
         except NodeTimeoutError:
             self.timed_out.add(path)
             raise
@@ -88,6 +94,14 @@ class Node(NodeApi):
                 self._limited_until = time.monotonic() + pause_s
                 self._limit_detail = error.detail
             raise
+
+    async def _request_with_retry(
+        self, path: str, query: Mapping[str, str], etag: str | None
+    ) -> tuple[bytes, httpx.Response]:
+        """Retry once if the connection breaks, as a node may close an idle one as it is reused."""
+        with suppress(NodeDisconnectError):
+            return await self.request(path, query, etag)
+        return await self.request(path, query, etag)
 
     async def _request_prices(self, pairs: Sequence[str]) -> bytes:
         query = {"pair": ",".join(pairs)}

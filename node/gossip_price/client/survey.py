@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Collection
+from typing import Final
 
 from gossip_price.client.listings import Listings
 from gossip_price.client.node import GRACE_S
@@ -11,12 +12,17 @@ from gossip_price.client.poll import Poll
 from gossip_price.client.prices import PriceChecker
 from gossip_price.client.tasks import Tasks
 
+#: A nearby node answers a survey within this time, which saves all other requests.
+HEAD_START_S: Final = 0.1
+#: A request that succeeds within this time shows that neither a node nor this host is overloaded.
+QUICK_S: Final = 0.5
+
 
 class Survey(Poll):
     """One unpriced pair can stall this poll, so a call also requests its own pair alone.
 
-    Those requests go one at a time, which costs little while the nodes are merely slow. Once one
-    has clearly overtaken the survey, the others go at once.
+    Those requests go one at a time, which costs little while the nodes are merely slow. Once a
+    quick one has overtaken the survey, the others go at once.
     """
 
     def __init__(
@@ -47,13 +53,17 @@ class Survey(Poll):
 
     async def _poll_alone(self, pair: str) -> bool:
         """Return whether a request for the pair alone was necessary, and got a price."""
+        await asyncio.sleep(HEAD_START_S - self.age_s)
         async with self._lock:
             if not self.is_unanswered:
                 return False
             poll = self._alone[pair] = Poll(self._listings, [pair], self._checker, self._tasks)
             if not self._is_stalled:
-                await asyncio.wait([poll.collect(pair)], timeout=GRACE_S)
+                # This pair may be the unpriced one, so the next must not wait for it for long.
+                unanswered = sum(one.is_unanswered for one in self._alone.values())
+                await asyncio.wait([poll.collect(pair)], timeout=GRACE_S * unanswered**2)
         has_price = bool((await poll.get_results(pair)).prices)
-        if has_price and self.is_unanswered and poll.started >= self.started + GRACE_S:
+        has_overtaken = self.is_unanswered and poll.started >= self.started + GRACE_S
+        if has_price and has_overtaken and poll.age_s < QUICK_S:
             self._is_stalled = True
         return has_price

@@ -8,7 +8,9 @@ const nodes = new Map();
 
 globalThis.fetch = async (url, { cache, headers }) => {
   // A browser must bypass its cache, and send no header that released nodes refuse in a preflight.
-  if (cache !== "no-store" || Object.keys(headers).some((name) => name !== "Accept")) process.exit(3);
+  // It drops Accept-Encoding by itself.
+  const isSafe = (name) => name === "Accept" || name === "Accept-Encoding";
+  if (cache !== "no-store" || !Object.keys(headers).every(isSafe)) process.exit(3);
   const [, number, , , ...path] = url.pathname.split("/");
   const node = nodes.get(number);
   let body = path[0] === "epochs" ? node.epochs : node.prices;

@@ -108,6 +108,11 @@ def test_faulty_nodes_neither_block_nor_go_unexplained(connect, serve, honest):
     assert honest.requests["redirected"] == 0
 
 
+def test_request_is_repeated_if_the_node_closes_the_connection(connect, honest):
+    honest.faults["latest"] = lambda _: honest.requests["latest"] > 1
+    assert connect(honest).latest("ETH-USD").price == PRICE
+
+
 def test_oversized_response_is_cut_off(connect, honest):
     honest.faults["epochs"] = nodes.flood
     assert "exceeds the limit of 16 MiB" in str(fail(connect(honest, timeout=60)))

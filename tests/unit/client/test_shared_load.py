@@ -229,8 +229,11 @@ def test_calls_for_other_pairs_do_not_prolong_a_result(start, way, advance):
 
 
 def test_shared_results_are_checked_at_each_call(start, way, enter_round):
-    _, client = start(way[0], sign(way[0], 9), max_age=INTERVAL + 600)
-    assert set(call_in_turn(client, PAIRS[:1] * 10)) == {way[0].round(9)}
+    """A price without its band is never reused, but its poll is shared for 10 s."""
+    network = make_network(4, interval=INTERVAL, pairs=list_banded(PAIRS[0]))
+    _, client = start(network, sign(network, 10), max_age=600)
+    enter_round(client, 10, 595)
+    assert call(client, PAIRS[0]) in (network.round(10), "too_old")
     enter_round(client, 10, 601)
     assert call(client, PAIRS[0]) == "too_old"
 

@@ -1,6 +1,6 @@
 """Measure what it costs to serve prices to many consumers, and check it for regressions.
 
-    make bench-serving                                     every part, in about 10 minutes
+    make bench-serving                                     every part, in about 17 minutes
     make bench-serving ARGS='--part latest --part streams'
     make bench-serving ARGS='--scale 0.2'                  a quick and less precise run
 
@@ -25,13 +25,15 @@ import against_bare
 import against_release
 import calls
 import capacity
+import workers
 from rig import INTERVAL_S, PORTS, Rig
 
 from support.localnet.live_network import find_free_ports
 
-#: The parts that need no running network come first.
+#: The parts that do not need the rig's network come first.
 _PARTS: Final = {
     "export": against_release.measure_export,
+    "workers": workers.measure_workers,
     "proofs": against_release.measure_proofs,
     "clients": against_release.measure_clients,
     "calls": calls.measure_calls,

@@ -48,6 +48,11 @@ export class Poll {
     return this.rounds.length === 0 && !this.isFinished;
   }
 
+  /** Whether every node has sent prices. */
+  get isAnsweredByAll() {
+    return this.rounds.length === this.#responses.size;
+  }
+
   /** Whether a request timed out, and no node has sent prices. */
   get hasTimedOut() {
     const isTimeout = ({ error }) => error instanceof NodeTimeoutError;
@@ -57,11 +62,6 @@ export class Poll {
   /** The newest round that any node claims, or -Infinity. */
   get newestRound() {
     return Math.max(...this.rounds);
-  }
-
-  /** Whether findBest is likely to succeed, since other pairs have that round. */
-  hasUnreadBest(pair) {
-    return this.#isBestRound(Math.min(...this.rounds)) && !this.#results.has(pair);
   }
 
   /** Return a verified price that no node can improve on, if one has arrived unread, or null. */

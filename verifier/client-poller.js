@@ -6,7 +6,7 @@
 import { Listings } from "./client-listings.js";
 import { Poll } from "./client-poll.js";
 import { PRICES_MAX, getPairs } from "./client-prices.js";
-import { MISSING_S, Schedule } from "./client-schedule.js";
+import { Schedule } from "./client-schedule.js";
 import { Survey } from "./client-survey.js";
 import { Usage } from "./client-usage.js";
 import { yieldToEventLoop } from "./client-waiting.js";
@@ -38,7 +38,8 @@ export class Poller {
     const last = this.polls.get(pair);
     if (last instanceof Survey && last.isUnanswered) return this.#join(last, pair);
     if (this.#isUnknown(pair)) return this.#pollUnknown(pair);
-    if (!last || this.schedule.takePoll(pair, last, this.#newest)) return this.#pollKnown(pair);
+    if (!last || this.schedule.takePoll(pair, last, this.#newest))
+      return this.#start(Poll, this.#choosePairs(pair), this.schedule.witness);
     return last;
   }
 
@@ -62,23 +63,17 @@ export class Poller {
 
   #pollUnknown(pair) {
     const isActive = getPairs(this.#active).has(pair);
-    const pairs = isActive && this.usage.isExploring ? this.#chooseUnknown(pair) : [pair];
+    const pairs = isActive ? this.#chooseUnknown(pair) : [pair];
     if (pairs.length === 1) return this.#start(Poll, pairs);
     return this.#join(this.#start(Survey, pairs), pair);
   }
 
-  #pollKnown(pair) {
-    // After such a pause, the next call will need a new poll anyway.
-    const isRare = this.usage.pauseS >= Math.max(this.#active.interval, MISSING_S);
-    if (isRare) return this.#start(Poll, [pair]);
-    return this.#start(Poll, this.#choosePairs(pair), this.schedule.witness);
-  }
-
-  /** Return `first` and other unknown pairs, beginning with those in use. */
+  /** Return `first`, and the other unknown pairs that the next calls are likely to need. */
   #chooseUnknown(first) {
     const { pairs } = this.#active;
     const inUse = pairs.filter((pair) => this.usage.isInUse(pair));
-    const candidates = new Set([first, ...inUse, ...omitEdges(pairs)]);
+    const listed = this.usage.isExploring ? omitEdges(pairs) : [];
+    const candidates = new Set([first, ...inUse, ...listed]);
     return [...candidates].filter((pair) => this.#isUnknown(pair)).slice(0, PRICES_MAX);
   }
 
@@ -88,10 +83,7 @@ export class Poller {
     const activePairs = getPairs(live[0]);
     const isPriced = this.#listings.isPriced(first);
     const likely = live.flatMap(({ pairs }) => pairs.filter((pair) => this.usage.isInUse(pair)));
-    if (isPriced && this.usage.isExploring) {
-      const listed = omitEdges(live[0].pairs);
-      if (listed.length <= PRICES_MAX) likely.push(...listed);
-    }
+    if (isPriced && this.usage.isExploring) likely.push(...omitEdges(live[0].pairs));
     const getStarted = (pair) => this.polls.get(pair)?.started ?? -1;
     const chosen = new Set([first]);
     for (const pair of likely.sort((one, other) => getStarted(one) - getStarted(other))) {
@@ -107,8 +99,7 @@ export class Poller {
   #isNeeded(pair) {
     if (this.#isUnknown(pair) || this.#known.getReusable(pair)) return false;
     const last = this.polls.get(pair);
-    if (last instanceof Survey && last.isUnanswered) return false;
-    return !last?.hasUnreadBest(pair);
+    return !(last instanceof Survey && last.isUnanswered);
   }
 
   /** Start a poll. The price of `witness` shows which round a node has, if no other does. */

@@ -9,18 +9,14 @@ import { AHEAD_MAX_S } from "./verify-epochs.js";
 
 /** The time between a busy program's polls while a price is due. */
 const PAUSE_S = 0.25;
-/**
- * How long further calls join a poll to which no node has responded yet. A node's search for an
- * unpriced pair can take longer.
- */
+/** How long further calls join a poll to which no node has responded yet. */
 const JOIN_S = 1;
-const JOIN_UNPRICED_S = 3;
 /** A price is punctual if it comes at most this much later in its round than the last one did. */
 const PUNCTUAL_S = 1;
 /** Limit on that allowance for the last price, which covers slow sources and a clock that is ahead. */
 const LAG_MAX_S = 5;
 /** The time between polls for all missing prices together, after a burst. */
-export const MISSING_S = 2;
+const MISSING_S = 2;
 const MISSING_BURST = 3;
 /** No poll serves calls for longer, except with a price of the current round. */
 const SHARED_S = 10;
@@ -61,11 +57,13 @@ export class Schedule {
   takePoll(pair, last, newest) {
     if (last.ageS >= SHARED_S) return true;
     const isPriced = this.#listings.isPriced(pair);
-    if (last.isUnanswered && last.ageS < (isPriced ? JOIN_S : JOIN_UNPRICED_S)) return false;
+    if (last.isUnanswered && last.ageS < JOIN_S) return false;
     if (this.#usage.isBusy && last.ageS < PAUSE_S) return false;
     // A report has all prices of its round, so a node that has it will not add this pair's.
     const isSeenByAll = this.#doAllNodesHaveRound(last);
-    if (isSeenByAll && this.#isCurrent(last)) return false;
+    // But if a node has failed, the others may be withholding a price that it has.
+    const mayBeWithheld = isPriced && !last.isAnsweredByAll;
+    if (isSeenByAll && this.#isCurrent(last) && !mayBeWithheld) return false;
     if (isPriced && this.#isOutdated(last, newest)) return true;
     if (this.#isPunctual(pair, last)) return !(isPriced && this.#hasNoNews(newest));
     if (!isPriced && isSeenByAll && this.#isWatchedByOthers(pair)) return false;

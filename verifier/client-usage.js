@@ -26,11 +26,6 @@ export class Usage {
     return monotonicS() - (this.#calledAt.get(pair) ?? -Infinity) < IN_USE_S;
   }
 
-  /** The time between the last two calls. */
-  get pauseS() {
-    return this.#calls.at(-1) - this.#calls.at(-2);
-  }
-
   /** Whether calls come at more than four a second. */
   get isBusy() {
     return monotonicS() - this.#calls[0] < FEW / 4;

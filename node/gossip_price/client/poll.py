@@ -65,6 +65,11 @@ class Poll:
         return not self.rounds and not self.is_finished
 
     @property
+    def is_answered_by_all(self) -> bool:
+        """Whether every node has sent prices."""
+        return len(self.rounds) == len(self._responses)
+
+    @property
     def has_timed_out(self) -> bool:
         """Whether a request timed out, and no node has sent prices."""
         errors = (one.error for one in self._received.values())
@@ -74,11 +79,6 @@ class Poll:
     def newest_round(self) -> float:
         """The newest round that any node claims, or minus infinity."""
         return max(self.rounds, default=-math.inf)
-
-    def has_unread_best(self, pair: str) -> bool:
-        """Return whether `find_best` is likely to succeed, since other pairs have that round."""
-        newest = min(self.rounds, default=-math.inf)
-        return self._is_best_round(newest) and pair not in self._results
 
     def find_best(self, pair: str) -> CurrentPrice | None:
         """Return a verified price that no node can improve on, if one has arrived unread."""

@@ -17,7 +17,7 @@ from gossip_price.client.listings import Listings
 from gossip_price.client.node import Node
 from gossip_price.client.poll import Poll
 from gossip_price.client.prices import PRICES_MAX, PriceChecker
-from gossip_price.client.schedule import MISSING_S, Schedule
+from gossip_price.client.schedule import Schedule
 from gossip_price.client.survey import Survey
 from gossip_price.client.tasks import Tasks
 from gossip_price.client.usage import Usage
@@ -56,7 +56,7 @@ class Poller:
         if self._is_unknown(pair):
             return await self._poll_unknown(pair)
         if last is None or self.schedule.take_poll(pair, last, self._newest or last):
-            return self._poll_known(pair)
+            return self._start(Poll, self._choose_pairs(pair), self.schedule.witness)
         return last
 
     async def _join(self, survey: Survey, pair: str) -> Poll:
@@ -76,20 +76,17 @@ class Poller:
 
     async def _poll_unknown(self, pair: str) -> Poll:
         is_active = pair in self._checker.list_live()[0].pair_set
-        pairs = self._choose_unknown(pair) if is_active and self.usage.is_exploring else [pair]
+        pairs = self._choose_unknown(pair) if is_active else [pair]
         if len(pairs) == 1:
             return self._start(Poll, pairs)
         return await self._join(self._start(Survey, pairs), pair)
 
-    def _poll_known(self, pair: str) -> Poll:
-        if self.usage.pause_s >= max(self._checker.list_live()[0].interval, MISSING_S):
-            return self._start(Poll, [pair])  # the next call will need a new poll anyway
-        return self._start(Poll, self._choose_pairs(pair), self.schedule.witness)
-
     def _choose_unknown(self, first: str) -> list[str]:
-        """Return `first` and other unknown pairs, beginning with those in use."""
+        """Return `first`, and the other unknown pairs that the next calls are likely to need."""
         active = self._checker.list_live()[0]
-        candidates = [first, *filter(self.usage.is_in_use, active.pairs), *active.listed_pairs]
+        candidates = [first, *filter(self.usage.is_in_use, active.pairs)]
+        if self.usage.is_exploring:
+            candidates += active.listed_pairs
         return list(islice(filter(self._is_unknown, dict.fromkeys(candidates)), PRICES_MAX))
 
     def _choose_pairs(self, first: str) -> list[str]:
@@ -98,7 +95,7 @@ class Poller:
         active = live[0]
         is_priced = self._listings.is_priced(first)
         likely = [pair for one in live for pair in one.pairs if self.usage.is_in_use(pair)]
-        if is_priced and self.usage.is_exploring and len(active.listed_pairs) <= PRICES_MAX:
+        if is_priced and self.usage.is_exploring:
             likely += active.listed_pairs
         chosen = [first]
         for pair in sorted(set(likely) - {first}, key=self._rank):
@@ -119,9 +116,7 @@ class Poller:
         if self._is_unknown(pair) or self._known.get_reusable(pair):
             return False
         last = self.polls.get(pair)
-        if isinstance(last, Survey) and last.is_unanswered:
-            return False
-        return last is None or not last.has_unread_best(pair)
+        return not (isinstance(last, Survey) and last.is_unanswered)
 
     def _start(self, kind: type[_P], pairs: list[str], witness: str | None = None) -> _P:
         """Start a poll. The price of `witness` shows which round a node has, if no other does."""

@@ -19,10 +19,8 @@ from gossip_price.proofs.epoch_book import AHEAD_MAX_S
 
 #: The time between a busy program's polls while a price is due.
 PAUSE_S: Final = 0.25
-#: How long further calls join a poll to which no node has responded yet. A node's search for an
-#: unpriced pair can take longer.
+#: How long further calls join a poll to which no node has responded yet.
 JOIN_S: Final = 1.0
-JOIN_UNPRICED_S: Final = 3.0
 #: A price is punctual if it comes at most this much later in its round than the last one did.
 PUNCTUAL_S: Final = 1.0
 #: Limit on that allowance for the last price, which covers slow sources and a clock that is ahead.
@@ -66,13 +64,15 @@ class Schedule:
         if last.age_s >= SHARED_S:
             return True
         is_priced = self._listings.is_priced(pair)
-        if last.is_unanswered and last.age_s < (JOIN_S if is_priced else JOIN_UNPRICED_S):
+        if last.is_unanswered and last.age_s < JOIN_S:
             return False
         if self._usage.is_busy and last.age_s < PAUSE_S:
             return False
         # A report has all prices of its round, so a node that has it will not add this pair's.
         is_seen_by_all = self._do_all_nodes_have_round(last)
-        if is_seen_by_all and self._is_current(last):
+        # But if a node has failed, the others may be withholding a price that it has.
+        may_be_withheld = is_priced and not last.is_answered_by_all
+        if is_seen_by_all and self._is_current(last) and not may_be_withheld:
             return False
         if is_priced and self._is_outdated(last, newest):
             return True

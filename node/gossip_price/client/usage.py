@@ -35,11 +35,6 @@ class Usage:
         return time.monotonic() - self._called_at.get(pair, -math.inf) < IN_USE_S
 
     @property
-    def pause_s(self) -> float:
-        """The time between the last two calls."""
-        return self._calls[-1] - self._calls[-2]
-
-    @property
     def is_busy(self) -> bool:
         """Whether calls come at more than four a second."""
         return time.monotonic() - self._calls[0] < FEW / 4

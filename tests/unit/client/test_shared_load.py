@@ -343,6 +343,55 @@ def test_last_price_stands_while_the_node_limits_the_rate(start, way, enter_roun
             client.latest(PAIRS[0])
 
 
+@pytest.mark.parametrize(
+    ("count", "interval", "period"), [(50, 10, 90), (130, 600, 600), (130, 60, 150), (50, 10, 600)]
+)
+def test_periodic_job_needs_few_requests(
+    connect, serve, set_clock, advance, *, count, interval, period
+):
+    pairs = tuple(f"A{number:03}-USD" for number in range(count))
+    network = make_network(4, interval=interval, pairs=pairs)
+    node = serve(list_epochs(network), [])
+    client = connect(node, trust=get_hash(network), timeout=60)
+    for run in range(3):
+        index = 10 + run * period // interval
+        node.prices = sign(network, index)
+        node.seen.clear()
+        set_clock(client, network.round(index) + 1 - time.time())
+        assert [call(client, pair) for pair in pairs] == [network.round(index)] * count
+        # On a slow host, calls also request their pairs alone while a first request is under way.
+        assert len(list_requested(node)) <= count // 3
+        advance(client, period)
+
+
+def test_node_cannot_withhold_a_price_after_another_has_failed(
+    connect, serve, way, enter_round, advance
+):
+    (network,) = way
+    honest = serve(list_epochs(network), sign(network, 9))
+    liar = serve(list_epochs(network), sign(network, 10)[1:])
+    client = connect(honest, liar, trust=get_hash(network), timeout=60)
+    enter_round(client, 10)
+    assert call(client, PAIRS[0]) == network.round(9)
+    assert call(client, PAIRS[1]) == network.round(10)
+    honest.faults["latest"] = nodes.reply(503)
+    advance(client, 2)
+    assert call(client, PAIRS[0]) == "unavailable"
+    del honest.faults["latest"]
+    honest.prices = sign(network, 10)
+    advance(client, 2)
+    assert call(client, PAIRS[0]) == network.round(10)
+
+
+def test_lone_node_cannot_withhold_a_price_for_a_whole_round(start, way, advance):
+    node, client = start(way[0], sign(way[0], 10)[1:])
+    assert call(client, PAIRS[1]) == way[0].round(10)
+    assert call(client, PAIRS[0]) == "unavailable"
+    node.prices = sign(way[0], 10)
+    advance(client, 10)
+    assert call(client, PAIRS[0]) == way[0].round(10)
+
+
 def test_oversized_price_is_not_kept(start, way):
     prices = sign(way[0], 10)
     prices[0]["document"] = prices[1]["id"] = "0" * 200_000

@@ -64,12 +64,14 @@ def buffer_output(describe_failure: Callable[[OSError], str]) -> None:
         if sys.stderr:
             sys.stderr.write(describe_failure(error))
 
-    if sys.stderr:
+    # A stream may be closed, or replaced by a program that calls `main`.
+    has_stderr = isinstance(sys.stderr, io.TextIOWrapper)
+    if has_stderr:
         _buffers.append(LogBuffer(sys.stderr.fileno(), describe_loss))
         _redirect("stderr", _buffers[-1])
-    if sys.stdout:
+    if isinstance(sys.stdout, io.TextIOWrapper):
         # With one destination, as after `2>&1`, one buffer keeps the lines in order.
-        if not (sys.stderr and os.path.sameopenfile(sys.stdout.fileno(), sys.stderr.fileno())):
+        if not (has_stderr and os.path.sameopenfile(sys.stdout.fileno(), sys.stderr.fileno())):
             _buffers.append(LogBuffer(sys.stdout.fileno(), describe_loss, report_failure))
         _redirect("stdout", _buffers[-1])
     atexit.register(_flush)  # this runs after an uncaught exception has been printed

@@ -69,6 +69,7 @@ def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_
     network.database = Database(cluster, "prices", "eth-usd-postgres", "eth-usd-postgres")
     manifest = yaml.safe_load((source / "examples/network.yaml").read_text())
     manifest["spec"] |= {part: make_network()["spec"][part] for part in ("price", "consensus")}
+    del manifest["spec"]["price"]["maxRolloutChange"]  # CRDs before 0.5.0 reject it
     network.make_namespace()
     network.apply(manifest)
     network.wait()

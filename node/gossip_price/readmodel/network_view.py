@@ -129,10 +129,10 @@ def describe_network(facts: NetworkFacts) -> responses.Network:
 
 
 def describe_completeness(facts: NetworkFacts) -> Completeness:
-    """Return the rounds that may be missing from both the journal and the database."""
+    """Return the journal's gaps, which are not worth waiting for if the database is shared."""
     if not _is_database_shared(facts):
         return facts.completeness
-    # There is no need to wait. The gaps stay, because the other member may have missed them too.
+    # The gaps stay, because the other member may have missed them too.
     return facts.completeness._replace(catching_up_from=None, expired=None)
 
 

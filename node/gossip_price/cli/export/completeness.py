@@ -61,7 +61,7 @@ class CompletenessCheck:
             if not _clip(previous, awaited) or unchanged_s == stalled_s:
                 break
             if second == 1:
-                print(f"waiting for {self._place} to catch up", file=sys.stderr)
+                _report(f"waiting for {self._place} to catch up")
             time.sleep(1)
             self._refresh()
             # The node may have other rounds to fetch before it reaches the selected ones.
@@ -150,5 +150,9 @@ def _describe_rounds(period: range) -> str:
 
 
 def _warn(message: str) -> None:
+    _report(f"warning: {message}")
+
+
+def _report(message: str) -> None:
     if sys.stderr:  # print() would otherwise use standard output
-        print(f"warning: {message}", file=sys.stderr)
+        print(message, file=sys.stderr)

@@ -1,8 +1,8 @@
 """Classifies the errors of JSON-RPC endpoints by what the sender should do next.
 
 Clients agree on neither codes nor wording, so the class comes from the message. The patterns cover
-geth and its forks (OP Stack, Arbitrum Nitro, Bor, BNB Chain), Nethermind, Besu, Erigon, Reth and
-anvil.
+geth and its forks (OP Stack, Arbitrum Nitro, Bor, BNB Chain), Nethermind, Besu, Erigon, Reth,
+anvil, Cosmos EVM and ZKsync Era.
 """
 
 from __future__ import annotations
@@ -50,26 +50,35 @@ _MESSAGE_CHARS: Final = 4_096
 #: clients write the same error as `InsufficientFunds`, `INSUFFICIENT_FUNDS` or in words.
 _PATTERNS: Final = {
     Cause.REVERTED: "revert|invalidopcode|invalidfeopcode|badinstruction",
-    Cause.ALREADY_KNOWN: "alreadyknown|(?<!un)knowntransaction|alreadyimported|withsamehash",
-    Cause.NONCE_USED: "nonce(is)?toolow|oldnonce|invalidtransactionnonce",
-    Cause.REPLACEMENT_UNDERPRICED: "replacement|couldnotreplace|ownnoncealreadyused|samenonce",
-    Cause.INSUFFICIENT_FUNDS: "insufficient(sender)?(funds|balance)|upfrontcost|notenoughfunds"
-    "|overdraft|outoffunds",
+    Cause.ALREADY_KNOWN: "alreadyknown|(?<!un)knowntransaction|alreadyimported|withsamehash"
+    "|alreadyinmempool",
+    Cause.NONCE_USED: "nonce(is)?toolow|oldnonce|invalidtransactionnonce|nonceislowerthan",
+    Cause.REPLACEMENT_UNDERPRICED: "replacement|couldnotreplace|ownnoncealreadyused"
+    "|samenonce(?!isinprogress)",
+    Cause.INSUFFICIENT_FUNDS: "insufficient(sender)?(funds|balance)|upfront(gas)?cost"
+    "|notenough(funds|balance)|overdraft|outoffunds",
     Cause.UNDERPRICED: "underpriced|feetoolow|gasprice(is)?(toolow|below)|lessthanblockbasefee"
-    "|tipcap.*minimum|priorityfeebelow|belowminimum|premium(is)?(negative|toolow)",
+    "|tipcap.*minimum|priorityfeebelow|belowminimum|premium(is)?(negative|toolow)|insufficientfee",
     Cause.FEE_CAP: "exceedstheconfiguredcap|feecapexceeded",
     Cause.TOO_LARGE: "exceedsblockgaslimit|gaslimit(is)?(toohigh|reached|exceeded|capexceeded)"
     "|gastoohigh|exceeds(max|transaction).*gaslimit|oversized|toolarge|toobig|rlptoolong"
-    "|sizeexceeded|gasrequiredexceeds|outofgas",
+    "|sizeexceeded|gasrequiredexceeds|(?<!intrinsicgas)outofgas",
     Cause.GAS_TOO_LOW: "intrinsicgas|floordatagas",
     Cause.TYPE_UNSUPPORTED: "type(is)?not(supported|activated)|(unsupported|invalid)transactiontype"
     "|notsupportedtxtype|notsupportedbythecurrenthardfork|typedtransaction|rlpexpected",
     Cause.RATE_LIMITED: "ratelimit|toomanyrequests|requestlimit|requestrate|requestcount|quota"
     "|computeunits|^limitexceeded",
     Cause.BEHIND: "(header|block)(forhash)?notfound|unknownblock|missingtrienode|blockoutofrange"
-    "|couldnotbefound|state(is)?(un|not)available|nostateavailable|syncing|(sync|indexing)is",
-    Cause.UNAVAILABLE: "timeout|timedout|deadlineexceeded|badgateway|unavailable|unreachable",
+    "|couldnotbefound|state(is)?(un|not)available|nostateavailable|syncing|(sync|indexing)is"
+    "|doesntexistyet",
+    Cause.UNAVAILABLE: "timeout|timedout|deadlineexceeded|badgateway|unavailable|unreachable"
+    "|shuttingdown|samenonceisinprogress",
+    # Rejections that the sender cannot correct, and that must not pass for reverts.
+    Cause.OTHER: "noncetoohigh|invalidsender|failedto(validate|serialize|include)|notintheallowlist"
+    "|higherthanmaxfee",
 }
+#: A message that ends with a contract's output, which has at least a selector.
+_REVERT_DATA: Final = re.compile(r" 0x[0-9a-fA-F]{8,}$")
 
 
 class RpcError(Exception):
@@ -95,10 +104,15 @@ def classify(code: object, message: str) -> Cause:
     """Return the class of a JSON-RPC error. `message` should include the error's `data`."""
     if code in (429, "429"):
         return Cause.RATE_LIMITED
-    letters = re.sub("[^a-z]", "", message[:_MESSAGE_CHARS].lower())
-    found = next((one for one in _PATTERNS if re.search(_PATTERNS[one], letters)), Cause.OTHER)
+    message = message[:_MESSAGE_CHARS]
+    letters = re.sub("[^a-z]", "", message.lower())
+    found = next((one for one in _PATTERNS if re.search(_PATTERNS[one], letters)), None)
     # Providers give this code to a rate limit, but Besu to a transaction with too much gas.
-    if code in (-32005, "-32005") and found in (Cause.OTHER, Cause.UNAVAILABLE):
+    if code in (-32005, "-32005") and found in (None, Cause.UNAVAILABLE):
         return Cause.RATE_LIMITED
-    # EIP-1474 gives a revert the code 3, which Alchemy also uses for an unknown block.
-    return Cause.REVERTED if code in (3, "3") and found is not Cause.BEHIND else found
+    # EIP-1474 gives a revert the code 3, which Alchemy also uses for an unknown block, and ZKsync
+    # for every rejected transaction.
+    may_be_revert = code in (3, "3") and found is not Cause.BEHIND
+    if may_be_revert and (found is None or _REVERT_DATA.search(message)):
+        return Cause.REVERTED
+    return found or Cause.OTHER

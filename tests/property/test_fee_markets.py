@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import random
-from statistics import fmean
+from statistics import fmean, median
 
 import pytest
 
@@ -14,6 +14,7 @@ from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.evm import bidding, fees
 from gossip_price.evm.bidding import Bidding, Rejection
 from gossip_price.evm.fees import GWEI, Limits, Market, Offer
+from support.evm.chain_kinds import KINDS, play_kind
 from support.evm.fee_market import play
 
 GAS = 100_000
@@ -23,9 +24,19 @@ GAS = 100_000
 @pytest.mark.parametrize("first", [0, 15])
 def test_pusher_recovers_from_every_market_at_a_fair_price(first) -> None:
     outcomes = {seed: play(seed) for seed in range(first, first + 15)}
-    assert [seed for seed, one in outcomes.items() if one.is_blocked or one.excessive] == []
+    assert [seed for seed, one in outcomes.items() if one.has_failed] == []
     accurate = [one for one in outcomes.values() if one.suggestions == "accurate"]
     assert fmean(paid / needed for one in accurate for paid, needed in one.prices) < 1.1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", KINDS)
+def test_prices_arrive_promptly_on_every_kind_of_chain(kind) -> None:
+    for seed in range(6):
+        outcome = play_kind(kind, seed)
+        assert not outcome.has_failed, seed
+        assert outcome.late_blocks <= 10, seed
+        assert median(paid - needed for paid, needed in outcome.prices) == 0, seed
 
 
 class Pool:
@@ -51,9 +62,9 @@ class Pool:
         base_fee = 0 if self.is_legacy else self.draw_fee(limits.active)
         tip = self.draw_fee(limits.active) * self.random.choice([0, 1, 100, 1000]) // 100
         known = self.random.choice([self.pending, self.pending, None])
-        search = Bidding(
-            Market(base_fee, tip, self.is_legacy), limits, GAS, "", self.balance, known
-        )
+        gas_price = self.random.choice([None, self.draw_fee(2 * limits.active)])
+        market = Market(base_fee, tip, self.is_legacy, gas_price)
+        search = Bidding(market, limits, GAS, "", self.balance, known)
         rejections = []
         while (offer := search.choose_offer(rejections)) is not None:
             assert offer.pool_tip <= min(offer.fee, limits.active)
@@ -81,7 +92,7 @@ def check_histories(count):
 
 
 def test_pending_offer_is_replaceable_or_pays_the_whole_limit() -> None:
-    check_histories(200)
+    check_histories(300)
 
 
 MUTANTS = {
@@ -110,4 +121,4 @@ MUTANTS = {
 def test_histories_expose_mutant(mutant, monkeypatch) -> None:
     monkeypatch.setattr(*MUTANTS[mutant])
     with pytest.raises(AssertionError):
-        check_histories(200)
+        check_histories(300)

@@ -284,9 +284,9 @@ def hide_problems(patch: pytest.MonkeyPatch) -> None:
 
 #: Each mutant with a seed that exposes it. Search again after changing the random choices.
 MUTANTS = {
-    never_resend: 8,
+    never_resend: 4,
     ignore_fee_limit: 17,
-    trust_pending_state: 3,
+    trust_pending_state: 9,
     require_base_fee: 3,
     sort_by_name: 84,
     follow_only_for_known_pairs: 0,

@@ -266,6 +266,7 @@ def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> Mi
                 f"the RPC endpoint failed ({failure}); check whether {_name(sent)} was mined"
             )
         time.sleep(_POLL_INTERVAL_S)
+    remedy = wallet.explain_ignored() or remedy
     raise OSError(f"{_name(sent)} not mined within {_DEADLINE_S} s; {remedy}")
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from decimal import ROUND_CEILING, Context
 from typing import Final, NamedTuple
 
 from gossip_price.adapters.rpc_errors import Cause, RpcError
@@ -19,6 +18,7 @@ from gossip_price.evm.fees import (
     Offer,
     bump,
     leave_room,
+    round_up,
 )
 
 TOO_LOW: Final = frozenset({Cause.UNDERPRICED, Cause.REPLACEMENT_UNDERPRICED})
@@ -58,8 +58,10 @@ class Bidding:
         if self.is_divisible and _select(rejections, TOO_HIGH):
             return None
         too_low = _select(rejections, TOO_LOW)
+        affordable = min(self._find_budget(rejections), self.balance // self.gas)
+        market = self.market.apply_gas_price(self.limits, affordable)
         for ceiling in self._list_ceilings(rejections):
-            for offer in Ladder(self.market, self.limits, ceiling).climb(self.pending):
+            for offer in Ladder(market, self.limits, ceiling).climb(self.pending):
                 if not any(rejection.offer.covers(offer) for rejection in too_low):
                     return offer
         return None
@@ -122,6 +124,8 @@ class Bidding:
         # Neither the cap nor a rollup's data fee is known. Step down, but skip no fee that matters.
         rejected = min(rejection.offer.fee for rejection in too_high)
         candidates = [leave_room(rejected), self._price, self.limits.normal]
+        if (priced := self.market.apply_gas_price(self.limits, rejected)) != self.market:
+            candidates.append(priced.price)
         if self.pending is not None:
             candidates.append(bump(self.pending.fee))
         return max((fee for fee in candidates if fee < rejected), default=-1)
@@ -130,9 +134,9 @@ class Bidding:
         if _select(rejections, TOO_LOW):
             problem = "the pool needs a higher fee"
         else:
-            cost = _round_up(self.gas * self._price, ETHER)
+            cost = round_up(self.gas * self._price, ETHER)
             problem = f"the transaction needs at least {cost} ether, more"
-        enough = f"{_round_up(self.gas * self.limits.highest, ETHER)} ether for any permitted fee"
+        enough = f"{round_up(self.gas * self.limits.highest, ETHER)} ether for any permitted fee"
 
         too_high = _select(rejections, TOO_HIGH)
         if too_high and too_high[-1].error.cause is Cause.FEE_CAP:
@@ -154,18 +158,20 @@ class Bidding:
         problem = f"no fee up to the limit is accepted ({error})"
         if error.cause is not Cause.REPLACEMENT_UNDERPRICED:
             return FeeLimitError(f"{problem}; raise {self.limits.option}")
+        if self.pending is not None and (advice := self.market.explain_ignored(self.pending)):
+            return FeeLimitError(f"{problem}; {advice}")
 
         limits = self.limits
         fee = bump(max(fee_max, self.pending.fee if self.pending else 0))
         if self.pending is not None:
-            remedy = f"raise {limits.option} to {_round_up(fee, GWEI)} gwei"
+            remedy = f"raise {limits.option} to {round_up(fee, GWEI)} gwei"
         else:
-            remedy = f"raise {limits.option} to {_round_up(bump(limits.active), GWEI)} gwei"
+            remedy = f"raise {limits.option} to {round_up(bump(limits.active), GWEI)} gwei"
             if fee_max > limits.active:
-                remedy += f" and {LARGE_OPTION} to {_round_up(fee, GWEI)} gwei"
+                remedy += f" and {LARGE_OPTION} to {round_up(fee, GWEI)} gwei"
             remedy += " (or over 10% above an earlier, higher limit)"
         if self.gas * fee > self.balance:
-            remedy += f" and fund the wallet to {_round_up(self.gas * fee, ETHER)} ether"
+            remedy += f" and fund the wallet to {round_up(self.gas * fee, ETHER)} ether"
         return FeeLimitError(
             f"{problem}; to replace the pending transaction, {remedy}, or wait until it is mined"
         )
@@ -173,8 +179,3 @@ class Bidding:
 
 def _select(rejections: Sequence[Rejection], causes: frozenset[Cause]) -> list[Rejection]:
     return [rejection for rejection in rejections if rejection.error.cause in causes]
-
-
-def _round_up(wei: int, unit: int) -> str:
-    """Format an amount with three significant digits, so that the printed value is sufficient."""
-    return f"{Context(prec=3, rounding=ROUND_CEILING).divide(wei, unit):f}"

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -29,6 +30,8 @@ _HALTED_FACTOR: Final = 4
 _REBROADCAST_S: Final = 3
 #: How long to wait for a receipt after the nonce has moved on. Some endpoints index them late.
 _RECEIPT_WAIT_S: Final = 15
+#: How long the fees that were last read are good enough for reports. Offers need current ones.
+_MARKET_AGE_MAX_S: Final = 60
 #: How many replaced transactions are remembered. Any of them may still be mined.
 _VERSIONS_MAX: Final = 16
 #: Gas added to each estimate, because the contract's storage can change before the transaction is
@@ -55,8 +58,8 @@ class PendingTransaction:
     offer: Offer | None
     sent_at: float
     rebroadcast_at: float
-    #: The maximum fee of each transaction sent with this nonce, by hash, newest last.
-    versions: dict[bytes, int]
+    #: The offer of each transaction sent with this nonce, by hash, newest last.
+    versions: dict[bytes, Offer]
     #: When the nonce was first seen as used although there was no receipt.
     used_at: float | None = None
     #: The latest block when it was sent, if known, and how long until it may be replaced.
@@ -108,6 +111,8 @@ class Wallet:
         self.seen_chain_id: int | None = None
         self.sent: PendingTransaction | None = None
         self._is_legacy = False
+        self._market: Market | None = None
+        self._market_requested_at = float("-inf")
         #: The offers that were too low before a rate limit interrupted `send`, by nonce. The next
         #: call continues from there, because it might otherwise never get further.
         self._interrupted: dict[int, list[Rejection]] = {}
@@ -137,18 +142,24 @@ class Wallet:
         return max(self._rpc.read_nonce(self.address, "latest"), self._next_nonce)
 
     def read_market(self, head: Head | None = None) -> Market:
-        """Query the base fee and the suggested tip."""
-        base_fee = (head or self._rpc.read_head()).base_fee
-        if base_fee is None or self._is_legacy:
-            base_fee = base_fee or 0
-            return Market(base_fee, max(0, self._rpc.read_gas_price() - base_fee), is_legacy=True)
-        try:
-            tip = self._rpc.read_tip()
-        except RpcError as error:
-            if error.cause is Cause.RATE_LIMITED:
-                raise
-            tip = max(0, self._rpc.read_gas_price() - base_fee)  # the method is not standard
-        return Market(base_fee, tip)
+        """Query the base fee, the suggested tip and the gas price."""
+        self._market_requested_at = self._mono_s()
+        self._market = self._request_market(head or self._rpc.read_head())
+        return self._market
+
+    def recall_market(self, head: Head | None = None) -> Market | None:
+        """Return the fees that were last read, after trying to refresh old ones. Never raises."""
+        if self._mono_s() - self._market_requested_at >= _MARKET_AGE_MAX_S:
+            with suppress(RpcError):
+                self.read_market(head)
+        return self._market
+
+    def explain_ignored(self) -> str:
+        """Return what to check if its fee is not why a transaction is pending, or else ""."""
+        market = self.recall_market()
+        if market is None or self.sent is None:
+            return ""
+        return market.explain_ignored(self.sent.versions[self.sent.hash])
 
     def estimate_gas(self, data: bytes, to: str | None = None) -> int:
         """Return a gas limit, based on mined state. Raises RpcError if the call would revert."""
@@ -237,7 +248,7 @@ class Wallet:
         if sent.used_at is None:
             sent.used_at = self._mono_s()
             sent.send_error = ""
-        for hash_, fee in reversed(sent.versions.items()):
+        for hash_, offer in reversed(sent.versions.items()):
             try:
                 receipt = self._rpc.read_receipt(hash_)
             except RpcError as error:
@@ -248,7 +259,7 @@ class Wallet:
                 self.sent = None
                 self._mined_block = receipt.block
                 self._next_nonce = sent.nonce + 1
-                price = fee if receipt.price is None else receipt.price
+                price = offer.fee if receipt.price is None else receipt.price
                 cost = receipt.gas * price + receipt.l1_fee
                 return MinedTransaction(
                     hash_,
@@ -273,6 +284,26 @@ class Wallet:
         sent = self.sent
         now = self._mono_s()
         return bool(sent and sent.used_at is None and now - sent.sent_at >= sent.patience_s)
+
+    def _request_market(self, head: Head) -> Market:
+        base_fee = head.base_fee or 0
+        is_legacy = head.base_fee is None or self._is_legacy
+        tip = None if is_legacy else self._request_tip()
+        if tip is None:
+            gas_price = self._rpc.read_gas_price()
+            return Market(base_fee, max(0, gas_price - base_fee), is_legacy, gas_price)
+        try:
+            return Market(base_fee, tip, gas_price=self._rpc.read_gas_price())
+        except RpcError:  # the tip is enough for an offer
+            return Market(base_fee, tip)
+
+    def _request_tip(self) -> int | None:
+        try:
+            return self._rpc.read_tip()
+        except RpcError as error:
+            if error.cause is Cause.RATE_LIMITED:
+                raise
+            return None  # the method is not standard
 
     def _is_overtaken(self, offer: Offer | None, head: Head) -> bool:
         """Return whether the base fee has used up the headroom of an offer that is not final."""
@@ -335,7 +366,7 @@ class Wallet:
         now = self._mono_s()
         rebroadcast_at = now if send_error else now + _REBROADCAST_S
         versions = dict(list(before.versions.items())[1 - _VERSIONS_MAX :] if before else ())
-        versions[hash_] = offer.fee
+        versions[hash_] = offer
         self.sent = PendingTransaction(
             hash_,
             raw,

@@ -151,11 +151,24 @@ class Batcher:
 
     def _estimate(self, data: bytes, batch: Sequence[Update], head: Head) -> int:
         if batch[0].new.round > head.time + AHEAD_OF_BLOCK_S and not self.is_clock_behind:
-            # On an idle chain the call would revert in the latest block but not in the next one.
-            # Use an upper bound; unused gas is not charged.
-            signers = batch[0].document.minimum_signers
-            return 100_000 + 40 * len(data) + 10_000 * signers + 100_000 * len(batch)
+            return self._estimate_on_idle_chain(data, batch)
         return self._rpc.estimate_gas(self._sender, self._contract, data)
+
+    def _estimate_on_idle_chain(self, data: bytes, batch: Sequence[Update]) -> int:
+        """Return the gas of a call that would revert in the latest block, but not in the next.
+
+        Only the endpoint knows the gas that a rollup adds for L1 data. But its pending block may be
+        as old as the latest, or already hold some of the prices, so an upper bound of Ethereum's
+        gas is the minimum.
+        """
+        signers = batch[0].document.minimum_signers
+        bound = 100_000 + 40 * len(data) + 10_000 * signers + 100_000 * len(batch)
+        try:
+            return max(bound, self._rpc.estimate_gas(self._sender, self._contract, data, "pending"))
+        except RpcError as error:
+            if error.cause is Cause.TOO_LARGE and len(batch) > 1:
+                raise
+            return bound
 
     def _refuse(self, steps: Mapping[str, Step], error: RpcError, status: Status) -> None:
         if error.cause in TRANSIENT:

@@ -20,7 +20,8 @@ _BALANCE: Final = Family(
 _LEFT: Final = Family(
     "gauge",
     "gossip_price_push_updates_left",
-    "Estimated number of updates the wallet can still pay for at the maximum fee.",
+    "Estimated number of updates the wallet can still pay for at the maximum fee, or +Inf while"
+    " updates cost nothing.",
 )
 _AGE: Final = Family(
     "gauge",

@@ -24,7 +24,7 @@ from gossip_price.adapters.node_transport import make_client
 from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.evm.bidding import Bidding
 from gossip_price.evm.calldata import hash_terms
-from gossip_price.evm.fees import ETHER, LARGE_OPTION, FeeLimitError, Ladder, Limits, Market
+from gossip_price.evm.fees import LARGE_OPTION, FeeLimitError, Ladder, Limits, Market
 from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address
 from gossip_price.evm.state import Answer, ContractState
 from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
@@ -47,6 +47,7 @@ from gossip_price.pusher.due import (
     rank,
     select_wanted,
 )
+from gossip_price.pusher.funds import COSTLY_LIMIT, Funds
 from gossip_price.pusher.lineage import Lineage, LineageTracker
 from gossip_price.pusher.node_reader import NodeReader, Wanted
 from gossip_price.pusher.removed_pairs import RemovedPairs
@@ -116,6 +117,7 @@ class Pusher:
             batcher=self._batcher,
             mono_s=mono_s,
         )
+        self._funds = Funds(wallet, self.sender, policy.large_move_fee_max)
         self._wanted = Wanted()
         self._removed = RemovedPairs(pairs, retired_pairs)
         self._has_large_move = False
@@ -126,7 +128,6 @@ class Pusher:
         self._behind_since: float | None = None
         #: The state at `_head`, if nothing could be sent then.
         self._idle_state: ContractState | None = None
-        self._is_unfunded = False
         self.status = Status({"starting": _STARTING})
         #: The stored price of each served or frozen pair, and the wallet's balance, as last read.
         self.on_chain: Mapping[str, Answer] = {}
@@ -148,6 +149,7 @@ class Pusher:
                 self._push(work, status)
                 if work.steps:
                     self.sender.check_acknowledged(status)
+                self._funds.warn_of_limit(work.head)
         self.report(self.status)
 
     def plan(self) -> list[tuple[PlannedCall, int]]:
@@ -162,7 +164,11 @@ class Pusher:
                         cost = self._estimate_cost(call, market, limits)
                         planned.append((call, cost))
                 if any(cost > (self.balance or 0) for _, cost in planned):
-                    self._report_funds(status)
+                    self._funds.report_shortage(status)
+            if work is not None:
+                gas = max((call.gas for call, _ in planned), default=UPDATE_GAS)
+                if detail := self._funds.review_limit(gas, work.head):
+                    status.warnings[COSTLY_LIMIT] = detail
         return planned
 
     def report(self, status: Status) -> None:
@@ -181,7 +187,7 @@ class Pusher:
 
     def count_updates(self, balance: int) -> float:
         """Estimate how many updates `balance` (in wei) pays for at the maximum fee."""
-        return balance / (max(1, self.sender.gas) * self.wallet.fee_max)
+        return self._funds.count_updates(balance)
 
     @contextmanager
     def _reporting(self) -> Iterator[Status]:
@@ -238,6 +244,7 @@ class Pusher:
             return None
         self.balance = self.wallet.read_balance(head)
         self.sender.collect(head)
+        self._funds.observe(self.balance, head)
         now_s = self._now_s()
         state = self._read_state(head.number)
         lineage = self._trace(state, status)
@@ -263,7 +270,6 @@ class Pusher:
             is_urgent = is_handover_urgent(situation, self._policy)
             steps[HANDOVER] = handover._replace(is_large=is_urgent)
         self._has_large_move = any(step.is_large for step in steps.values())
-        self._is_unfunded = not self._can_pay(self.balance, head)
         self._check_readiness(head, status)
         if not (steps or hidden):
             self._idle_state = state
@@ -353,13 +359,6 @@ class Pusher:
             )
         return None
 
-    def _can_pay(self, balance: int, head: Head) -> bool:
-        """Return whether `balance` covers the smallest update. Raises RpcError."""
-        if balance >= UPDATE_GAS * self.wallet.fee_max:
-            return True
-        price = head.base_fee or self.wallet.read_market(head).choose_tip(self.wallet.fee_max)
-        return balance >= UPDATE_GAS * price
-
     def _check_readiness(self, head: Head, status: Status) -> None:
         """Report what would keep the next update from being sent, even if none is due."""
         is_waiting = any(node.prices_error is None for node in self.reader.nodes)
@@ -374,15 +373,7 @@ class Pusher:
                 f"the chain's clock is {format_duration(ahead_s)} ahead of this host's, so prices"
                 " may look that much older to consumers; check both clocks",
             )
-        if self._is_unfunded:
-            self._report_funds(status)
-        balance = self.balance or 0
-        if balance < (cost := self.sender.gas * (self._policy.large_move_fee_max or 0)):
-            status.add(
-                "low_balance",
-                f"wallet {self.wallet.address} has {balance / ETHER:.6f} ether, but one update at"
-                f" {LARGE_OPTION} needs about {cost / ETHER:.6f}; fund it",
-            )
+        self._funds.check(status)
 
     def _check_nodes(self, status: Status) -> None:
         nodes = self.reader.nodes
@@ -400,11 +391,6 @@ class Pusher:
             if (error := node.epochs_error or node.prices_error)
         ]
         return f"{list_names(errors, '; ')}; check --url and the nodes"
-
-    def _report_funds(self, status: Status) -> None:
-        ether = (self.balance or 0) / ETHER
-        detail = f"wallet {self.wallet.address} has {ether:.6f} ether, too little for an update"
-        status.add("insufficient_funds", f"{detail}; fund it")
 
     # --- sending ----------------------------------------------------------------------------
 
@@ -463,6 +449,8 @@ class Pusher:
             market.check(limits)
         except FeeLimitError as error:
             return str(error)
+        budget = (self.balance or 0) // UPDATE_GAS
+        market = market.apply_gas_price(limits._replace(is_large_move=True), budget)
         if market.price > limits.normal:
             return "the suggested fee exceeds --fee-max, so other updates wait for a large move"
         sent = self.wallet.sent
@@ -492,9 +480,24 @@ class Pusher:
         if HANDOVER in ready:
             yield from self._batcher.plan_handover(work.lineage, ready[HANDOVER], work.head, status)
         updates = [update for update in work.updates if update.price.pair in ready]
-        fee = Ladder(market, limits, limits.active).make_first().fee
-        gas_paid = (self.balance or 0) / fee if fee else float("inf")
-        yield from self._batcher.plan_updates(updates, work.head, gas_paid, status)
+        balance = self.balance or 0
+
+        def plan_batches(fees: Market) -> Iterator[PlannedCall]:
+            fee = Ladder(fees, limits, limits.active).make_first().fee
+            gas_paid = balance / fee if fee else float("inf")
+            return self._batcher.plan_updates(updates, work.head, gas_paid, status)
+
+        assumed = market.apply_gas_price(limits, balance // UPDATE_GAS)
+        calls = plan_batches(assumed)
+        if (first := next(calls, None)) is None:
+            return
+        affordable = market.apply_gas_price(limits, balance // first.gas_limit)
+        if affordable.price < assumed.price:
+            # Not even one pair is affordable at that price, so the lower one sizes the batches.
+            yield from plan_batches(affordable)
+        else:
+            yield first
+            yield from calls
 
     def _estimate_cost(self, call: PlannedCall, market: Market, limits: Limits) -> int:
         """Return the most wei that a call's first offer can cost."""

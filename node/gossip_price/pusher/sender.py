@@ -57,6 +57,14 @@ class Sender:
         #: Finished transactions by outcome, and their cost in wei.
         self.outcomes = Counter({"succeeded": 0, "reverted": 0, "unknown": 0})
         self.spent = 0
+        #: The wei that the last transaction cost, if known.
+        self.last_cost: int | None = None
+
+    @property
+    def expected_gas(self) -> int:
+        """The estimated gas of the pending transaction, or else the gas of the last one."""
+        sent = self._wallet.sent
+        return self.gas if sent is None else self._calls[sent.hash].gas
 
     @property
     def fee_rejection(self) -> str:
@@ -88,6 +96,7 @@ class Sender:
         self._end_pause()
         self.outcomes["succeeded" if mined.succeeded else "reverted"] += 1
         self.spent += mined.cost
+        self.last_cost = mined.cost
         ether = f"{mined.cost / ETHER:.6f}"
         fields = {"transaction": mined.hash, "gas": mined.gas, "ether": ether, "why": call.why}
         if mined.succeeded:
@@ -190,6 +199,8 @@ class Sender:
                 is_divisible=len(call.steps) > 1,
             )
         except UnaffordableError as error:
+            if self.last_cost == 0:  # the chain may have begun to charge
+                self.last_cost = None
             if len(call.steps) > 1:
                 self._batcher.shrink(len(call.steps))
             reason = "rejected" if error.cause is Cause.FEE_CAP else "insufficient_funds"
@@ -232,7 +243,7 @@ class Sender:
 
     def _is_still_wanted(self, sent: PendingTransaction, due: Mapping[str, Step]) -> bool:
         """Return whether a transaction would not revert, and a due step justifies its fee."""
-        is_raised = sent.versions[sent.hash] > self._wallet.fee_max
+        is_raised = sent.versions[sent.hash].fee > self._wallet.fee_max
         useful = [
             due[name]
             for name, step in self._calls[sent.hash].steps.items()
@@ -249,10 +260,11 @@ class Sender:
         if now - self._waiting_since >= STUCK_S:
             is_funded = balance >= self._calls[sent.hash].gas_limit * limits.active
             remedy = f"raise {limits.option}" if is_funded else "fund the wallet"
+            usual_advice = f"check that the chain produces blocks, or {remedy}"
             status.add(
                 "stuck",
                 f"no transaction was mined for {now - self._waiting_since:.0f} s, the latest being"
-                f" 0x{sent.hash.hex()}; check that the chain produces blocks, or {remedy}",
+                f" 0x{sent.hash.hex()}; {self._wallet.explain_ignored() or usual_advice}",
             )
 
     def _handle_rejection(self, call: PlannedCall, error: RpcError, status: Status) -> None:

@@ -36,6 +36,16 @@ class Outcome:
     prices: list[tuple[int, int]] = field(default_factory=list)
     #: Blocks before the market settles that lacked a due price although it was within the limit.
     late_blocks: int = 0
+    #: Whether the pusher asked for funds although gas was free.
+    has_false_alert: bool = False
+
+    @property
+    def has_failed(self):
+        return self.is_blocked or self.has_false_alert or bool(self.excessive)
+
+    def list_ratios(self):
+        """Return the price of each mined transaction as a multiple of the market's, unless free."""
+        return [paid / needed for paid, needed in self.prices if needed]
 
 
 class FeeMarket:
@@ -145,15 +155,23 @@ class FeeMarket:
             world.prove(self.dollars)
         if len(chain.blocks) > 2:  # The first fees are set below.
             self.pusher.poll()
+        needed = self.set_fees()
+        self.outcome.prices += [(paid, needed) for paid in self.mine()]
 
+    def set_fees(self):
+        """Give the chain the next block's fees, and return the lowest price that it accepts."""
+        chain = self.chain
         self.base_fee = min(max(self.target_fee, self.base_fee * 7 / 8), self.base_fee * 9 / 8)
         price = int(self.base_fee + self.tip)
         chain.base_fee = None if self.is_legacy else int(self.base_fee)
         chain.block_tip_min = price - (chain.base_fee or 0)
         chain.tip = int(chain.block_tip_min * self.bias) + 1
-        chain.mine()
-        for _, receipt in chain.blocks[-1].mined:
-            self.outcome.prices.append((int(receipt["effectiveGasPrice"], 16), price))
+        return price
+
+    def mine(self):
+        """Mine a block, and return the price of each of its transactions."""
+        self.chain.mine()
+        return [int(receipt["effectiveGasPrice"], 16) for _, receipt in self.chain.blocks[-1].mined]
 
     def check_and_send(self, send, raw):
         """Pass a transaction to the pool, and record it if it exceeds the limits."""

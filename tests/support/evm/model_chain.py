@@ -61,6 +61,9 @@ class ModelChain:
         self.transaction_gas_max = 0
         #: The most wei that the endpoint lets a transaction cost, like geth's --rpc.txfeecap.
         self.fee_cap = math.inf
+        #: The gas that an Arbitrum chain adds to each transaction for its L1 data.
+        self.data_gas = 0
+        self.error_code = -32000
         self.evict_s = 1200
         self.has_mempool = True
         #: Transactions that show in the pending block but are not mined before they are evicted.
@@ -118,7 +121,7 @@ class ModelChain:
             data = keccak256(f"{error}()".encode())[:4].hex() if str(error) else ""
             return {"error": {"code": 3, "message": "execution reverted", "data": f"0x{data}"}}
         except RpcError as error:
-            return {"error": {"code": -32000, "message": str(error)}}
+            return {"error": {"code": self.error_code, "message": str(error)}}
 
     def _build(self, ignored: Collection[str] = ()) -> Block:
         last = self.blocks[-1]
@@ -138,6 +141,7 @@ class ModelChain:
             except RevertedError:
                 contract = None
                 gas = 40_000
+            gas += self.data_gas
             succeeded = contract is not None and gas <= one.gas
             block.contract = contract if succeeded else block.contract
             receipt = {
@@ -200,7 +204,7 @@ class ModelChain:
         _, gas = block.contract.execute(bytes.fromhex(call["data"][2:]), block.time)
         if gas > self.gas_limit:
             raise RpcError(f"gas required exceeds allowance ({self.gas_limit})")
-        return hex(gas)
+        return hex(gas + self.data_gas)
 
     def _gettransactionreceipt(self, hash_: str) -> dict[str, Any] | None:
         mined = (one for block in self.blocks[: self._find("latest") + 1] for one in block.mined)
@@ -224,6 +228,7 @@ class ModelChain:
             "already known": old and old.hash == one.hash,
             "oversized data": len(raw) // 2 > self.bytes_max,
             "exceeds block gas limit": one.gas > gas_max,
+            "intrinsic gas too low": one.gas < self.data_gas,
             "max priority fee per gas higher than max fee per gas": one.tip > one.fee,
             "transaction underpriced": one.tip < self.pool_tip_min,
             "nonce too low": one.nonce < self.blocks[-1].nonces.get(one.sender, 0),

@@ -49,7 +49,7 @@ _MESSAGE_CHARS: Final = 4_096
 #: The first match wins. Messages are matched in lower case and with only their letters, because
 #: clients write the same error as `InsufficientFunds`, `INSUFFICIENT_FUNDS` or in words.
 _PATTERNS: Final = {
-    Cause.REVERTED: "revert|invalidopcode|invalidfeopcode|badinstruction",
+    Cause.REVERTED: "(?<!validation)revert|invalidopcode|invalidfeopcode|badinstruction",
     Cause.ALREADY_KNOWN: "alreadyknown|(?<!un)knowntransaction|alreadyimported|withsamehash"
     "|alreadyinmempool",
     Cause.NONCE_USED: "nonce(is)?toolow|oldnonce|invalidtransactionnonce|nonceislowerthan",

@@ -18,6 +18,7 @@ from gossip_price.evm.bidding import TOO_HIGH, TOO_LOW, Bidding, Rejection
 from gossip_price.evm.fees import Limits, Market, Offer
 from gossip_price.evm.rpc import Head, Provider, Rpc
 from gossip_price.evm.signing import Transaction, TransactionSigner
+from gossip_price.evm.tip_echo import TipEcho
 from gossip_price.network.keys import format_address, parse_address
 
 #: A transaction that is still pending after this many seconds may be replaced.
@@ -111,6 +112,7 @@ class Wallet:
         self.seen_chain_id: int | None = None
         self.sent: PendingTransaction | None = None
         self._is_legacy = False
+        self._echo = TipEcho()
         self._market: Market | None = None
         self._market_requested_at = float("-inf")
         #: The offers that were too low before a rate limit interrupted `send`, by nonce. The next
@@ -144,7 +146,7 @@ class Wallet:
     def read_market(self, head: Head | None = None) -> Market:
         """Query the base fee, the suggested tip and the gas price."""
         self._market_requested_at = self._mono_s()
-        self._market = self._request_market(head or self._rpc.read_head())
+        self._market = self._echo.remove(self._request_market(head or self._rpc.read_head()))
         return self._market
 
     def recall_market(self, head: Head | None = None) -> Market | None:

@@ -17,6 +17,15 @@ log = logging.getLogger(__name__)
 #: The warning that a few transactions at the fee limit would empty the wallet.
 COSTLY_LIMIT: Final = "costly_limit"
 _UPDATES_MIN: Final = 10
+#: Roughly the gas of each further pair in an update, and the pairs that one update can hold.
+_PAIR_GAS: Final = 15_000
+_PAIRS_MAX: Final = 150
+
+
+def guess_gas(pairs: int) -> int:
+    """Return the approximate gas of an update of `pairs` pairs, for when none can be estimated."""
+    further_pairs = max(0, min(pairs, _PAIRS_MAX) - 1)
+    return UPDATE_GAS + further_pairs * _PAIR_GAS
 
 
 class Funds:
@@ -83,10 +92,11 @@ class Funds:
         market = self._wallet.recall_market(head)
         if market is None:
             return ""
+        usual_cost = min(gas * market.asking_price, cost_max)
         return (
             f"{self._describe_balance()}, which covers fewer than {_UPDATES_MIN} updates at"
             f" {NORMAL_OPTION} ({fee_max / GWEI:g} gwei); an update of {gas:,} gas usually costs"
-            f" {round_up(gas * market.asking_price, ETHER)} ether, but up to"
+            f" {round_up(usual_cost, ETHER)} ether, but up to"
             f" {round_up(cost_max, ETHER)} ether if blocks keep ignoring it; fund the wallet or"
             f" lower {NORMAL_OPTION}, but a lower limit stops updates in a fee spike"
         )

@@ -47,7 +47,7 @@ from gossip_price.pusher.due import (
     rank,
     select_wanted,
 )
-from gossip_price.pusher.funds import COSTLY_LIMIT, Funds
+from gossip_price.pusher.funds import COSTLY_LIMIT, Funds, guess_gas
 from gossip_price.pusher.lineage import Lineage, LineageTracker
 from gossip_price.pusher.node_reader import NodeReader, Wanted
 from gossip_price.pusher.removed_pairs import RemovedPairs
@@ -166,7 +166,7 @@ class Pusher:
                 if any(cost > (self.balance or 0) for _, cost in planned):
                     self._funds.report_shortage(status)
             if work is not None:
-                gas = max((call.gas for call, _ in planned), default=UPDATE_GAS)
+                gas = max((call.gas for call, _ in planned), default=guess_gas(len(self.on_chain)))
                 if detail := self._funds.review_limit(gas, work.head):
                     status.warnings[COSTLY_LIMIT] = detail
         return planned

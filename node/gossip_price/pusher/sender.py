@@ -259,13 +259,22 @@ class Sender:
             self._waiting_since = now
         if now - self._waiting_since >= STUCK_S:
             is_funded = balance >= self._calls[sent.hash].gas_limit * limits.active
-            remedy = f"raise {limits.option}" if is_funded else "fund the wallet"
-            usual_advice = f"check that the chain produces blocks, or {remedy}"
             status.add(
                 "stuck",
                 f"no transaction was mined for {now - self._waiting_since:.0f} s, the latest being"
-                f" 0x{sent.hash.hex()}; {self._wallet.explain_ignored() or usual_advice}",
+                f" 0x{sent.hash.hex()}; {self._advise_on_stuck(limits, is_funded=is_funded)}",
             )
+
+    def _advise_on_stuck(self, limits: Limits, *, is_funded: bool) -> str:
+        if advice := self._wallet.explain_ignored():
+            return advice
+        check = "check that the chain produces blocks"
+        if not is_funded:
+            return f"{check}, or fund the wallet"
+        market = self._wallet.recall_market()
+        if market is not None and market.is_ample(limits.active):
+            return f"{check}; the pusher keeps raising its offer"
+        return f"{check}, or raise {limits.option}"
 
     def _handle_rejection(self, call: PlannedCall, error: RpcError, status: Status) -> None:
         if error.cause in TRANSIENT:

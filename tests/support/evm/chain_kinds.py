@@ -6,6 +6,7 @@ Each class imitates only the rules that its docstring names. The pool is otherwi
 from __future__ import annotations
 
 from contextlib import closing
+from statistics import median_high
 
 from support.evm.evm_rpc import GWEI, RpcError, decode_transaction
 from support.evm.fee_market import UPDATE_GAS, FeeMarket
@@ -39,27 +40,34 @@ class SteadyChain(FeeMarket):
         return super().recover()
 
 
-class BesuMinimum(SteadyChain):
-    """Only eth_gasPrice shows the minimum. Validators ignore what the endpoint accepts below it."""
+class MinimumPrice(SteadyChain):
+    """Only eth_gasPrice shows the minimum, which changes up to tenfold now and then."""
 
     def set_up(self):
         self.base_fee = self.random.choice([0, 7])
-        self.choose_minimum()
+        minimum = self.random.choice([1000, self.draw(0.0001, 1) * FEE_MAX])
+        self.tip = int(minimum) - self.base_fee
         self.chain.overrides["eth_gasPrice"] = lambda _: hex(self.base_fee + self.tip)
         if self.happens(once_in=3):
             self.chain.balance = UPDATE_GAS * FEE_MAX
 
-    def choose_minimum(self):
-        minimum = self.random.choice([1000, self.draw(0.0001, 1) * FEE_MAX])
-        self.tip = int(minimum) - self.base_fee
-
     def move_fees(self):
         if self.happens(once_in=200):
-            self.choose_minimum()
+            self.tip = min(int(self.tip * self.draw(0.1, 10)), FEE_MAX - self.base_fee)
 
 
-class CosmosMinimum(BesuMinimum):
-    """Only eth_gasPrice shows the minimum, and the endpoint rejects a lower price."""
+class BesuMinimum(MinimumPrice):
+    """Validators ignore a lower price, and the suggested tip is the median of recent blocks."""
+
+    def mine(self):
+        prices = super().mine()
+        tips = [one.tip for block in self.chain.blocks[-100:] for one, _ in block.mined]
+        self.chain.tip = median_high(tips or [0])
+        return prices
+
+
+class CosmosMinimum(MinimumPrice):
+    """The endpoint rejects a lower price."""
 
     def check_and_send(self, send, raw):
         fields = decode_transaction(raw)

@@ -77,6 +77,7 @@ def test_messages_of_the_major_clients_are_classified(cause: Cause) -> None:
         ("Failed to serialize transaction: toAddressIsNull ", Cause.OTHER),
         ("execution reverted: insufficient funds 0x", Cause.REVERTED),
         ("insufficient funds 0x08c379a0", Cause.REVERTED),
+        ("failed to validate the transaction. reason: Validation revert: 0x", Cause.OTHER),
         ("execution error ", Cause.REVERTED),
     ],
 )

@@ -277,14 +277,17 @@ def test_low_tip_rises_without_deploying_twice(run_deploy, monkeypatch) -> None:
     assert 10 * GWEI <= int(receipt["effectiveGasPrice"], 16) < 15 * GWEI
 
 
-def test_deadline_names_the_limit_that_replaces_the_transaction(run_deploy, monkeypatch, capsys):
+@pytest.mark.parametrize(
+    ("base", "advice"), [(95, "raise --fee-max to 111 gwei"), (1, "already offers")]
+)
+def test_deadline_names_a_higher_limit_if_that_helps(run_deploy, monkeypatch, capsys, base, advice):
     clock = count(step=20)
     monkeypatch.setattr(deploy, "time", Mock(wraps=time, monotonic=lambda: next(clock)))
     chain = FailingChain(0)
     chain.auto_mine = False
-    chain.base_fee = 95 * GWEI
+    chain.base_fee = base * GWEI
     assert run_deploy(chain) == 1
-    assert "raise --fee-max to 111 gwei" in capsys.readouterr().err
+    assert advice in capsys.readouterr().err
 
 
 class LaggingChain(FailingChain):

@@ -111,6 +111,21 @@ def test_unreachable_minimum_is_reported_with_its_cause(make_due, minimum, balan
     assert world.run(world.start()) == {reason}
 
 
+@pytest.mark.parametrize(
+    ("tip", "paid"), [(0, [20, 20, 9, 1, 0]), (2, [20, 20, 9, 2, 2]), (20, [20, 20, 9, 1, 0])]
+)
+def test_fallen_gas_price_is_not_paid_again_as_the_suggested_tip(make_due, tip, paid) -> None:
+    world = make_due(0, tip=tip)
+    pusher = world.start()
+    for minute, gas_price in enumerate([20, 20, 9, 1, 0]):
+        world.chain.overrides["eth_gasPrice"] = lambda _, gwei=gas_price: hex(gwei * GWEI)
+        world.now += 60
+        world.prove(3030 + 30 * minute)
+        world.run(pusher)
+        world.chain.tip = world.chain.received[-1].tip
+    assert list_tips(world) == paid
+
+
 def make_idle(make_due, pairs=1):
     world = make_due(0, pairs=pairs)
     world.now += 7200

@@ -7,7 +7,7 @@ import math
 import pytest
 
 from gossip_price.evm.fees import ETHER, GWEI
-from support.evm.push_world import FEE_MAX, LARGE_FEE_MAX
+from support.evm.push_world import FEE_MAX, LARGE_FEE_MAX, name_pairs
 
 #: The gas of a pair's first price.
 GAS = 99_000
@@ -92,6 +92,15 @@ def test_costly_limit_is_logged_once_and_shown_in_a_dry_run(world, caplog) -> No
     assert not pusher.status.warnings
 
 
+@pytest.mark.parametrize(("pairs", "warnings"), [(1, set()), (50, {"costly_limit"})])
+def test_dry_run_with_nothing_due_assumes_all_pairs(make_world, pairs, warnings) -> None:
+    world = make_world(name_pairs(pairs))
+    world.chain.submit(world.prove(3000))
+    world.chain.balance = ETHER // 10
+    dry = world.start()
+    assert (dry.plan(), set(dry.status.warnings)) == ([], warnings)
+
+
 def test_limit_becomes_costly_below_ten_updates(world, caplog) -> None:
     pusher = world.start()
     for missing in (0, 1):
@@ -105,9 +114,18 @@ def test_ignored_offer_far_above_the_market_asks_for_no_higher_limit(world, bala
     set_fees(world, GWEI // 100, GWEI // 100, balance)
     world.chain.block_tip_min = world.chain.evict_s = math.inf
     pusher = world.start()
-    run_minutes(world, pusher, 35)
+    for _ in range(35):
+        run_minutes(world, pusher, 1)
+        assert "--fee-max" not in str(pusher.status.problems)
     assert "where the endpoint suggests 0.01," in pusher.status.problems["stuck"]
-    assert "--fee-max" not in str(pusher.status.problems)
+
+
+def test_ignored_offer_of_an_empty_wallet_asks_for_funds(world) -> None:
+    set_fees(world, 0, 0, 0)
+    world.chain.block_tip_min = 1000
+    pusher = world.start()
+    run_minutes(world, pusher, 3)
+    assert "fund the wallet" in pusher.status.problems["stuck"]
 
 
 @pytest.mark.parametrize(("base", "gas_price"), [(95, 95), (0, 200)])

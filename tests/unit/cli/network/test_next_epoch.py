@@ -58,7 +58,7 @@ def test_prints_intermediate_epochs_and_appends_one_at_a_time(
     file: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     rotate = (*add(NEW), f"--remove={FOUR.members[0].address}")
-    assert next_epoch(file, *rotate, "--proven", "--lead=1s") == 0
+    assert next_epoch(file, *rotate, "--proven", "--lead=1h") == 0
     output = capsys.readouterr().out
     assert "planned    4 of 5 must sign, one round every 15s" in output
     assert "planned    3 of 4 must sign, one round every 15s" in output

@@ -32,6 +32,7 @@ from support.localnet.guide import (
     run_everywhere,
 )
 from support.localnet.live_network import DEADLINE_S, find_free_ports
+from support.localnet.stalls import StallWatch
 from support.localnet.systemd_host import Host
 from support.signers.fake_web3signer import FakeWeb3Signer
 
@@ -64,6 +65,13 @@ class Hosts(ExitStack):
         #: The longest time from a node's start until it listened.
         self.startup_s = 0.0
         self._review_s = 2.0
+        #: The rounds during which the machine stalled. It runs all members, so they may be lost.
+        self.stalled_rounds: set[int] = set()
+        self.enter_context(closing(StallWatch(self._record_stall, time.time_ns)))
+
+    def _record_stall(self, start_ns: int, end_ns: int) -> None:
+        first = start_ns // 10**9 // INTERVAL_S * INTERVAL_S
+        self.stalled_rounds.update(range(first, end_ns // 10**9 + 1, INTERVAL_S))
 
     def add(self, name: str) -> Host:
         """Prepare a host, with the files that the guide has its user write in an editor."""
@@ -176,9 +184,11 @@ class Hosts(ExitStack):
     def wait_for_prices(self, expected: set[tuple[str, int]]) -> set[tuple[str, int]]:
         """Wait until all databases but one have each pair and round. Return all stored ones.
 
-        A member needs several minutes to catch up on the rounds of its own restart.
+        A member needs several minutes to catch up on the rounds of its own restart. Rounds
+        during which the machine stalled are not required.
         """
-        missing = set(expected)
+        missing = {(pair, start) for pair, start in expected if start not in self.stalled_rounds}
+        assert len(missing) > len(expected) / 2, "the machine stalled during most rounds"
         copies: Counter[tuple[str, int]] = Counter()
 
         def is_complete() -> bool:
@@ -188,8 +198,17 @@ class Hosts(ExitStack):
             missing.difference_update(p for p in copies if copies[p] >= len(self.databases) - 1)
             return not missing
 
-        self.wait(missing, is_complete)
+        self.wait(missing, is_complete, lambda: self._read_round(min(r for _, r in missing)))
         return set(copies)
+
+    def _read_round(self, start: int) -> list[str]:
+        """Return what the members have logged about a round, also before their restarts."""
+        return [
+            f"{log.parent.name}: {line}"
+            for log in sorted(self._directory.glob("*/*.log*"))
+            for line in log.read_text().splitlines()
+            if f"round={start}" in line
+        ]
 
     def check(self, one: Host) -> None:
         """Wait until the guide's checks pass."""
@@ -209,14 +228,18 @@ class Hosts(ExitStack):
     def wait_for_log(self, one: Host, text: str) -> None:
         self.wait(f"{text!r} from {one.name}", lambda: text in one.read_log(MEMBER))
 
-    def wait(self, what: object, is_done: Callable[[], object]) -> None:
+    def wait(
+        self, what: object, is_done: Callable[[], object], explain: Callable[[], list[str]] = list
+    ) -> None:
+        """Wait for `is_done`, or fail with the lines of `explain` and the end of each log."""
         deadline = time.monotonic() + DEADLINE_S
         while not is_done():
             codes = {service.poll() for one in self.everyone for service in one.services.values()}
             if codes != {None} or time.monotonic() > deadline:
                 logs = sorted([*self._directory.glob("*/*.log"), *self._directory.glob("*.out")])
                 tails = (f"{log}:\n{log.read_text()[-3000:]}" for log in logs)
-                pytest.fail("\n".join([f"waiting for {what}; exit codes: {codes}", *tails]))
+                summary = f"waiting for {what}; exit codes: {codes}"
+                pytest.fail("\n".join([summary, *explain(), *tails]))
             time.sleep(0.3)
 
 

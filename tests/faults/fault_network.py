@@ -11,7 +11,6 @@ import itertools
 import os
 import random
 import signal
-import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -31,14 +30,13 @@ from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.document import Document
 from gossip_price.simulator.checkers.derivation import list_row_ids
 from gossip_price.simulator.run import make_epoch_params
+from support.localnet.stalls import StallWatch
 
 T = TypeVar("T")
 
 #: Default timeout. It is long enough for a heavily loaded host.
 DEADLINE_S: Final = 120.0
 _POLL_S: Final = 0.05
-#: If a test thread wakes this late, the host is too busy for liveness to be checked.
-_STALL_S: Final = 1.0
 _KINDS_IN_LOGS: Final = ("began", "killed", "logged", "write_requested", "inserted", "penalized")
 _FOREVER_MS: Final = 1 << 52
 CRASH_POINTS: Final = SIGN_CRASH_POINTS + STORE_CRASH_POINTS
@@ -83,8 +81,7 @@ class FaultNetwork:
         #: Byzantine members, which the checkers do not expect to follow the protocol.
         self.byzantine: frozenset[int] = frozenset()
         self._crash_points: dict[int, str] = {}
-        self._closed = threading.Event()
-        threading.Thread(target=self._watch_host, daemon=True).start()
+        self._stall_watch = StallWatch(self._record_stall)
 
     @property
     def url(self) -> str:
@@ -304,7 +301,7 @@ class FaultNetwork:
 
     def close(self) -> None:
         """Stop background threads and drop the test database."""
-        self._closed.set()
+        self._stall_watch.close()
         self.proxy.close()
         if self.server.pid is not None:
             _administer(self.server, f"DROP DATABASE IF EXISTS {self.database} WITH (FORCE)")
@@ -324,14 +321,9 @@ class FaultNetwork:
                 proven |= {id_: one for id_, one in found.items() if one.claim.round <= closed}
         return {row for one in proven.values() for row in list_row_ids(params, one)}
 
-    def _watch_host(self) -> None:
-        while not self._closed.is_set():
-            before = time.monotonic_ns()
-            self._closed.wait(_STALL_S / 4)
-            now = time.monotonic_ns()
-            if now - before > _STALL_S * 1e9:
-                span = self.to_true_ms(before), self.to_true_ms(now)
-                self.disturbances.append(Disturbance(*span, "host stalled"))
+    def _record_stall(self, start_ns: int, end_ns: int) -> None:
+        span = self.to_true_ms(start_ns), self.to_true_ms(end_ns)
+        self.disturbances.append(Disturbance(*span, "host stalled"))
 
 
 def _shorten(values: tuple[object, ...]) -> str:

@@ -75,7 +75,10 @@ class Host(Organisation):
     def start_service(self, name: str, script: str) -> None:
         """Start a shell script that ends with `exec`, as the service `name`."""
         assert name not in self.services
-        self.services[name] = self.start(script, self.root / f"{name}.log")
+        log = self.root / f"{name}.log"
+        if log.exists():
+            log.rename(f"{log}.{time.time_ns()}")
+        self.services[name] = self.start(script, log)
 
     def read_log(self, name: str) -> str:
         """Return a service's output since its last start."""

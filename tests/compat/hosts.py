@@ -44,6 +44,7 @@ MEMBER: Final = "gossip-price-member"
 PASSWORD: Final = "correct horse battery staple"
 API_KEY: Final = "zqxj-api-key"
 PRICES: Final = "SELECT pair, round, sign_data FROM prices"
+_EXCUSED_ROUNDS_MAX: Final = 2
 
 
 class Hosts(ExitStack):
@@ -184,11 +185,10 @@ class Hosts(ExitStack):
     def wait_for_prices(self, expected: set[tuple[str, int]]) -> set[tuple[str, int]]:
         """Wait until all databases but one have each pair and round. Return all stored ones.
 
-        A member needs several minutes to catch up on the rounds of its own restart. Rounds
-        during which the machine stalled are not required.
+        A member needs several minutes to catch up on the rounds of its own restart. A few rounds
+        may be lost if the machine stalled during them.
         """
         missing = {(pair, start) for pair, start in expected if start not in self.stalled_rounds}
-        assert len(missing) > len(expected) / 2, "the machine stalled during most rounds"
         copies: Counter[tuple[str, int]] = Counter()
 
         def is_complete() -> bool:
@@ -199,6 +199,8 @@ class Hosts(ExitStack):
             return not missing
 
         self.wait(missing, is_complete, lambda: self._read_round(min(r for _, r in missing)))
+        lost = {start for _, start in expected - copies.keys()}
+        assert len(lost) <= _EXCUSED_ROUNDS_MAX, f"the machine stalled, and {lost} were lost"
         return set(copies)
 
     def _read_round(self, start: int) -> list[str]:

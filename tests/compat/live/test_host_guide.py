@@ -110,6 +110,7 @@ def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_p
     ether = {("ETH-USD", one) for one in range(first, last + 1, INTERVAL_S)}
     bitcoin = {("BTC-USD", one) for one in range(added, removed, INTERVAL_S)}
     stored = hosts.wait_for_prices(ether | bitcoin)
+    assert stored & bitcoin
     assert {price for price in stored if price[0] == "BTC-USD"} <= bitcoin
     for one in everyone:
         keys = [path.read_text().strip() for path in one.directory.glob("keys/*.key")]

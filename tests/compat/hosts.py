@@ -188,14 +188,19 @@ class Hosts(ExitStack):
         A member needs several minutes to catch up on the rounds of its own restart. A few rounds
         may be lost if the machine stalled during them.
         """
-        missing = {(pair, start) for pair, start in expected if start not in self.stalled_rounds}
+        missing = set(expected)
         copies: Counter[tuple[str, int]] = Counter()
 
         def is_complete() -> bool:
             copies.clear()
             for url in self.databases.values():
                 copies.update({(row["pair"], row["round"]) for row in query(url, PRICES)})
-            missing.difference_update(p for p in copies if copies[p] >= len(self.databases) - 1)
+            missing.clear()
+            for pair, start in expected:
+                count = copies[pair, start]
+                is_excused = count == 0 and start in self.stalled_rounds
+                if count < len(self.databases) - 1 and not is_excused:
+                    missing.add((pair, start))
             return not missing
 
         self.wait(missing, is_complete, lambda: self._read_round(min(r for _, r in missing)))

@@ -11,7 +11,7 @@ from typing import Annotated, Final
 from msgspec import Meta, field
 
 from gossip_price.network.document import MEMBERS_MAX
-from gossip_price.network.status_response import Hash, ResponseBody
+from gossip_price.network.status_response import Address, Hash, ResponseBody
 
 #: It is outside /api, so that a proxy that publishes the API does not publish exchanges' quotes.
 PATH: Final = "/evidence/v1/round"
@@ -75,6 +75,13 @@ class EvidenceObservation(ResponseBody):
     ] = field(default_factory=list)
 
 
+class EvidenceMember(ResponseBody):
+    """A member of the round's epoch. `name` is this node's current label for the address."""
+
+    address: Address
+    name: Annotated[str, Meta(max_length=63)] | None = None
+
+
 class Evidence(ResponseBody):
     """What the member with the index `member` recorded about a pair in one round. It is unsigned.
 
@@ -82,7 +89,8 @@ class Evidence(ResponseBody):
     `open` if the round has not ended or the member stopped before it did. `signers` signed the
     proven report, or else any report. `steps` begins with the pair itself, and is empty if the
     member did not query its sources. `maxDeviation` is in basis points. `outdated` means that the
-    member was in another epoch than the network, so that its view is only its own.
+    member was in another epoch than the network, so that its view is only its own. `roster` lists
+    the members in the order of their indices in that round.
     """
 
     notice: str
@@ -103,3 +111,6 @@ class Evidence(ResponseBody):
     observations: Annotated[list[EvidenceObservation], Meta(max_length=MEMBERS_MAX)]
     steps: Annotated[list[EvidenceStep], Meta(max_length=1024)]
     outdated: bool = False
+    roster: Annotated[list[EvidenceMember], Meta(max_length=MEMBERS_MAX)] = field(
+        default_factory=list
+    )

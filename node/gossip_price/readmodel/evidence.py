@@ -14,6 +14,7 @@ from gossip_price.formats.evidence import (
     DETAIL_CHARS_MAX,
     NOTICE,
     Evidence,
+    EvidenceMember,
     EvidenceObservation,
     EvidenceQuote,
     EvidenceStep,
@@ -66,9 +67,15 @@ def merge(entries: Sequence[Entry]) -> Entry:
 
 
 def describe_round(
-    entry: Entry, document: Document, round_: int, pair: str, *, is_outdated: bool = False
+    entry: Entry,
+    document: Document,
+    round_: int,
+    pair: str,
+    names: Mapping[str, str],
+    *,
+    is_outdated: bool = False,
 ) -> Evidence:
-    """Return the evidence for one of the document's listed pairs."""
+    """Return the evidence for one of the document's listed pairs. `names` are by address."""
 
     def pick(packed: bytes, name: str = pair) -> int:
         start = document.pairs.index(name) * PRICE_BYTES
@@ -105,6 +112,9 @@ def describe_round(
         ],
         steps=list(_describe_steps(entry.steps, pair)),
         outdated=is_outdated,
+        roster=[
+            EvidenceMember(member.address, names.get(member.address)) for member in document.members
+        ],
     )
     evidence.summary = summarise([evidence])
     return evidence

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 import msgspec
 from starlette.requests import Request
@@ -27,8 +27,13 @@ def make_evidence_routes(
     get_chain: Callable[[], EpochChain],
     wall_ms: Callable[[], int],
     describe_file: Callable[[], StatusNetworkFile | None] = lambda: None,
+    *,
+    get_names: Callable[[], Mapping[str, str]] = dict,
 ) -> list[BaseRoute]:
-    """Return the evidence route. `recorder` is None on a node without a signing key."""
+    """Return the evidence route. `recorder` is None on a node without a signing key.
+
+    `get_names` returns members' names by EIP-55 address, including those of earlier epochs.
+    """
 
     async def evidence(request: Request) -> Response:
         parameters = Parameters(request, ("pair", "time"))
@@ -61,7 +66,7 @@ def make_evidence_routes(
         if parameters.get_text("pair") in added:
             raise _make_absent(f"that round's epoch, {document.epoch}, did not have the pair")
         pair = parameters.require_pair(document.listed_pairs)
-        view = describe_round(entry, document, round_, pair, is_outdated=is_outdated)
+        view = describe_round(entry, document, round_, pair, get_names(), is_outdated=is_outdated)
         body = msgspec.json.encode(view)
         return Response(body, headers={"cache-control": NO_STORE}, media_type="application/json")
 

@@ -31,7 +31,7 @@ _PROXY: Final = frozenset({"GP_SOURCE_PROXY", "GP_SOURCE_PROXY_FILE"})
 _HANDLED: Final = frozenset({
     "spec.price", "spec.history", "spec.api", "spec.transport", "spec.access.mode",
     "spec.networkId", "spec.documentRef", "spec.consensus", "spec.nodes.count", "spec.pushers",
-    "spec.readReplicas", *(f"spec.{one.field}" for one in SETTINGS),
+    "spec.readReplicas", "spec.memberNames", *(f"spec.{one.field}" for one in SETTINGS),
 })  # fmt: skip
 _PARTLY_HANDLED: Final = ("spec", "spec.nodes", "spec.access")
 

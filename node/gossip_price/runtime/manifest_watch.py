@@ -1,7 +1,7 @@
 """Rereads the manifest of `node -f` during a change of epochs, so that no restart is needed.
 
-At other times an edit is not applied, so an edit alone never changes a price. A pair that leaves
-the manifest keeps its rules until its last round.
+At other times only the members' names are applied, so an edit alone never changes a price. A pair
+that leaves the manifest keeps its rules until its last round.
 """
 
 from __future__ import annotations
@@ -95,6 +95,10 @@ class ManifestWatch:
     def list_saved_files(self) -> list[Path]:
         """Return the files to which the saved manifest refers."""
         return self._saved.files
+
+    def get_saved_names(self) -> Mapping[str, str]:
+        """Return the members' names in the saved manifest, which apply without a new epoch."""
+        return self._saved.spec.member_names
 
     def load_saved_settings(self, chain: EpochChain) -> Settings:
         """Return the settings that a restart would use. Raises ProblemsError or DocumentError."""

@@ -35,6 +35,7 @@ from gossip_price.network.document import (
     compute_faulty_default,
     compute_minimum_signers,
 )
+from gossip_price.network.member_names import NAME_LENGTH_MAX
 from gossip_price.network.multiaddrs import HOST_PATTERN, check_host
 from gossip_price.network.transports import TransportChoice
 from gossip_price.parsing.fields import (
@@ -57,6 +58,7 @@ from gossip_price.spec.ca import CaPart
 from gossip_price.spec.history import EvidenceSize, HistoryPart
 from gossip_price.spec.ingress import HttpRoutePart, IngressPart
 from gossip_price.spec.keys import KeysPart, NetworkId
+from gossip_price.spec.member_names import MemberNames
 from gossip_price.spec.metadata import InheritedMetadata
 from gossip_price.spec.pods import PodPart, SpreadPart, Storage
 from gossip_price.spec.postgres import Managed, PostgresPart
@@ -375,6 +377,14 @@ class NetworkSpec(Part):
     )
     nodes: NodesPart = Field(
         default=NodesPart(), description="The member nodes, which observe and sign prices."
+    )
+    member_names: MemberNames = Field(
+        default_factory=dict,
+        description="Names to show for members, by signing address in any letter case: at most"
+        f" {MEMBERS_MAX}, each of 1 to {NAME_LENGTH_MAX} printable characters. Names are public,"
+        " because the API and the dashboard show them. They are local and unsigned: peers never"
+        " receive them, and a change starts no epoch and restarts no node. By default, the"
+        " operator and `up` name their own nodes.",
     )
     bootstrap: BootstrapPart = Field(
         default=BootstrapPart(),

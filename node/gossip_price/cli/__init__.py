@@ -16,6 +16,7 @@ from gossip_price.cli.parsers import Parser, add_command
 COMMANDS: Final = {
     "up": "run a complete network on this machine",
     "node": "run one node, configured by a manifest and GP_* variables",
+    "price": "print the verified current price of one or more pairs",
     "status": "show a network's health as reported by one of its nodes",
     "explain": "show why a pair had its price in a round, or why it had none",
     "sources": "query each price source once and show which ones fail or deviate",
@@ -39,6 +40,7 @@ COMMANDS: Final = {
 EXTRAS: Final = {
     "up": ("node", "local"),
     "node": ("node",),
+    "price": ("client",),
     "status": ("client",),
     "explain": ("client",),
     "sources": ("node",),

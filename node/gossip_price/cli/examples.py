@@ -9,6 +9,8 @@ EXAMPLES: Final = {
     "": "up --feed simulated",
     "up": "--feed simulated --pairs ETH-USD,BTC-USD --data demo",
     "node": "-f manifest.yaml --config node.yaml",
+    "price": "ETH-USD BTC-USD --url http://127.0.0.1:8081"
+    " --trust 0x5a97e8c0a937c83a8b2ddd2cbab0bbd7f2d1304f2c16fcd2f52dc00ef6416119",
     "status": "--url http://127.0.0.1:8081",
     "explain": "ETH-USD 2026-11-23T09:00 --url http://127.0.0.1:8081 http://127.0.0.1:8082",
     "sources": "--pairs ETH-USD,BTC-USD",

@@ -32,6 +32,7 @@ from support.sources.certificates import make_certificate, make_private_ca_certi
 NETWORK = make_network(4, start=1_500_000_000)
 CONTRACT = "--contract 0x" + "12" * 20
 COMMANDS = {
+    "price": f"price {PAIR} --trust {NETWORK.document.hash.hex()}",
     "status": "status",
     "explain": f"explain {PAIR}",
     "export": "export -",

@@ -257,6 +257,7 @@ def test_every_help_ends_with_an_example_that_parses(parsers):
 def test_bash_completes_commands_options_and_values(tmp_path, capsys):
     expected = {
         "stat": "status",
+        "price ETH-USD --t": "--trust",
         "network ne": "new next",
         "network next network.json --add-p": "--add-pair",
         "restore --dat": "--database-only",
@@ -302,11 +303,12 @@ def test_commands_that_query_a_node_need_only_the_client_extra(extras, tmp_path,
     assert {"asyncpg", "libp2p", "starlette", "sqlalchemy"} <= set(hidden)
     assert run(["network", "new", "--data", str(tmp_path)]) == 0
     lines = ["status", "export prices.csv", "network next network.json --protocol 2 --dry-run"]
+    lines.append(f"price ETH-USD --trust {'12' * 32}")
     lines = [f"{line} --url {closed_url}" for line in lines] + ["export prices.csv --database url"]
     command = [sys.executable, "-c", WITHOUT, " ".join(hidden), *lines]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     *queries, (_, database_error) = map(json.loads, done.stdout.splitlines())
-    assert len(queries) == 3
+    assert len(queries) == 4
     for code, error in queries:
         assert code == 2
         assert "needs the" not in error if extras else "needs the client extra" in error

@@ -33,7 +33,16 @@ from support.manual import read_block
 
 #: A name for each code block of a page, in order. The test below uses every one of them.
 BLOCKS = {
-    "clients.md": ["blocking", "asyncio", "install", "node", "cors", "page", "serve"],
+    "clients.md": [
+        "price-clients",
+        "blocking",
+        "asyncio",
+        "install",
+        "node",
+        "cors",
+        "page",
+        "serve",
+    ],
     "verification.md": ["verify-sh", "verify-python", "verify-node"],
 }
 PRICE = r"ETH-USD \d+\.?\d* (\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)"
@@ -43,6 +52,8 @@ OFFLINE = {"npm_config_offline": "true", "npm_config_update_notifier": "false"}
 
 def read_examples():
     examples = {"readme": read_block(ROOT / "README.md", "Read verified prices", language="python")}
+    examples["price-readme"] = read_block(ROOT / "README.md", "Read verified prices")
+    examples["price-tour"] = read_block("start/tour.md", "Read prices")
     for page, names in BLOCKS.items():
         text = (ROOT / "docs/consumers" / page).read_text()
         blocks = re.findall(r"^ *```\w*\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL)
@@ -100,6 +111,7 @@ def start(tmp_path):
     """Start commands in a directory that stands in for the checkout."""
     shutil.copytree(ROOT / "verifier", tmp_path / "verifier")  # packing it writes files
     (tmp_path / "node").symlink_to(ROOT / "node")
+    (tmp_path / ".venv").symlink_to(sys.prefix)
     with contextlib.ExitStack() as stack:
 
         def start(name, command, directory=""):
@@ -126,6 +138,14 @@ async def wait_for_new_prices(streams, page):
         arg="T".join(now) + ".999Z",
         timeout=TIMEOUT_MS,
     )
+
+
+async def check_price_commands(start, examples):
+    """Run the examples of `gossip-price price`, and remove them from `examples`."""
+    for name in ("price-readme", "price-tour", "price-clients"):
+        command = start(name, examples.pop(name))
+        await command.finish()
+        assert re.fullmatch(f"{PRICE}Z\n", command.log.read_text())
 
 
 async def test_examples_print_verified_prices_and_survive_outages(start, tmp_path):
@@ -174,6 +194,7 @@ async def test_examples_print_verified_prices_and_survive_outages(start, tmp_pat
             run("verify-python", "python", "verify.py", "python"),
             run("verify-node", "node", "verify.mjs", "app"),
         ]
+        await check_price_commands(start, examples)
         assert not examples, "every example must run"
         await curls[0].wait_for(r'"state": ?"proven"')
         for curl in curls:

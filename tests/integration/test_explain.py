@@ -25,16 +25,16 @@ pytestmark = pytest.mark.slow
 GUIDE = "guides/investigate.md"
 PRICES = {"BTC": 60_000, "ETH": 3_000, "SOL": 150, "XRP": 2, "USDT": 1}
 SKEWS = {"alpha": 1, "beta": 1.001, "gamma": 1.002}
-EVERYONE = "members 0, 1, 2 and 3"
+EVERYONE = "node-1, node-2, node-3 and node-4"
 SENTENCES = {
     "BTC-USD": f"BTC-USD was 60060, signed by {EVERYONE}; gamma quoted 3.9% above the"
     f" median at {EVERYONE}.",
-    "ETH-USD": "No price: 2 of the 3 required members observed a price; members 1 and 3 had"
-    " 2 sources, 31% apart; gamma answered members 1 and 3 with 451.",
+    "ETH-USD": "No price: 2 of the 3 required members observed a price; node-2 and node-4 had"
+    " 2 sources, 31% apart; gamma answered node-2 and node-4 with 451.",
     "SOL-EUR": f"No price: 0 of the 3 required members observed a price; {EVERYONE} had no USDT-EUR"
     f" rate; alpha answered {EVERYONE} with 403 for USDT-EUR.",
     "XRP-USD": "No price: the members' observations were 9.5% apart, and 3 must be within 1% of"
-    " their median; members 0 and 2 observed a price 4.8% below the median; members 1 and 3"
+    " their median; node-1 and node-3 observed a price 4.8% below the median; node-2 and node-4"
     " observed a price 4.8% above the median.",
 }
 
@@ -174,7 +174,7 @@ def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch, p
         print(*(one.stdout + one.stderr for one in results), sep="\n")
         *sentences, last = (one.stdout.partition("\n")[0] for one in results)
         assert sentences == list(SENTENCES.values())
-        assert "no quorum, as member 0 saw members 0 and 1 take part, and 3 are needed" in last
+        assert "no quorum, as node-1 saw node-1 and node-2 take part, and 3 are needed" in last
         assert [one.returncode for one in results[:4]] == [0, 0, 0, 0]
         assert "back to 20" in run_command("status", "--url", members.urls[0]).stdout
         assert re.search("unpriced.* names=.*SOL-EUR", (members.folders[0] / "log").read_text())

@@ -11,6 +11,7 @@ from typing import Annotated, Final
 from msgspec import Meta, field
 
 from gossip_price.network.document import MEMBERS_MAX
+from gossip_price.network.member_names import NAME_LENGTH_MAX
 from gossip_price.network.status_response import Address, Hash, ResponseBody
 
 #: It is outside /api, so that a proxy that publishes the API does not publish exchanges' quotes.
@@ -79,7 +80,7 @@ class EvidenceMember(ResponseBody):
     """A member of the round's epoch. `name` is this node's current label for the address."""
 
     address: Address
-    name: Annotated[str, Meta(max_length=63)] | None = None
+    name: Annotated[str, Meta(max_length=NAME_LENGTH_MAX)] | None = None
 
 
 class Evidence(ResponseBody):
@@ -90,7 +91,8 @@ class Evidence(ResponseBody):
     proven report, or else any report. `steps` begins with the pair itself, and is empty if the
     member did not query its sources. `maxDeviation` is in basis points. `outdated` means that the
     member was in another epoch than the network, so that its view is only its own. `roster` lists
-    the members in the order of their indices in that round.
+    the members in the order of their indices in that round. `namedSummary` is `summary` with names
+    in place of the indices of named members.
     """
 
     notice: str
@@ -111,6 +113,7 @@ class Evidence(ResponseBody):
     observations: Annotated[list[EvidenceObservation], Meta(max_length=MEMBERS_MAX)]
     steps: Annotated[list[EvidenceStep], Meta(max_length=1024)]
     outdated: bool = False
+    named_summary: str | None = None
     roster: Annotated[list[EvidenceMember], Meta(max_length=MEMBERS_MAX)] = field(
         default_factory=list
     )

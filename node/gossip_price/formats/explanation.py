@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from gossip_price.core.observations import compute_price
 from gossip_price.formats.evidence import Evidence, EvidenceQuote, EvidenceStep
+from gossip_price.formats.member_labels import Label, MemberLabels
 from gossip_price.proofs.notation import parse_price
 
 #: The sentence has at most this many clauses after the first. The tables have the rest.
@@ -27,73 +28,87 @@ _FAULTS: Final = {
 class _Finding(NamedTuple):
     """A clause with places for the members, `{who}`, and for the `{size}` of a difference.
 
-    A size below 10 is a share, where 0.01 is 1%, and a larger one is a factor.
+    A size below 10 is a share, where 0.01 is 1%, and a larger one is a factor. The clause
+    ends with `suffix`, in which nothing is replaced.
     """
 
-    member: int
+    member: Label
     text: str
     size: float = 0
     source: str = ""
+    suffix: str = ""
 
 
-def summarise(views: Sequence[Evidence]) -> str:
+def summarise(views: Sequence[Evidence], labels: MemberLabels) -> str:
     """Return the sentence for one or more members' views of the same pair and round."""
     # A member that was cut off knows less than one that saw the report.
     best = max(views, key=_rank)
     if best.outdated and not _is_proven(best):
+        authors = name_members(map(labels.find_author, views))
         return (
-            f"Unknown: the network file of {name_members(view.member for view in views)} had"
+            f"Unknown: the network file of {authors} had"
             " another epoch than the other members', who may have signed a price; ask one of them,"
             " and run `gossip-price status`."
         )
     proven_prices = {view.price for view in views if _is_proven(view)}
     if len(proven_prices) > 1:
-        claims = _group(_Finding(one.member, f"{{who}}: {one.price or 'none'}") for one in views)
+        claims = _group(
+            _Finding(labels.find_author(one), f"{{who}}: {one.price or 'none'}") for one in views
+        )
         return f"Members contradict each other, so verify the price ({'; '.join(claims)})."
-    clauses = _group(_list_findings(best, views))
+    clauses = _group(_list_findings(best, views, labels))
     if len(clauses) > _CLAUSES_MAX:
         clauses[_CLAUSES_MAX:] = [f"and {len(clauses) - _CLAUSES_MAX} more below"]
-    return "; ".join([_state_outcome(best, views), *clauses]) + "."
+    return "; ".join([_state_outcome(best, views, labels), *clauses]) + "."
 
 
-def _state_outcome(best: Evidence, views: Sequence[Evidence]) -> str:
+def _state_outcome(best: Evidence, views: Sequence[Evidence], labels: MemberLabels) -> str:
     """Return the first clause, which gives the price or the reason why there is none."""
     if not best.price:
         so_far = " recorded" if all(view.outcome == "open" for view in views) else ""
-        return f"No price{so_far}: {_explain_round(best)}"
+        return f"No price{so_far}: {_explain_round(best, labels)}"
     has_lost_band = not best.confidence and any(one.band for one in best.observations)
     band = " without its band" if has_lost_band else ""
-    return f"{best.pair} was {best.price}{band}, signed by {name_members(best.signers)}"
+    signers = name_members(labels.find(best, index) for index in best.signers)
+    return f"{best.pair} was {best.price}{band}, signed by {signers}"
 
 
-def _list_findings(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
+def _list_findings(
+    best: Evidence, views: Sequence[Evidence], labels: MemberLabels
+) -> Iterator[_Finding]:
     """Yield all findings, in the order in which the sentence names them."""
     for view in views:
         if view.outdated:
-            yield _Finding(view.member, _OUTDATED)
-    yield from _compare_sources(views)
-    yield from _compare_members(best, views)
+            yield _Finding(labels.find_author(view), _OUTDATED)
+    yield from _compare_sources(views, labels)
+    yield from _compare_members(best, views, labels)
     for view in views:
         if _is_proven(best) and not _is_proven(view) and not view.outdated:
-            yield _Finding(view.member, "{who} saw no signed report")
+            yield _Finding(labels.find_author(view), "{who} saw no signed report")
     for view in views:
-        yield from _explain_member(view)
+        yield from _explain_member(view, labels.find_author(view))
     for view in views:
-        yield from _explain_sources(view)
+        yield from _explain_sources(view, labels.find_author(view))
 
 
-def name_members(indices: Iterable[int]) -> str:
-    """Return a phrase such as `members 1 and 3`."""
-    distinct = set(indices)
-    if not distinct:
-        return "no member"
-    noun = "member" if len(distinct) == 1 else "members"
-    return f"{noun} {join_indices(distinct)}"
+def name_members(members: Iterable[Label]) -> str:
+    """Return a phrase such as `members 1 and 3` or `Acme, Globex and member 3`."""
+    distinct = set(members)
+    parts = sorted(member for member in distinct if isinstance(member, str))
+    indices = [member for member in distinct if isinstance(member, int)]
+    if indices:
+        noun = "member" if len(indices) == 1 else "members"
+        parts.append(f"{noun} {join_indices(indices)}")
+    return _join(parts) if parts else "no member"
 
 
 def join_indices(indices: Iterable[int]) -> str:
     """Return one or more distinct numbers in ascending order, as in `1, 3 and 4`."""
-    *others, last = map(str, sorted(indices))
+    return _join(map(str, sorted(indices)))
+
+
+def _join(parts: Iterable[str]) -> str:
+    *others, last = parts
     return f"{', '.join(others)} and {last}" if others else last
 
 
@@ -107,27 +122,34 @@ def _rank(view: Evidence) -> tuple[bool, bool, int, int]:
 
 def _group(findings: Iterable[_Finding]) -> list[str]:
     """Merge the members that have the same finding, and then the sources that do."""
-    alike: dict[tuple[str, str], list[_Finding]] = {}
+    alike: dict[tuple[str, str, str], list[_Finding]] = {}
     for one in findings:
-        alike.setdefault((one.source, one.text), []).append(one)
+        alike.setdefault((one.source, one.text, one.suffix), []).append(one)
     sources: dict[str, list[str]] = {}
-    for (source, text), found in alike.items():
+    for (source, text, suffix), found in alike.items():
         sizes = sorted(one.size for one in found)
         size = " to ".join(dict.fromkeys(map(_format_size, (sizes[0], sizes[-1]))))
         who = name_members(one.member for one in found)
-        sources.setdefault(text.replace("{who}", who).replace("{size}", size), []).append(source)
+        # Names go in last, because one may contain a placeholder.
+        clause = text.replace("{size}", size).replace("{who}", who) + suffix
+        sources.setdefault(clause, []).append(source)
     return [f"{', '.join(names)} {clause}".lstrip() for clause, names in sources.items()]
 
 
-def _explain_round(view: Evidence) -> str:
+def _explain_round(view: Evidence, labels: MemberLabels) -> str:
     """Return the first rule of the round that was not met."""
+
+    def name(indices: Iterable[int]) -> str:
+        return name_members(labels.find(view, index) for index in indices)
+
     needed = view.needed
     prices = [parse_price(one.price) for one in view.observations if one.price]
     if _is_proven(view) and not any(one.used for one in view.observations):
         return "the signed report lacks this pair"
     if len(view.observations) < needed:
-        heard = name_members(one.member for one in view.observations)
-        return f"no quorum, as member {view.member} saw {heard} take part, and {needed} are needed"
+        author = name([view.member])
+        heard = name(one.member for one in view.observations)
+        return f"no quorum, as {author} saw {heard} take part, and {needed} are needed"
     if len(prices) < needed:
         return f"{len(prices)} of the {needed} required members observed a price"
     if not compute_price(prices, needed, view.max_deviation):
@@ -135,19 +157,17 @@ def _explain_round(view: Evidence) -> str:
         allowed = f"{needed} must be within {view.max_deviation / 100:g}% of their median"
         return f"the members' observations were {spread} apart, and {allowed}"
     if _is_proven(view):
-        omitted = name_members(one.member for one in view.observations if not one.used)
+        omitted = name(one.member for one in view.observations if not one.used)
         return f"enough members agreed, but the report was made without {omitted}"
     if view.reason == "split":
         return "the members' votes were split between reports"
-    return (
-        f"the observations agreed, but {name_members(view.signers)} signed, and {needed} are needed"
-    )
+    return f"the observations agreed, but {name(view.signers)} signed, and {needed} are needed"
 
 
-def _compare_sources(views: Sequence[Evidence]) -> Iterator[_Finding]:
+def _compare_sources(views: Sequence[Evidence], labels: MemberLabels) -> Iterator[_Finding]:
     """Yield the sources that only some of the members have for the pair."""
     sources = {
-        view.member: {
+        labels.find_author(view): {
             quote.source for step in view.steps if step.role != "rate" for quote in step.quotes
         }
         for view in views
@@ -158,32 +178,36 @@ def _compare_sources(views: Sequence[Evidence]) -> Iterator[_Finding]:
             yield _Finding(member, "missing from the sources of {who}", source=source)
 
 
-def _compare_members(best: Evidence, views: Sequence[Evidence]) -> Iterator[_Finding]:
+def _compare_members(
+    best: Evidence, views: Sequence[Evidence], labels: MemberLabels
+) -> Iterator[_Finding]:
     """Yield the members that observed a distant price and, in a round without one, the absent."""
     observed = {observation.member: observation.price for observation in best.observations}
     if not observed:
         return
-    queried = {view.member for view in views if view.steps}
+    queried = {labels.find_author(view) for view in views if view.steps}
     middle = median([float(price) for price in observed.values() if price] or [0])
     reference = float(best.price or middle)
-    for member in range(best.members):
-        if price := observed.get(member):
+    receiver = name_members([labels.find_author(best)])
+    for index in range(best.members):
+        member = labels.find(best, index)
+        if price := observed.get(index):
             size, way = _find_distance(float(price), reference)
             if size >= _NOTABLE:
                 yield _Finding(member, f"{{who}} observed a price {{size}} {way}", size)
         elif best.price:
             continue
-        elif member in observed:
+        elif index in observed:
             # The evidence of a member that was queried has the cause instead.
             if member not in queried:
                 yield _Finding(member, "{who} had no price")
         elif member in queried:
-            yield _Finding(member, f"{{who}} took part but did not reach member {best.member}")
+            yield _Finding(member, "{who} took part but did not reach ", suffix=receiver)
         else:
-            yield _Finding(member, f"nothing from {{who}} reached member {best.member}")
+            yield _Finding(member, "nothing from {who} reached ", suffix=receiver)
 
 
-def _explain_member(view: Evidence) -> Iterator[_Finding]:
+def _explain_member(view: Evidence, author: Label) -> Iterator[_Finding]:
     """Yield why a member had no price, or else the rates that moved it."""
     if not view.steps:
         return
@@ -193,18 +217,16 @@ def _explain_member(view: Evidence) -> Iterator[_Finding]:
     if main.price:
         for one in inputs:
             if one.role == "rate" and one.price and abs(float(one.price) - 1) >= _NOTABLE:
-                yield _Finding(
-                    view.member, f"{{who}} converted at {one.pair} {float(one.price):.3g}"
-                )
+                yield _Finding(author, f"{{who}} converted at {one.pair} {float(one.price):.3g}")
     elif lacking := next((one for one in inputs if not one.price), None):
-        yield _Finding(view.member, f"{{who}} had no {lacking.pair} {lacking.role}")
+        yield _Finding(author, f"{{who}} had no {lacking.pair} {lacking.role}")
     elif main.reason == "out_of_range":
-        yield _Finding(view.member, "{who} had a price outside the pair's limits")
+        yield _Finding(author, "{who} had a price outside the pair's limits")
     elif any(one.reason for one in live) and prices[1:]:
         spread = _measure(min(prices), max(prices), median(prices))
-        yield _Finding(view.member, f"{{who}} had {len(prices)} sources, {{size}} apart", spread)
+        yield _Finding(author, f"{{who}} had {len(prices)} sources, {{size}} apart", spread)
     else:
-        yield _Finding(view.member, "{who} had too few usable sources")
+        yield _Finding(author, "{who} had too few usable sources")
 
 
 def _select_used(steps: Sequence[EvidenceStep]) -> list[EvidenceStep]:
@@ -213,7 +235,7 @@ def _select_used(steps: Sequence[EvidenceStep]) -> list[EvidenceStep]:
     return [step for step in steps if has_use or step.role != "rate"]
 
 
-def _explain_sources(view: Evidence) -> Iterable[_Finding]:
+def _explain_sources(view: Evidence, author: Label) -> Iterable[_Finding]:
     """Return the first fault of each source."""
     faults: dict[str, _Finding] = {}
     for step in _select_used(view.steps):
@@ -221,7 +243,7 @@ def _explain_sources(view: Evidence) -> Iterable[_Finding]:
         for quote in step.quotes:
             text, size = _explain_quote(quote, step)
             if text and quote.source not in faults:
-                faults[quote.source] = _Finding(view.member, text + subject, size, quote.source)
+                faults[quote.source] = _Finding(author, text + subject, size, quote.source)
     return faults.values()
 
 

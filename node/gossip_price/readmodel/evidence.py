@@ -20,6 +20,7 @@ from gossip_price.formats.evidence import (
     EvidenceStep,
 )
 from gossip_price.formats.explanation import summarise
+from gossip_price.formats.member_labels import MemberLabels
 from gossip_price.formats.rfc3339 import format_ms
 from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.network.bands import compute_confidence
@@ -116,7 +117,8 @@ def describe_round(
             EvidenceMember(member.address, names.get(member.address)) for member in document.members
         ],
     )
-    evidence.summary = summarise([evidence])
+    evidence.summary = summarise([evidence], MemberLabels())
+    evidence.named_summary = summarise([evidence], MemberLabels(evidence))
     return evidence
 
 

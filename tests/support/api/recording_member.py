@@ -22,6 +22,7 @@ class RecordingMember:
         self.clock = ManualClock(network.round(0) * 1000)
         self.chain = EpochChain([self.document])
         self.network_file = None
+        self.names = {}
         self.recorder = EvidenceRecorder(
             EvidenceFile(directory / "journal", max_bytes),
             self.document.addresses[0],
@@ -31,7 +32,11 @@ class RecordingMember:
         )
         self.site = EvidenceSite(self.recorder, tuple)
         routes = make_evidence_routes(
-            self.recorder, lambda: self.chain, lambda: self.clock.wall_ms, lambda: self.network_file
+            self.recorder,
+            lambda: self.chain,
+            lambda: self.clock.wall_ms,
+            lambda: self.network_file,
+            get_names=lambda: self.names,
         )
         self.client = connect(make_app(routes, **app_options))
 

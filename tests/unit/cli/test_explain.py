@@ -163,3 +163,62 @@ def test_names_the_sources_that_only_some_members_have(explain):
     )
     _, text = explain(use("a", "b"), use("a", "c"))
     assert text.index("\nb ") < text.index("\nc ") < text.index("\n= result")
+
+
+def make_roster(*names, digits="1234"):
+    pairs = zip(digits, names, strict=True)
+    return {"roster": [{"address": "0x" + digit * 40, "name": name} for digit, name in pairs]}
+
+
+NAMED = make_roster("Acme", "Globex", None, "Initech")
+RENAMED = make_roster("Other A", "Other B", "Other C", "Other D")
+UNPRICED = {"outcome": "lost", "price": None, "observations": VIEW["observations"][:2]}
+
+
+@pytest.mark.parametrize("second", [RENAMED, {}], ids=["other names", "older node"])
+def test_names_come_from_the_first_url_with_evidence(explain, second):
+    _, text = explain((403, ""), NAMED, second | {"member": 0})
+    assert text.startswith("ETH-USD was 5, signed by Acme, Globex and member 2.\n")
+    assert "\nmember 3 is Initech (0x4444…4444)\n" in text
+    assert "received by Acme Globex observation of Acme 5 5" in " ".join(text.split())
+    assert "\nAcme and Globex: did not query" in text
+    assert "signature of 2 yes yes signature of Initech - -" in " ".join(text.split())
+    assert "Other" not in text
+
+
+@pytest.mark.parametrize("first", [make_roster(None, None, None, None), {}])
+def test_later_url_cannot_add_names(explain, first):
+    assert explain(first, RENAMED) == explain({}, {})
+
+
+def test_json_summary_keeps_the_numbers(explain):
+    result = json.loads(explain(NAMED, options=["--json"])[1])
+    assert result["summary"] == PRICED
+    assert result["members"][0]["evidence"]["roster"] == NAMED["roster"]
+
+
+@pytest.mark.parametrize(
+    ("roster", "who"), [(make_roster(*"abcd", digits="2456"), "Initech"), ({}, "member 1")]
+)
+def test_member_in_another_epoch_is_named_only_by_its_address(explain, roster, who):
+    _, text = explain(NAMED, UNPRICED | roster | {"outdated": True})
+    assert f"the network file of {who} had another epoch" in text
+
+
+def test_ambiguous_names_get_their_addresses(explain):
+    _, text = explain(make_roster("Acme", "Acme", "member 3", None))
+    assert "by Acme (0x1111…1111), Acme (0x2222…2222) and member 3 (0x3333…3333)." in text
+
+
+def test_names_stay_text(explain):
+    _, text = explain(UNPRICED | make_roster("{who}", "\x1b[2J\n\u202e", "[red]東京", "{size}"))
+    assert "; nothing from [red]東京 and {size} reached {who}." in text
+    assert all(line.isprintable() for line in text.split("\n"))
+
+
+def test_longest_name_fits_the_terminal_and_a_longer_one_is_invalid(explain, monkeypatch):
+    assert "invalid response" in explain(make_roster("W" * 64, digits="1"))[1]
+    monkeypatch.setenv("COLUMNS", "80")
+    _, text = explain(make_roster("W" * 63, digits="1"))
+    assert "W" * 63 in text
+    assert max(map(len, text.splitlines())) <= 80

@@ -8,7 +8,7 @@ import json
 import os
 import sys
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import aclosing
 
 import msgspec
@@ -21,8 +21,10 @@ from gossip_price.cli.overview.responses import MALFORMED, RESPONSE_BYTES_MAX, T
 from gossip_price.cli.parsers import TIME_HELP, parse_time
 from gossip_price.cli.status import find_default_url
 from gossip_price.formats.evidence import NO_EVIDENCE, NOTICE, PATH, Evidence
-from gossip_price.formats.explanation import summarise
+from gossip_price.formats.explanation import name_members, summarise
+from gossip_price.formats.member_labels import MemberLabels
 from gossip_price.formats.rfc3339 import format_s
+from gossip_price.network.keys import shorten
 
 
 class Answer(msgspec.Struct):
@@ -53,7 +55,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help="print the result as one JSON object")
     parser.epilog = (
         "Each member keeps evidence of past rounds: what its sources quoted and what the other"
-        " members observed. Exit codes: 0 if every queried member returned its evidence, 1 if only"
+        " members observed. Members' names come from the first URL that returns evidence."
+        " Exit codes: 0 if every queried member returned its evidence, 1 if only"
         " some did, 2 if none did."
     )
 
@@ -63,19 +66,37 @@ def run(options: argparse.Namespace) -> int:
     urls = list(dict.fromkeys(options.url or [find_default_url(os.environ)]))
     answers = asyncio.run(_ask_all(urls, options.pair, options.time))
     views = sorted((one.evidence for one in answers if one.evidence), key=lambda one: one.member)
-    origins = [
-        f"{one.url}: " + (f"member {one.evidence.member}" if one.evidence else str(one.problem))
-        for one in answers
-    ]
+    # Names are local to each node, so those of several nodes are never mixed.
+    first = next((one for one in answers if one.evidence), answers[0])
+    labels = MemberLabels(first.evidence)
+    origins = [_describe_origin(answer, labels) for answer in answers]
     if options.json:
-        summary = summarise(views) if views else None
+        summary = summarise(views, MemberLabels()) if views else None
         members = msgspec.to_builtins(answers)
         print(json.dumps({"summary": summary, "notice": NOTICE, "members": members}))
     elif views:
-        show(views, origins, Console(highlight=False))
+        show(views, labels, [*origins, *_list_names(first)], Console(highlight=False))
     else:
         print(*(f"gossip-price explain: {one}" for one in origins), sep="\n", file=sys.stderr)
     return 2 if not views else 1 if len(views) < len(answers) else 0
+
+
+def _describe_origin(answer: Answer, labels: MemberLabels) -> str:
+    if answer.evidence is None:
+        return f"{answer.url}: {answer.problem}"
+    author = labels.find_author(answer.evidence)
+    return f"{answer.url}: {name_members([author])}"
+
+
+def _list_names(answer: Answer) -> Iterator[str]:
+    """Yield the lines that give each named member's number and address."""
+    roster = answer.evidence.roster if answer.evidence else []
+    if any(member.name for member in roster):
+        yield ""
+        yield f"Names from {answer.url}:"
+    for index, member in enumerate(roster):
+        if member.name:
+            yield f"member {index} is {member.name} ({shorten(member.address)})"
 
 
 async def _ask_all(urls: Sequence[str], pair: str, unix_s: int | None) -> list[Answer]:

@@ -3,57 +3,70 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from itertools import islice
 from typing import Final
 
+from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
 from gossip_price.cli.overview.layout import Column, print_line, print_table
 from gossip_price.formats.evidence import NOTICE, Evidence, EvidenceQuote
 from gossip_price.formats.explanation import name_members, summarise
+from gossip_price.formats.member_labels import Label, MemberLabels
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.localnet.console import clean
 
 #: The most rows and notes that one member can add.
 _ROWS_MAX: Final = 1_000
+#: Tables give the number of a member whose name is wider, so that they fit in 80 columns.
+_NAME_WIDTH_MAX: Final = 30
 _RESULT: Final = "= result"
 
 _Cell = tuple[str, str, str]
 """The title of a table, the label of a row, and one member's value."""
 
 
-def show(views: Sequence[Evidence], origins: Sequence[str], console: Console) -> None:
+def show(
+    views: Sequence[Evidence], labels: MemberLabels, origins: Sequence[str], console: Console
+) -> None:
     """Print the summary, the `origins` lines, tables with a column per member, and the errors."""
 
     def say(text: str = "", style: str = "") -> None:
         print_line(console, Text(clean(text), style))
 
-    say(summarise(views), "bold")
+    say(summarise(views, labels), "bold")
     say()
     say(f"{views[0].pair} in the round of {format_s(views[0].round)}")
     for origin in origins:
         say(origin)
     tables: dict[str, dict[str, list[str]]] = {}
-    for list_cells in (_list_sources, _list_outcome):
+    for list_cells in (_list_sources, partial(_list_outcome, labels=labels)):
         for column, view in enumerate(views):
             for title, label, value in islice(list_cells(view), _ROWS_MAX):
                 tables.setdefault(title, {}).setdefault(label, ["-"] * len(views))[column] = value
+    authors = [_find_short_label(view, view.member, labels) for view in views]
     for title, rows in tables.items():
         if _RESULT in rows:  # It also follows the sources that the first member lacks.
             rows[_RESULT] = rows.pop(_RESULT)
-        headings = [title, *(f"member {view.member}" for view in views)]
+        headings = [title, *(name_members([author]) for author in authors)]
         cells = zip(headings, [rows, *zip(*rows.values(), strict=True)], strict=True)
         say()
         print_table(console, [_make_column(heading, texts) for heading, texts in cells])
-    notes: dict[str, list[int]] = {}
+    notes: dict[str, list[Label]] = {}
     for view in views:
         for note in islice(_list_notes(view), _ROWS_MAX):
-            notes.setdefault(note, []).append(view.member)
+            notes.setdefault(note, []).append(labels.find_author(view))
     say()
     for note, members in notes.items():
         say(f"{name_members(members)}: {note}")
     say(f"Values in [brackets] did not count. {NOTICE}", "dim")
+
+
+def _find_short_label(view: Evidence, index: int, labels: MemberLabels) -> Label:
+    label = labels.find(view, index)
+    return label if cell_len(str(label)) <= _NAME_WIDTH_MAX else index
 
 
 def _make_column(heading: str, texts: Iterable[str]) -> Column:
@@ -75,18 +88,25 @@ def _format_quote(quote: EvidenceQuote) -> str:
     return " ".join(filter(None, (price, quote.reason)))
 
 
-def _list_outcome(view: Evidence) -> Iterator[_Cell]:
+def _list_outcome(view: Evidence, labels: MemberLabels) -> Iterator[_Cell]:
     title = "received by"
     received = {one.member: one for one in view.observations}
-    for member in range(view.members):
+    members = [_find_short_label(view, index, labels) for index in range(view.members)]
+    for index, member in enumerate(members):
         value = "-"
-        if one := received.get(member):
+        if one := received.get(index):
             value = f"[{one.price}]" if one.price and one.used is False else one.price or "none"
         yield title, f"observation of {member}", value
     for one in view.observations:
         if one.band:
-            yield title, f"band of {one.member}", " to ".join(edge or "none" for edge in one.band)
-    yield title, "signers", ",".join(map(str, view.signers)) or "none"
+            observer = _find_short_label(view, one.member, labels)
+            yield title, f"band of {observer}", " to ".join(edge or "none" for edge in one.band)
+    if any(isinstance(member, str) for member in members):
+        # A list of names is too wide for a cell, and member 2 would be mistaken for `node-2`.
+        for index, member in enumerate(members):
+            yield title, f"signature of {member}", "yes" if index in view.signers else "-"
+    else:
+        yield title, "signers", ",".join(map(str, view.signers)) or "none"
     yield (
         title,
         "signed price",

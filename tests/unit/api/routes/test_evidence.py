@@ -172,3 +172,24 @@ async def test_rounds_in_a_missed_epoch_name_the_cause_for_old_and_new_pairs(tmp
     for pair, field in (("ETH-USD", "summary"), ("BTC-USD", "detail")):
         assert "had another epoch" not in (await member.get(0, pair))[field]
         assert "had another epoch" in (await member.get(1, pair))[field]
+
+
+async def test_past_round_has_its_own_numbers_and_the_current_names(tmp_path):
+    member = RecordingMember(tmp_path, NETWORK)
+    later = NETWORK.follow(start_index=1, members=5).document
+    addresses = [one.address for one in NETWORK.document.members]
+    assert later.members.index(NETWORK.document.members[3]) != 3
+    member.names = {addresses[3]: "Initech"}
+    member.prove(NETWORK.signed(members=(1, 2, 3)))
+    assert "Initech" in (await member.get())["namedSummary"]
+
+    member.chain = EpochChain([NETWORK.document, later])
+    member.clock.wall_ms = NETWORK.round(2) * 1000
+    member.names = {addresses[3]: "Globex"}
+    view = await member.get()
+    assert [one["address"] for one in view["roster"]] == addresses
+    assert [one["name"] for one in view["roster"]] == [None, None, None, "Globex"]
+    assert view["summary"] == "ETH-USD was 2500, signed by members 1, 2 and 3."
+    assert view["namedSummary"] == "ETH-USD was 2500, signed by Globex and members 1 and 2."
+    _, (body,) = member.recorder.file.read(view["round"])
+    assert b"Initech" not in body

@@ -72,6 +72,31 @@ _GONE: Final = (
 _ONLINE: Final = f"({_GONE} or max by (member) ({_PRESENT}) or max by (member) ({_CAN_SIGN}))"
 _LOST: Final = "increase(gossip_price_rounds_lost_total{$m}[$window])"
 _PAIR: Final = '{$m,pair=~"$pair"}'
+#: 1 for each named member, with the name that most nodes give it. Taking the name from the end of
+#: the time range keeps a renamed member's graph in one piece.
+_NAMES: Final = (
+    "group by (member, name) (topk by (member) (1,"
+    " count by (member, name) (gossip_price_member_info{$m} @ end())))"
+)
+
+
+def _select_named(query: str) -> str:
+    return f"{query} * on (member) group_left (name) {_NAMES}"
+
+
+def _add_name_column(query: str) -> str:
+    """Add the label `name` to the series of named members.
+
+    Use it on one query of a table. Two could break a tie differently, which would split the row.
+    """
+    return f"{_select_named(query)} or on (member) {query}"
+
+
+def _prefix_names(query: str) -> str:
+    """Put the name, if any, before the address in the label `member`, for use in a legend."""
+    named = f'label_join({_select_named(query)}, "member", " ", "name", "member")'
+    return f"{named} or ({query} unless on (member) {_NAMES})"
+
 
 ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
     "Overview": (
@@ -216,7 +241,9 @@ ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
             "Price deviation by member",
             "Does a member observe wrong prices? Its largest deviation from an agreed price.",
             {
-                "{{member}}": "max by (member) (abs(gossip_price_member_deviation_ratio{$m}))",
+                "{{member}}": _prefix_names(
+                    "max by (member) (abs(gossip_price_member_deviation_ratio{$m}))"
+                ),
                 "limit": "max(gossip_price_max_deviation_ratio{$m})",
             },
             "percentunit",
@@ -228,7 +255,7 @@ ROWS: Final[Mapping[str, tuple[Panel, ...]]] = {
             "Members",
             "Which member is offline, cannot sign, or has signed two reports for a round?",
             {
-                "Online": _ONLINE,
+                "Online": _add_name_column(_ONLINE),
                 "Can sign": f"{_GONE} or max by (member) ({_CAN_SIGN})",
                 "Not receiving": "round(avg by (member) (gossip_price_member_deaf{$m}))",
                 "Equivocations": "round(max by (member)"
@@ -432,7 +459,7 @@ def _make_panel(panel: Panel) -> dict[str, Any]:
         columns = {f"Value #{letter}": name for letter, name in names.items()}
         layout = {
             "excludeByName": {"Time": True},
-            "indexByName": dict.fromkeys(("pair", "member", "instance"), 0),
+            "indexByName": dict.fromkeys(("pair", "name", "member", "instance"), 0),
             "renameByName": columns,
         }
         made["transformations"] = [

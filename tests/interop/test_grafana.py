@@ -101,7 +101,8 @@ def test_each_outage_colors_its_own_tiles(postgres: EmbeddedPostgres, tmp_path: 
             panels = expect(prometheus, {"Nodes down": "orange", "Quorum margin": "orange"})
             assert panels["Nodes down"] == {"Nodes down": 1}
             assert panels["Members"][f"Can sign {network.get_member(4)}"] == 0
-            assert panels["Members"][f"Online {network.get_member(1)}"] == 1
+            assert panels["Members"][f"Online {network.get_member(1)} node-1"] == 1
+            assert panels["Members"][f"Online {network.get_member(4)} node-4"] == 0
 
             nodes.pop(3).kill()
             colors = {"Nodes down": "orange", "Quorum margin": "red", "Stalest price": "red"}

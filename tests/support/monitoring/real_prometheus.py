@@ -35,6 +35,11 @@ class Prometheus:
         """Run an instant query and return its series. Raises ValueError if it is rejected."""
         return list(self._get("query", query=expr)["result"])
 
+    def query_range(self, expr: str, times: range) -> list[Any]:
+        """Run a range query at these Unix times and return its series."""
+        steps = {"start": str(times[0]), "end": str(times[-1]), "step": str(times.step)}
+        return list(self._get("query_range", query=expr, **steps)["result"])
+
     def list_rules(self) -> list[dict[str, Any]]:
         """Return every rule with its health and active alerts."""
         return [rule for group in self._get("rules")["groups"] for rule in group["rules"]]
@@ -59,11 +64,21 @@ class Prometheus:
 
 @contextmanager
 def run_prometheus(
-    targets: Mapping[str, Labels], port: int, rules: Sequence[Path] = SHIPPED_RULES
+    targets: Mapping[str, Labels],
+    port: int,
+    rules: Sequence[Path] = SHIPPED_RULES,
+    history: str = "",
 ) -> Iterator[Prometheus]:
-    """Run Prometheus on `port`. `targets` maps each host:port to scrape to its extra labels."""
+    """Run Prometheus on `port`. `targets` maps each host:port to scrape to its extra labels.
+
+    `history` has the samples to start with, as OpenMetrics lines with timestamps.
+    """
     program = find_program("prometheus")
     with tempfile.TemporaryDirectory() as directory:
+        if history:
+            samples = Path(directory) / "history.txt"
+            samples.write_text(history + "# EOF\n")
+            run_promtool("tsdb", "create-blocks-from", "openmetrics", samples, f"{directory}/data")
         config = {
             "global": {"scrape_interval": f"{SCRAPE_S}s", "evaluation_interval": f"{SCRAPE_S}s"},
             "rule_files": [str(file) for file in rules],

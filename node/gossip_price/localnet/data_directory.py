@@ -1,6 +1,7 @@
 """The data directory of a local network: keys, network file, journals and database.
 
     network.json                        epochs and peers; every node's GP_NETWORK_FILE
+    member-names.json                   the names that the nodes show for members
     node-1/{signing.key,identity.key}   a node's keys, plus journal.sqlite once it has run
     bootstrap/identity.key              the bootstrap node's key
     postgres/                           the embedded database of `up`
@@ -39,6 +40,7 @@ from gossip_price.markets.price_bounds import format_bounds, parse_bounds
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.network.document import DocumentError, Member, NetworkFile
 from gossip_price.network.keys import compute_peer_id
+from gossip_price.network.member_names import NAMES_FILE, encode_names
 from gossip_price.parsing.problems import Problem
 from gossip_price.spec.parse import SpecError, make_network_file
 from gossip_price.spec.parts import NetworkSpec
@@ -159,7 +161,7 @@ class DataDirectory:
         `start` (Unix seconds) is rounded down to a round boundary. If `bootstrap` is given, that
         multiaddress is recorded in the file with the bootstrap node's peer ID.
 
-        Existing keys are reused and the network file is written last and atomically, so an
+        Existing keys are reused and the network file is written after them, atomically, so an
         interrupted creation can be retried. If a network has already run in the directory, its
         missing file is not replaced with a new network. Raises SpecError, DocumentError and
         DataDirectoryError.
@@ -188,7 +190,9 @@ class DataDirectory:
             raise DataDirectoryError(str(error)) from error
         except OSError as error:
             raise self._explain_write(error) from error
-        return self._describe(file)
+        network = self._describe(file)
+        self.write_names(network, spec.member_names)
+        return network
 
     def create_shared(
         self, spec: NetworkSpec, members: Sequence[Member], *, start: int
@@ -222,6 +226,18 @@ class DataDirectory:
         saved = {pair: one.price_only for pair, one in bounds.items()}
         text = format_bounds({pair: one for pair, one in saved.items() if one != UNBOUNDED})
         write_record(self.path / BOUNDS_FILE, text)
+
+    def write_names(self, network: LocalNetwork, given: Mapping[str, str] | None) -> None:
+        """Name each node after its directory, unless a manifest has `given` it another name.
+
+        With None, an existing file is kept, including the user's edits. Raises DataDirectoryError.
+        """
+        path = self.path / NAMES_FILE
+        if given is None and os.path.lexists(path):
+            return
+        names = {node.member.address: node.name for node in network.nodes}
+        names.update(given or {})
+        write_record(path, encode_names(names).rstrip())
 
     @property
     def _bootstrap_key(self) -> Path:
@@ -282,12 +298,12 @@ def _get_initial_members(file: NetworkFile) -> tuple[Member, ...]:
     return epochs[0].members if epochs else ()
 
 
-def write_record(path: Path, line: str) -> None:
-    """Atomically replace a one-line file in a locked directory. Raises DataDirectoryError."""
+def write_record(path: Path, text: str) -> None:
+    """Atomically replace a text file in a locked directory. Raises DataDirectoryError."""
     temporary = path.with_name(f".{path.name}.new")
     try:
-        with temporary.open("w") as file:
-            file.write(f"{line}\n")
+        with temporary.open("w", encoding="utf-8") as file:
+            file.write(f"{text}\n")
             file.flush()
             os.fsync(file.fileno())
         temporary.replace(path)

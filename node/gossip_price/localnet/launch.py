@@ -276,6 +276,8 @@ class Launch:
                 raise LaunchError(message, _EXIT_CONFIGURATION)
             if options.resource is not None:
                 directory.write_bounds(wanted.spec.price_bounds)
+            names = None if options.resource is None else wanted.spec.member_names
+            directory.write_names(existing, names)
             return existing, wanted
         wanted = options.overrides.apply_to(
             options.resource or make_resource({"price": {"interval": INTERVAL_S}})

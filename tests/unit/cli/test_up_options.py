@@ -32,6 +32,7 @@ from gossip_price.localnet.supervisor import Exited, Line
 from gossip_price.localnet.tcp_ports import choose_ports, is_free
 from gossip_price.markets.presets import PRESETS, make_coinbase_like
 from gossip_price.markets.price_bounds import parse_bounds
+from gossip_price.network.member_names import NAMES_FILE, decode_names
 from gossip_price.network.pairs import are_all_real, make_sample_pairs
 from gossip_price.parsing.problems import ProblemsError
 from gossip_price.spec.node_settings import SERVING, STORAGE, make_price_variables, make_variables
@@ -500,3 +501,35 @@ def test_history_options_apply_to_an_existing_network(tmp_path: Path) -> None:
     assert variables == {"GP_COMPACT_AFTER": "6h", "GP_RETENTION": "30d"}
     with pytest.raises(ProblemsError, match="--retention: got '30', expected a duration with"):
         parse("--retention", "30")
+
+
+def read_names(directory: Path) -> dict[str, str]:
+    return decode_names((directory / NAMES_FILE).read_text("utf-8"))
+
+
+def test_nodes_are_named_and_the_last_manifest_overrides_that(tmp_path: Path) -> None:
+    data = ("--data", str(tmp_path))
+    plain = str(write_resource(tmp_path / "plain.yaml", {}))
+    network = load_or_create(parse(*data, "-f", plain))
+    own = {node.member.address: f"node-{k}" for k, node in enumerate(network.nodes, 1)}
+    assert read_names(tmp_path) == own
+    given = {min(own): "Zürich"}
+    named = str(write_resource(tmp_path / "named.yaml", {"memberNames": given}))
+    for options, expected in ((("-f", named), given), ((), given), (("-f", plain), {})):
+        assert load_or_create(parse(*data, *options)) == network
+        assert read_names(tmp_path) == own | expected
+
+
+def test_up_and_compose_name_the_nodes_of_an_older_directory(tmp_path: Path) -> None:
+    data = ("--data", str(tmp_path))
+    load_or_create(parse(*data))
+    own = read_names(tmp_path)
+    (tmp_path / NAMES_FILE).unlink()
+    load_or_create(parse(*data))
+    assert read_names(tmp_path) == own
+    (tmp_path / NAMES_FILE).unlink()
+    assert run(["network", "new", "--keep", *data]) == 0
+    assert read_names(tmp_path) == own
+    (tmp_path / NAMES_FILE).write_text("{}")
+    assert run(["network", "new", "--keep", *data]) == 0
+    assert read_names(tmp_path) == {}

@@ -197,13 +197,16 @@ def make_network(
 ) -> LocalNetwork:
     """Create a network that starts now in the directory `path`, then unlock the directory.
 
-    With `keep`, an existing network is returned unchanged. Raises SpecError, DocumentError and
+    With `keep`, an existing network keeps its keys and epochs. Raises SpecError, DocumentError and
     DataDirectoryError.
     """
     directory = DataDirectory.open(path)
     try:
         existing = directory.load() if keep else None
-        return existing or directory.create(spec, start=int(time.time()), bootstrap=bootstrap)
+        if existing is None:
+            return directory.create(spec, start=int(time.time()), bootstrap=bootstrap)
+        directory.write_names(existing, spec.member_names or None)
+        return existing
     finally:
         directory.close()
 

@@ -1489,6 +1489,24 @@ spec:
                   count: 4
                   storage:
                     size: 1Gi
+              memberNames:
+                type: object
+                description: 'Names to show for members, by signing address in any letter case: at most
+                  256, each of 1 to 63 printable characters. Names are public, because the API and the
+                  dashboard show them. They are local and unsigned: peers never receive them, and a change
+                  starts no epoch and restarts no node. By default, the operator and `up` name their own
+                  nodes.'
+                maxProperties: 256
+                additionalProperties:
+                  type: string
+                  maxLength: 63
+                  x-kubernetes-validations:
+                  - rule: self.matches(r'^[\pL\pM\pN\pP\pS \x{200C}\x{200D}]*$') && self.matches(r'[^
+                      \x{200C}\x{200D}]')
+                    message: must be 1 to 63 printable characters on one line, not only spaces
+                x-kubernetes-validations:
+                - rule: self.all(key, key.matches('(?i)^0x[0-9a-fA-F]{40}$'))
+                  message: 'each key must be a member''s address: 0x and 40 hexadecimal digits'
               bootstrap:
                 type: object
                 description: The bootstrap nodes, which provide peer discovery and never sign.

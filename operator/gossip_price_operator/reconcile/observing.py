@@ -41,6 +41,7 @@ from gossip_price_operator.reconcile.jobs import observe_migration
 from gossip_price_operator.resources.database_secret import sets_own_url
 from gossip_price_operator.resources.metadata import compute_hash, get_template_hash
 from gossip_price_operator.resources.network_file import (
+    FILE_KEY,
     read_network_file,
 )
 
@@ -179,9 +180,9 @@ def observe(ctx: Context) -> Observed:
 
 
 def _is_file_published(gathered: Gathered, name: str) -> bool:
-    """Return whether the ConfigMap that nodes mount matches the epoch record."""
+    """Return whether the network file that nodes mount matches the epoch record."""
     published, record = (
-        (gathered.get(k.CONFIG_MAP, file) or {}).get("data")
+        ((gathered.get(k.CONFIG_MAP, file) or {}).get("data") or {}).get(FILE_KEY)
         for file in (names.network_file(name), names.epochs_record(name))
     )
     return published is not None and published == record

@@ -4,6 +4,9 @@ The record contains every epoch so far, and no pod mounts it. Either ConfigMap c
 the other, so the epochs are lost only if both are deleted. With `deletionPolicy: Retain`, both
 outlive the PriceNetwork along with the keys, and a new network of the same name keeps the network
 ID of its stored prices.
+
+Both also hold the members' names. Only pods read those, but an older operator waits until the two
+ConfigMaps have equal data, and cannot remove a key that a restore has written.
 """
 
 from __future__ import annotations
@@ -13,12 +16,15 @@ from typing import Any, Final
 
 from gossip_price.legacy.documents import parse_network_file
 from gossip_price.network.document import NetworkFile
+from gossip_price.network.member_names import NAMES_BYTES_MAX, NAMES_FILE, encode_names
 from gossip_price.spec.parts import DeletionPolicy
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
 
 FILE_KEY: Final = "network.json"
+#: Kubernetes' limit for all values of a ConfigMap.
+_DATA_BYTES_MAX: Final = 1 << 20
 #: The components whose pods mount the network file.
 _READERS: Final = (names.NODE, names.BOOTSTRAP, names.REPLICA)
 #: Minimum delay between refresh requests for one pod. The kubelet and the node each need about two
@@ -28,7 +34,8 @@ _REFRESH_RETRY_S: Final = 10
 
 def make_network_files(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
     """Return the epoch record and the mounted ConfigMap, in the order they must be written."""
-    text = file.encode().decode()
+    encoded = file.encode()
+    names_text = _make_names_file(inputs, _DATA_BYTES_MAX - len(encoded))
     annotations = {names.NETWORK_ID: file.epochs[0].network_id}
     is_supplied = inputs.has_supplied or inputs.spec.document_ref is not None
     if is_supplied and inputs.has_external_members(file):
@@ -44,10 +51,25 @@ def make_network_files(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
                 annotations=annotations,
                 is_owned=inputs.spec.deletion_policy is DeletionPolicy.DELETE,
             ),
-            "data": {FILE_KEY: text},
+            "data": {FILE_KEY: encoded.decode(), NAMES_FILE: names_text},
         }
         for name in (names.epochs_record(inputs.name), names.network_file(inputs.name))
     ]
+
+
+def _make_names_file(inputs: Inputs, free_bytes: int) -> str:
+    """Return the names file. It is empty if the names do not fit, so that they block no epoch."""
+    retired = {}
+    current = {}
+    for number, identity in sorted(inputs.nodes.items()):
+        name = names.node(inputs.name, number)
+        retired |= dict.fromkeys(identity.retired, name)
+        current[identity.member.address] = name
+        if identity.replaces is not None:
+            current[identity.replaces.address] = name
+    text = encode_names(retired | current | inputs.spec.member_names)
+    fits = len(text.encode()) <= min(free_bytes, NAMES_BYTES_MAX)
+    return text if fits else encode_names({})
 
 
 def read_network_file(config_map: Mapping[str, Any], key: str = FILE_KEY) -> NetworkFile:

@@ -91,6 +91,13 @@ def _awaits_heartbeats(view: View, document: Document | None, now: int) -> bool:
     return now < max(document.start, view.created) + _UNSEEN_S
 
 
+def _name_external(view: View, address: str) -> str:
+    """Return how a message refers to a member that runs elsewhere."""
+    name = None if view.spec is None else view.spec.member_names.get(address)
+    short = shorten_address(address)
+    return f"member {short}" if name is None else f"{name} ({short})"
+
+
 def _describe_members(
     view: View, document: Document | None, responses: Mapping[int, NodeHealth], now: int
 ) -> str:
@@ -111,7 +118,7 @@ def _describe_members(
         # NodesReady already reports unready nodes, and a replaced key is offline on purpose.
         is_up = address not in retired and (workload is None or workload.ready > 0)
         if is_up and (number in by or 2 * len(by) > len(responses.keys() - {number})):
-            subject = f"member {shorten_address(address)}" if number < 0 else f"node {number}"
+            subject = _name_external(view, address) if number < 0 else f"node {number}"
             detail.append(f"{subject} {problem.text}")
     more = f" (and {len(detail) - 2} more)" if len(detail) > 2 else ""
     return "; ".join(detail[:2]) + more

@@ -67,8 +67,19 @@ REJECTED: Final = [
     ({"pushers": [make_pusher() | make_signer_pusher()]}, "exactly one of"),
     ({"pushers": [{**make_signer_pusher(), "wallet": None}]}, "exactly one of"),
     ({"pushers": [make_signer_pusher(), make_signer_pusher("b")]}, "its own wallet"),
+    *(({"memberNames": {bad: "Acme"}}, "40 hexadecimal") for bad in ("node-0", f"0x{KEY}")),
+    *(
+        ({"memberNames": {WALLET: bad}}, "printable characters")
+        for bad in ("", " ", "\u200d", "a\n", "a\tb", "\x1b[0m", "a\u202eb", "a\u2028b", "a\xa0b")
+    ),
+    ({"memberNames": {WALLET: "a" * 64}}, "63"),
+    ({"memberNames": {WALLET: 3}}, "string"),
+    ({"memberNames": {f"0x{number:a>40}": "a" for number in range(257)}}, "256"),
 ]
 ACCEPTED: Final = [
+    {"memberNames": {f"0x{number:040x}": "東" * 63 for number in range(256)}},
+    {"memberNames": {WALLET.upper(): '<b>"A" & $(B)</b> 🚀'}},
+    {"memberNames": {WALLET.replace("E", "e", 1): "क्\u200dष"}},
     {"networkId": "0x" + "aB" * 32, "nodes": {"restartedAt": "2027-01-15T08:00:00Z"}},
     _with_entry(address=WALLET, serviceAccountName="node-0"),
     *(

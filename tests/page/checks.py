@@ -10,6 +10,8 @@ from page.chromium import TIMEOUT_MS
 expect.set_options(timeout=TIMEOUT_MS)
 
 MARKUP = '<img id="injected" src="x" onerror="alert(1)">'
+#: The narrowest viewport of each layout, and two common ones.
+WIDTHS = (320, 360, 621, 801, 861, 981, 1080, 1366)
 MANY_PAIRS = pytest.mark.parametrize("node", [{"pairs": 200}], indirect=True, ids=["200 pairs"])
 #: Lists elements that extend past their card's content box, except in scrollable areas.
 OVERFLOWING = """() => {
@@ -34,14 +36,13 @@ _WAIT_FOR_TEXT = """([selector, text]) => new Promise((resolve) => {
 })"""
 
 
-async def expect_no_overflow(page: Page) -> None:
-    for width in (360, 1280):
+async def expect_no_overflow(page: Page, widths: tuple[int, ...] = (360, 1280)) -> None:
+    for width in widths:
         await page.set_viewport_size({"width": width, "height": 740})
-        assert await page.evaluate("[document.documentElement.scrollWidth, innerWidth]") == [
-            width,
-            width,
-        ]
-        assert await page.evaluate(OVERFLOWING) == []
+        overflowing = await page.evaluate(OVERFLOWING)
+        assert overflowing == [], (width, overflowing)
+        measured = await page.evaluate("[document.documentElement.scrollWidth, innerWidth]")
+        assert measured == [width, width], measured
 
 
 async def expect_text(page: Page, selector: str, text: str) -> None:

@@ -23,9 +23,10 @@ from gossip_price.network.protocols import advertise_protocol
 from page.chromium import TIMEOUT_MS, launch_chromium, make_clock_script
 from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode
 
-WIDE = {"width": 1200, "height": 1582}
-TALL = WIDE | {"height": 1806}
-NARROW = {"width": 360, "height": 1308}
+WIDE = {"width": 1200, "height": 900}
+NARROW = {"width": 360, "height": 900}
+#: Returns the page's height down to the middle of the gap below an element.
+HEIGHT_THROUGH = "(element) => Math.round(element.getBoundingClientRect().bottom) + 8"
 
 
 async def begin_round(node: FakeNode, page: Page) -> None:
@@ -88,13 +89,15 @@ class Screenshot(NamedTuple):
     deviations: Mapping[int, float] = MappingProxyType({})
     pairs: int = 1
     query: str = ""
+    #: The lowest element in a screenshot of the page.
+    last: str = "#network"
 
 
 SCREENSHOTS = (
     Screenshot("light", begin_round, pairs=200, query="?range=1d"),
-    Screenshot("dark", reach_quorum, theme="dark", size=TALL, deviations={3: 0.05}),
-    Screenshot("narrow", reach_quorum, size=NARROW, pairs=200, query="?range=1y"),
-    Screenshot("node-down", silence_member, size=TALL),
+    Screenshot("dark", reach_quorum, theme="dark", deviations={3: 0.05}),
+    Screenshot("narrow", reach_quorum, size=NARROW, pairs=200, query="?range=1y", last="#headline"),
+    Screenshot("node-down", silence_member),
     Screenshot("proof", verify_all, selector=".proofs"),
 )
 
@@ -103,6 +106,7 @@ async def capture(browser: Browser, shot: Screenshot, directory: Path) -> None:
     """Take one screenshot and save it in `directory`."""
     node = FakeNode(deviations=shot.deviations, pairs=shot.pairs)
     node.simulated = True
+    node.names = dict(enumerate(("Acme", "Globex", "Initech", "Umbrella")))
     node.versions = [advertise_protocol(__version__)] * len(node.versions)
     node.prices[2]["price"] += "1"
     node.add_source_result("coinbase", "2934.31", ratio=0.0, latencyMs=84)
@@ -123,6 +127,8 @@ async def capture(browser: Browser, shot: Screenshot, directory: Path) -> None:
     await expect(page.locator("#newest-verdict")).to_contain_text("Verified")
     await expect(page.locator("#chart canvas")).to_be_visible()
     await page.evaluate("scrollTo(0, 0), document.fonts.ready")
+    height = await page.locator(shot.last).evaluate(HEIGHT_THROUGH)
+    await page.set_viewport_size({"width": shot.size["width"], "height": height})
     target = page if shot.selector is None else page.locator(shot.selector)
     path = directory / f"live-page-{shot.name}.png"
     save_small(await target.screenshot(), path)

@@ -44,7 +44,11 @@ DRAW_FLAT_CHART = """async ({ toS, rangeName, ageS, price }) => {
   drawChart({ ...loaded, runs: [candles], gaps: [], stepS, tip: null });
   const labels = { time: [], price: [] };
   const context = document.querySelector("#chart canvas").getContext("2d");
-  context.fillText = (text) => labels[context.textAlign === "center" ? "time" : "price"].push(text);
+  context.fillText = (text, x) => {
+    const isTime = context.textAlign === "center";
+    const isClipped = !isTime && x + context.measureText(text).width > context.canvas.width;
+    labels[isTime ? "time" : "price"].push(isClipped ? "clipped" : text);
+  };
   await new Promise(queueMicrotask); // uPlot paints in a microtask
   return structuredClone(labels);
 }"""
@@ -206,13 +210,14 @@ async def test_price_labels_are_not_rounded(chart_page: Page) -> None:
     assert labels["price"] == ["12,339.50", "12,339.75", "12,340.00", "12,340.25", "12,340.50"]
 
 
-async def test_axes_always_have_labels_and_never_repeat_one(chart_page: Page) -> None:
+async def test_axes_always_have_labels_and_never_repeat_or_clip_one(chart_page: Page) -> None:
     ranges = ("1h", "1d", "1w", "1M", "1y")
-    prices = ("3000", "0.000012417", "0.000000000000000008")
+    prices = ("3000", "0.000012417", "0.0000000012", "0.000000000000000008", "79228162514")
     for width in (260, 360, 1920):
         await chart_page.set_viewport_size({"width": width, "height": 900})
         for case in product(ranges, (0, YEAR_S), prices):
             axes = await draw_flat_chart(chart_page, *case)
             for labels in axes.values():
                 assert labels, (width, case, axes)
+                assert "clipped" not in labels, (width, case, axes)
                 assert all(left != right for left, right in pairwise(labels)), (width, case, axes)

@@ -87,7 +87,8 @@ async def test_shows_round_progress_live(node: FakeNode, open_page: OpenPage) ->
     await expect(page.locator("#now-meter")).to_have_attribute(
         "data-label", re.compile("^settles in [0-9]+\u00a0s$")
     )
-    await expect(page.locator("#now-chips .observed")).to_have_text("2observed2,935.6457")
+    chip = page.locator("#now-chips .observed")
+    await expect(chip).to_have_text("Member 2 0xdCfe…6F3fobserved2,935.6457")
     price = node.store(record)
     await expect_text(page, "#now-stage", "Stored, signed by 3 of 4")
     await expect(page.locator("#price data")).to_have_attribute("value", price["price"])
@@ -108,7 +109,7 @@ async def test_highlights_outlier_without_changing_the_median(
     record = node.begin_round(node.round_index)
     for member in range(4):
         node.observe(record, member)
-    await expect_text(page, "#now-chips .chip.off", "3observed3,082")
+    await expect_text(page, "#now-chips .chip.off", "Member 3 0xDefB…D24eobserved3,082")
     await expect_text(page, "#now-chips .chip.off", "+5.0\u00a0%")
     await expect(page.locator("#now-scale i.off")).to_have_count(1)
     await expect_text(page, "#now-median", "2,935.62475 median of 4 observations")
@@ -742,6 +743,7 @@ async def test_axe_finds_no_accessibility_violations(
     node: FakeNode, open_page: OpenPage, theme: str, width: int
 ) -> None:
     node.simulated = True
+    node.names = {0: "Acme", 3: "Globex"}
     node.isolated = [2]
     node.deaf = [1]
     node.silence(3)
@@ -774,8 +776,9 @@ async def test_axe_finds_no_accessibility_violations(
 async def test_tab_order(node: FakeNode, open_page: OpenPage) -> None:
     page = await open_page(node.url)
     await expect(page.locator("[data-verify]")).to_have_count(12)
+    await expect(page.locator("#download")).to_be_enabled()
     reached = []
-    for _ in range(25):
+    for _ in range(26):
         await page.keyboard.press("Tab")
         reached.append(
             await page.evaluate(
@@ -785,7 +788,7 @@ async def test_tab_order(node: FakeNode, open_page: OpenPage) -> None:
         )
     assert reached == [
         "skip", "theme", "search", "Pair", "Price", "Conf.", "24 h", "Age", "Sources", "ETH-USD",
-        "1h", "1d", "1w", "1M", "1y", "now-time", *["lane-time"] * 4,
+        "1h", "1d", "1w", "1M", "1y", "download", "now-time", *["lane-time"] * 4,
         "matrix", "verify-all", "trusted", "17:19:15", "Verify",
     ]  # fmt: skip
 

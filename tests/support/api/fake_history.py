@@ -56,6 +56,8 @@ class FakeHistory:
         #: Periods without prices, as (from, to) in seconds before the newest price.
         self.gaps: list[tuple[float, float]] = []
         self.complete = True
+        #: The newest price of each pair that does not have a generated one.
+        self.prices = dict(PRICES)
         #: Fields that replace those of a pair's entry in /pairs.
         self.quotes: dict[str, Json] = {}
         #: Responses that replace those of "candles" or "pairs".
@@ -93,10 +95,10 @@ class FakeHistory:
             if any(begin >= newest_s - start_s > end for begin, end in self.gaps):
                 continue
             ages_s = [max(0, newest_s - start_s - step_s * part / 4) for part in range(5)]
-            prices = [_compute_price(pair, age_s) for age_s in ages_s]
+            prices = [self._find_price(pair, age_s) for age_s in ages_s]
             values = {"open": prices[0], "close": prices[-1]}
             values |= {"high": max(prices), "low": min(prices)}
-            candle = {name: f"{value:.12f}" for name, value in values.items()}
+            candle = {name: f"{value:.18f}" for name, value in values.items()}
             candles.append(candle | {"time": format_s(start_s), "count": step_s // 15})
         body = {"pair": pair, "resolution": resolution, "complete": self.complete}
         if not self.complete:
@@ -111,17 +113,20 @@ class FakeHistory:
         quote: Json = dict.fromkeys(("price", "time", "previous", "previousTime", "sources"))
         if (newest_s := self._get_newest_s()) is not None:
             quote = {
-                "price": f"{_compute_price(pair, 0):.12f}",
+                "price": f"{self._find_price(pair, 0):.18f}",
                 "time": format_s(newest_s),
-                "previous": f"{_compute_price(pair, DAY_S):.12f}",
+                "previous": f"{self._find_price(pair, DAY_S):.18f}",
                 "previousTime": format_s(newest_s - DAY_S),
                 "sources": 3 + zlib.crc32(pair.encode()) % 6,
             }
         return {"pair": pair, "confidence": None} | quote | self.quotes.get(pair, {})
 
+    def _find_price(self, pair: str, age_s: float) -> float:
+        return _compute_price(pair, age_s, self.prices.get(pair))
+
 
 @cache  # most tests request the same candles
-def _compute_price(pair: str, age_s: float) -> float:
+def _compute_price(pair: str, age_s: float, newest: float | None) -> float:
     """Return a sum of waves that looks like a random walk at every time scale."""
     seed = zlib.crc32(pair.encode())
     waves = ((20 * 1.9**octave, seed % (97 + octave)) for octave in range(21))
@@ -129,4 +134,4 @@ def _compute_price(pair: str, age_s: float) -> float:
         math.sqrt(period) * (math.sin(age_s / period + phase) - math.sin(phase))
         for period, phase in waves
     )
-    return PRICES.get(pair, 10 ** (seed % 600 / 100 - 3)) * math.exp(0.00004 * move)
+    return (newest or 10 ** (seed % 600 / 100 - 3)) * math.exp(0.00004 * move)

@@ -47,8 +47,6 @@ UNSETTLED: Final = 2
 HEARTBEAT_MS: Final = 5_000
 #: Time elapsed in the current round when the test starts.
 INTO_ROUND_MS: Final = 4_000
-#: Observations have four decimal places.
-_TICK: Final = 10**14
 _get_page_routes: Final = cache(make_page_routes)
 
 
@@ -63,7 +61,8 @@ class FakeNode:
 
     `deviations` maps a member index to the bias of its observations: 0.05 is 5% above the market.
     Only the first of the `pairs` has rounds and signed prices. With `band`, it also has a band,
-    which reaches from 0.05% below the price to 0.06% above.
+    which reaches from 0.05% below the price to 0.06% above. Its market starts at `price`, and
+    observations have `decimals` decimal places.
     """
 
     def __init__(
@@ -72,6 +71,8 @@ class FakeNode:
         *,
         pairs: int = 1,
         band: bool = False,
+        price: float = 2933.9565,
+        decimals: int = 4,
         seed: int = 7,
         deviations: Mapping[int, float] = MappingProxyType({}),
     ) -> None:
@@ -91,6 +92,7 @@ class FakeNode:
         self.proven: list[Json] = []
         self.epochs: dict[Document, Handover | None] = {self.document: None}
         self.rounds: list[Json] = []
+        self.names: dict[int, str] = {}
         self.silent: dict[int, int] = {}
         #: The reason why a member cannot sign, by index.
         self.cannot_sign: dict[int, str] = {}
@@ -112,7 +114,8 @@ class FakeNode:
         self.sources: list[Json] = []
         self.events: list[Json] = []
         self._rng = random.Random(seed)  # noqa: S311  # simulated prices only
-        self._value = 2933.9565
+        self._value = price
+        self._tick: int = 10 ** (18 - decimals)
         #: Observations in the most recently started round, by member index.
         self._observations: dict[int, int] = {}
         self._server: AppServer | None = None
@@ -442,6 +445,7 @@ class FakeNode:
         return {
             "index": index,
             "address": self.addresses[index],
+            "name": self.names.get(index),
             "peerId": self.document.members[index].peer_id,
             "me": index == 0,
             "connected": index != 0 and silent_ms is None,
@@ -538,7 +542,7 @@ class FakeNode:
     def _sample_price(self, member: int) -> int:
         """Return the market price plus random noise and the member's configured deviation."""
         value = self._value * (1 + self._rng.gauss(0, 0.00013) + self.deviations.get(member, 0))
-        return int(value * 10**18) // _TICK * _TICK
+        return int(value * 10**18) // self._tick * self._tick
 
 
 @cache  # every test signs the same history

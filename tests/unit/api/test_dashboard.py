@@ -121,7 +121,7 @@ def test_first_visit_stays_within_size_budget() -> None:
     later = ("vendor/noble", "verify", "current.js", "proof.js")
     verifier = sum(size for path, size in sizes.items() if path.startswith(later))
     verifier -= sizes["verify-bands.js"]  # the page imports it from the start
-    assert sum(sizes.values()) - verifier < 154_000
+    assert sum(sizes.values()) - verifier < 157_000
     assert verifier < 130_000
     assert all(
         gzip.decompress(asset.packed) == asset.content for asset in assets.values() if asset.packed

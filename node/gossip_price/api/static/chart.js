@@ -3,7 +3,7 @@
 
 import uPlot from "./vendor/uplot/dist/uPlot.esm.js";
 import { find, setText } from "./dom.js";
-import { formatMinute, formatShortPrice, formatTime } from "./format.js";
+import { formatMinute, formatPlural, formatShortPrice, formatTime } from "./format.js";
 
 const MINUTE_S = 60;
 const HOUR_S = 3600;
@@ -22,6 +22,8 @@ const TICK_SPACE_PX = 56;
 const TICK_SPACE_SHARE_MAX = 0.45;
 /** The smallest distance between price ticks that uPlot supports. */
 const PRICE_STEP_MIN = 1e-16;
+const PRICE_GAP_PX = 8;
+const AXIS_FONT = "12px Inter, system-ui, sans-serif";
 const MONTHS = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");
 /** The least part of a range that the time axis covers. */
 const RANGE_SHARE_MIN = 0.1;
@@ -85,7 +87,7 @@ function makePlot(data) {
   const [line, band, ink, grid, gap] = ["accent", "band", "ink-2", "rule", "gap"].map(readColour);
   const axis = {
     stroke: ink,
-    font: "12px Inter, system-ui, sans-serif",
+    font: AXIS_FONT,
     ticks: { show: false },
     border: { show: false },
   };
@@ -115,10 +117,10 @@ function makePlot(data) {
         {
           ...axis,
           side: 1,
-          gap: 8,
+          gap: PRICE_GAP_PX,
           grid: { stroke: grid, width: 1 },
           space: 44,
-          size: (_, values) => 16 + 7.2 * Math.max(4, ...(values ?? []).map((one) => one.length)),
+          size: measurePriceAxis,
           values: (_chart, ticks, _axis, _space, step) => formatPriceTicks(ticks, step),
         },
       ],
@@ -205,6 +207,15 @@ function formatPriceTicks(ticks, step) {
   return ticks.map((price) => price.toLocaleString("en", decimals));
 }
 
+/** Return the width that the price labels need. uPlot first asks without any labels. */
+function measurePriceAxis({ ctx }, labels) {
+  ctx.save();
+  ctx.font = AXIS_FONT;
+  const widths = (labels ?? []).map((label) => ctx.measureText(label).width);
+  ctx.restore();
+  return 2 * PRICE_GAP_PX + Math.max(0, ...widths);
+}
+
 const measure = (box) => ({ width: Math.max(200, box.clientWidth), height: box.clientHeight });
 
 function showReadout(chart) {
@@ -227,8 +238,7 @@ function describeCandle({ startS, low, high, close, count }) {
   const start = formatMinute(1000 * startS, 1000 * shown.toS);
   const time = shown.stepS === DAY_S ? new Date(1000 * startS).toISOString().slice(0, 10) : start;
   const [from, to, last] = [low, high, close].map(formatShortPrice);
-  const prices = `${count.toLocaleString("en")} ${count === 1 ? "price" : "prices"}`;
-  return `${time} · ${from} to ${to} · Close ${last} · ${prices}`;
+  return `${time} · ${from} to ${to} · Close ${last} · ${formatPlural(count, "price")}`;
 }
 
 /** Recreate the chart so that it uses the current theme's colours. */

@@ -114,6 +114,9 @@ export function formatOffset(ms) {
     : `${addSign(ms, (size / 1000).toFixed(1))}\u00a0s`;
 }
 
+/** Format a count with its noun, such as 1 member or 4 members. */
+export const formatPlural = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+
 /** Abbreviate a large count: 12345 becomes 12.3k. */
 export function formatCount(count) {
   if (count < 1000) return String(count);

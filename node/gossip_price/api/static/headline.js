@@ -2,8 +2,9 @@
 
 import { drawBand } from "./band.js";
 import { drawIfChanged, find, make, makeIcon, setText } from "./dom.js";
-import { formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
+import { formatPlural, formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
 import { getNow, analyzeObservations } from "./model.js";
+import { drawMember, findMember, formatMember } from "./names.js";
 
 /** The icon and colour of each kind of verdict; see current.js. Only a current price is green. */
 const VERDICTS = {
@@ -27,6 +28,7 @@ export function drawHeadline(state) {
     if (newest === null) return [make("span", { class: "waiting" }, waiting)];
     const { head, tail } = splitPrice(newest.price);
     const quote = newest.pair.split("-")[1] ?? "";
+    find("price").style.setProperty("--characters", head.length + tail.length);
     return [
       make("data", { value: newest.price, title: newest.price }, head, make("span", { class: "tail" }, tail)),
       make("span", { class: "unit" }, quote),
@@ -61,10 +63,10 @@ export function drawHeadline(state) {
     ` UTC, ${shown[2]}`,
   ]);
   const members = state.network?.members ?? [];
-  const signers = newest.signatures.map((one) => one.signer);
+  const signers = newest.signatures.map((one) => findMember(state.network, one.signer));
   const { document: epoch, observed = [], price } = newest;
-  const addresses = members.map((one) => one.address);
-  drawIfChanged(find("price-signers"), [signers, observed, addresses, isRefused], () => {
+  const identities = signers.map(({ address, index, name }) => [address, index, name]);
+  drawIfChanged(find("price-signers"), [identities, observed, members.length, isRefused], () => {
     if (isRefused) return [];
     const { byMember } = analyzeObservations(observed, epoch?.maxDeviation ?? 10_000, price);
     const count = [...byMember.values()].filter((one) => one.price !== null).length;
@@ -75,23 +77,21 @@ export function drawHeadline(state) {
         {},
         `${median}Signed by ${signers.length} of ${epoch?.members.length ?? members.length} members (${epoch?.minimumSigners ?? "?"} required).`,
       ),
-      make("ul", {}, ...signers.map((one) => drawSigner(one, members, byMember.get(one)))),
+      make("ul", {}, ...signers.map((one) => drawSigner(one, byMember.get(one.address)))),
     ];
   });
 }
 
-function drawSigner(address, members, observation) {
-  const member = members.find((one) => one.address === address);
+function drawSigner(member, observation) {
+  const { address, index } = member;
   const price = observation?.price ? formatPrice(observation.price) : "";
   const deviation = observation?.isOutlier ? ` (outlier: ${formatRatio(observation.ratio)})` : "";
   return make(
     "li",
     { title: `${address} signed${price ? ` and observed ${observation.price}${deviation}` : ""}` },
     makeIcon("yes"),
-    member ? make("b", {}, String(member.index)) : null,
-    price
-      ? make("span", { class: observation.isOutlier ? "number off" : "number" }, `observed ${price}`)
-      : make("code", {}, shorten(address)),
+    drawMember(member, index === undefined ? null : `Member ${index}`),
+    price ? make("span", { class: observation.isOutlier ? "number off" : "number" }, `observed ${price}`) : null,
   );
 }
 
@@ -123,20 +123,14 @@ export function drawNetworkInfo({ connection, network, clock }) {
   const text = { connecting: "Connecting…", live: "Live", lost: "Disconnected" };
   setText(link.querySelector("span"), text[connection.status]);
   if (network === null || clock === null) return;
-  const count = network.members.length;
-  setText(
-    find("tagline"),
-    `Prices observed and signed by ${count} independent members. Each price requires ${network.quorum.needed} signatures.`,
-  );
+  const members = formatPlural(network.members.length, "member");
+  const signatures = formatPlural(network.quorum.needed, "signature");
+  setText(find("tagline"), `Prices observed and signed by ${members}. Each price requires ${signatures}.`);
   drawIfChanged(find("document"), network.epoch, () => [
     `epoch ${network.epoch.number}, `,
     make("code", {}, network.epoch.hash),
   ]);
-  find("network").classList.toggle("side-by-side", count <= 7);
-  const me =
-    network.me === null
-      ? `a ${network.role} node`
-      : `member ${network.members.find((one) => one.me)?.index ?? "?"}`;
+  const me = network.me === null ? `a ${network.role} node` : formatMember(findMember(network, network.me));
   setText(
     find("about"),
     `Served by ${me} of network ${shorten(network.networkId)}. Epoch ${network.epoch.number}, one round every ${formatDuration(1000 * network.interval)}. Times are UTC.`,

@@ -2,6 +2,7 @@
 
 import { findRuns, findTip, RANGES, syncHistory } from "./candles.js";
 import { importWithRetry } from "./connection.js";
+import { downloadCsv } from "./csv.js";
 import { find, make, setText } from "./dom.js";
 import { formatDuration, formatMinute, formatRatio, formatShortPrice } from "./format.js";
 import { findQuotable } from "./model.js";
@@ -11,6 +12,8 @@ let chart = null;
 let hasChartFailed = false;
 let drawn = null;
 
+const hasCandles = ({ loaded }) => loaded?.candles.length > 0;
+
 export function setUpHistory(state, changeView) {
   for (const [range, { name }] of RANGES) {
     const label = `${range}: last ${name}`;
@@ -18,6 +21,10 @@ export function setUpHistory(state, changeView) {
     button.addEventListener("click", () => changeView({ range }));
     find("ranges").append(button);
   }
+  find("download").addEventListener("click", () => {
+    syncHistory(state); // the latest selection may not have been drawn yet
+    if (hasCandles(state.history)) downloadCsv(state.history);
+  });
   importWithRetry(() => import("./chart.js"))
     .then(
       (module) => (chart = module),
@@ -37,11 +44,12 @@ export function drawHistory(state) {
   setText(find("chart-empty"), describeEmpty(state.history));
   setText(find("chart-problem"), describeProblem(state.history));
   find("chart").setAttribute("aria-busy", String(loaded === null && problem === null));
+  find("download").disabled = !hasCandles(state.history);
   const tip = loaded && findTip(loaded, findQuotable(state, pair));
   const tipKey = JSON.stringify(tip);
   if (drawn?.loaded === loaded && drawn.chart === chart && drawn.tipKey === tipKey) return;
   drawn = { loaded, chart, tipKey };
-  const series = loaded?.candles.length > 0 ? findRuns(loaded, range, state.network) : null;
+  const series = hasCandles(state.history) ? findRuns(loaded, range, state.network) : null;
   const summary = series ? summarize(loaded.candles, tip) : "";
   setText(find("chart-summary"), summary);
   setText(find("chart-coverage"), series ? describeCoverage(loaded, range, series.gaps) : "");

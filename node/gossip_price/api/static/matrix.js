@@ -2,31 +2,33 @@
 // node classifies members as `isolated` or `deaf`; this module only highlights them.
 
 import { drawIfChanged, find, make, setText } from "./dom.js";
-import { formatCount, shorten } from "./format.js";
+import { formatCount } from "./format.js";
 import { isOffline } from "./model.js";
+import { drawMember, findMember, formatMember } from "./names.js";
 
 /** Above this many members, cells have no room for a count and show only a colour and tooltip. */
 const NUMBERS_MAX = 24;
 
 export function drawMatrix({ network }) {
   if (network === null) return;
-  const { matrix, members, isolated = [], deaf = [] } = network;
-  const known = new Map(members.map((one) => [one.address, one]));
-  const states = matrix.members.map((address) => known.get(address)?.state ?? "never");
+  const { matrix, isolated = [], deaf = [] } = network;
+  const known = new Map(matrix.members.map((address) => [address, findMember(network, address)]));
+  const labels = [...known.values()].map(({ name, state }) => [name, state]);
   const reports = matrix.rows.filter((row) => row.heard.some((count) => count !== null)).length;
   setText(find("matrix-aside"), `${reports} of ${matrix.members.length} reporting`);
-  drawIfChanged(find("matrix"), [matrix, states, isolated, deaf], () => [
+  drawIfChanged(find("matrix"), [matrix, labels, isolated, deaf], () => [
     drawTable(matrix, known, isolated, deaf),
   ]);
   drawVerdict(matrix, known, isolated, deaf);
 }
 
 function drawTable(matrix, known, isolated, deaf) {
-  const name = (address) => String(known.get(address)?.index ?? "?");
+  const number = (address) => String(known.get(address).index ?? "?");
+  const name = (address) => formatMember(known.get(address));
   const isAddressOffline = (address) => isOffline(known.get(address));
   const columns = matrix.members.map((address) => {
     const lost = isolated.includes(address) || isAddressOffline(address);
-    return make("th", { scope: "col", class: lost ? "lost" : null, title: address }, name(address));
+    return make("th", { scope: "col", class: lost ? "lost" : null, title: name(address) }, number(address));
   });
   const rows = matrix.rows.map((row) => {
     const isDeaf = deaf.includes(row.member);
@@ -50,7 +52,7 @@ function drawTable(matrix, known, isolated, deaf) {
       cell.title =
         sender === row.member
           ? "Same member"
-          : `Messages received by member ${name(row.member)} from member ${name(sender)}: ${count ?? "not reported"}${isLinkDown ? " (currently not receiving)" : ""}`;
+          : `Messages received by ${name(row.member)} from ${name(sender)}: ${count ?? "not reported"}${isLinkDown ? " (currently not receiving)" : ""}`;
       if (sender === row.member) cell.className = "self";
       else if (count === null) cell.className = "unknown";
       else if (isolated.includes(sender) || isAddressOffline(sender)) cell.className = "lost";
@@ -58,12 +60,8 @@ function drawTable(matrix, known, isolated, deaf) {
       else cell.className = `heat-${Math.max(1, Math.ceil((4 * count) / maxCount))}`;
       return cell;
     });
-    const head = make(
-      "th",
-      { scope: "row", title: row.member },
-      make("b", {}, name(row.member)),
-      make("code", {}, shorten(row.member)),
-    );
+    const label = make("div", { class: "numbered" }, make("b", {}, number(row.member)), drawMember(known.get(row.member)));
+    const head = make("th", { scope: "row", title: row.member }, label);
     const tag = isDeaf
       ? "not receiving"
       : isSilent
@@ -71,7 +69,7 @@ function drawTable(matrix, known, isolated, deaf) {
         : known.get(row.member)?.me
           ? "this node"
           : null;
-    if (tag) head.append(make("span", { class: `tag ${isDeaf || isSilent ? "bad" : ""}` }, tag));
+    if (tag) label.append(make("span", { class: `tag ${isDeaf || isSilent ? "bad" : ""}` }, tag));
     return make("tr", { class: isDeaf ? "deaf" : isSilent ? "stale" : null }, head, ...cells);
   });
   return make(
@@ -86,16 +84,16 @@ function drawTable(matrix, known, isolated, deaf) {
 }
 
 function drawVerdict(matrix, known, isolated, deaf) {
-  const name = (address) => `${known.get(address)?.index ?? "?"} (${shorten(address)})`;
+  const name = (address, noun = "Member") => formatMember(known.get(address), noun);
   const offline = matrix.members.filter((address) => isOffline(known.get(address)));
   const sentences = [];
-  if (offline.length > 0)
-    sentences.push(`${offline.length > 1 ? "Members" : "Member"} ${listNames(offline.map(name))} ${offline.length > 1 ? "are" : "is"} silent.`);
+  const silent = offline.map((address, at) => name(address, at === 0 ? "Member" : "member"));
+  if (silent.length > 0) sentences.push(`${listNames(silent)} ${silent.length > 1 ? "are" : "is"} silent.`);
   const onlineOnly = (list) => list.filter((address) => !offline.includes(address));
   for (const address of onlineOnly(isolated))
-    sentences.push(`Member ${name(address)} is isolated: most members receive nothing from it.`);
+    sentences.push(`${name(address)} is isolated: most members receive nothing from it.`);
   for (const address of onlineOnly(deaf))
-    sentences.push(`Member ${name(address)} is not receiving from some or all members.`);
+    sentences.push(`${name(address)} is not receiving from some or all members.`);
   const verdict = find("matrix-verdict");
   verdict.dataset.good = String(sentences.length === 0);
   setText(verdict, sentences.join(" ") || "No connectivity problems detected.");

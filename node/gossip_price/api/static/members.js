@@ -1,8 +1,9 @@
 // The members table: state, observation, clock offset, peers, last contact and version.
 
 import { drawIfChanged, find, make, makeCell, makeTable, setText } from "./dom.js";
-import { formatAgo, formatOffset, formatPrice, shorten } from "./format.js";
+import { formatAgo, formatOffset, formatPrice } from "./format.js";
 import { computeLastSeenAgeMs, getNow, analyzeRound } from "./model.js";
+import { drawMember } from "./names.js";
 
 /** A heartbeat can take two seconds to arrive, so a smaller offset does not indicate clock skew. */
 const CLOCK_SKEW_MS = 2000;
@@ -40,6 +41,7 @@ function describe(member, observation, network, now) {
   return {
     address: member.address,
     index: member.index,
+    name: member.name,
     me: member.me,
     state: member.state ?? (member.connected ? "connected" : "not connected"),
     obstacle: member.inOtherEpoch ? "other epoch" : member.cannotSign ? "cannot sign" : null,
@@ -61,11 +63,13 @@ function drawRow(member, count) {
   const cells = [
     makeCell(
       identity,
-      [
-        make("b", { class: "number" }, String(member.index)),
-        make("code", { title: member.address }, shorten(member.address)),
+      make(
+        "div",
+        { class: "numbered" },
+        make("b", {}, String(member.index)),
+        drawMember(member),
         member.me ? make("span", { class: "tag" }, "this node") : null,
-      ],
+      ),
       { class: "identity" },
     ),
     makeCell(

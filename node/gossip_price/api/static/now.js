@@ -1,8 +1,9 @@
 // The current round panel: observations, their median, signatures and the settlement countdown.
 
 import { drawIfChanged, find, make, makeIcon, makeJump, setText } from "./dom.js";
-import { formatPrice, formatRatio, formatDuration } from "./format.js";
+import { formatPlural, formatPrice, formatRatio, formatDuration } from "./format.js";
 import { findJump, findLeadingReport, getNow, isOffline, analyzeRound } from "./model.js";
+import { drawMember, formatMember } from "./names.js";
 import { setRoundLink } from "./view.js";
 
 const PREVIOUS_ROUNDS = 4;
@@ -41,7 +42,7 @@ function drawCurrent(state, round, now) {
   const signers = leading?.signers ?? [];
   drawIfChanged(
     find("now-chips"),
-    [round.round, members.map((one) => [one.address, one.state]), signers, [...analysis.byMember]],
+    [round.round, members.map((one) => [one.address, one.name, one.state]), signers, [...analysis.byMember]],
     () => members.map((member) => drawChip(member, signers, analysis.byMember.get(member.address))),
   );
   find("now-chips").classList.toggle("dense", members.length > CHIPS_MAX);
@@ -65,7 +66,7 @@ function clearCurrent(state, now) {
 function drawMedian(round, { median, byMember }, members) {
   const count = [...byMember.values()].filter(({ price }) => price !== null).length;
   const soFar = round.state === "observing" ? " so far" : "";
-  const text = ` median of ${count} ${count === 1 ? "observation" : "observations"}${soFar}`;
+  const text = ` median of ${formatPlural(count, "observation")}${soFar}`;
   drawIfChanged(find("now-median"), [median, text], () =>
     median === null ? [] : [make("b", { title: median }, formatPrice(median)), text],
   );
@@ -103,10 +104,10 @@ function drawChip(member, signers, observation) {
     "div",
     {
       class: `chip ${text} ${observation?.isOutlier ? "off" : ""}`,
-      title: `${member.index} ${member.address}: ${text}${observation ? `, observed ${observation.price ?? "no price"}` : ""}${observation?.isOutlier ? " (outlier)" : ""}`,
+      title: `${formatMember(member, "Member")}: ${text}${observation ? `, observed ${observation.price ?? "no price"}` : ""}${observation?.isOutlier ? " (outlier)" : ""}`,
     },
+    drawMember(member, `Member ${member.index}`),
     make("span", { class: "dot" }, signed ? makeIcon("yes") : null),
-    make("b", {}, String(member.index)),
     make("span", { class: "word" }, text),
     make("span", { class: "observation" }, priceText),
   );

@@ -5,6 +5,7 @@ import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
 import { formatPrice, shorten } from "./format.js";
 import { findJump, getVerdict } from "./model.js";
+import { findMember } from "./names.js";
 import { hasEpoch, lacksTrusted, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 import { setRoundLink } from "./view.js";
 
@@ -63,7 +64,7 @@ export function drawPrices(state, count) {
     updateButton(row, verdict);
     wanted.push(row);
     if (verdict?.open)
-      wanted.push(drawProofIfChanged(kept.get(`proof ${price.id}`), verdict));
+      wanted.push(drawProofIfChanged(kept.get(`proof ${price.id}`), verdict, state.network));
   }
   wanted.forEach((row, at) => {
     if (body.children[at] !== row) body.insertBefore(row, body.children[at] ?? null);
@@ -71,10 +72,11 @@ export function drawPrices(state, count) {
   while (body.children.length > wanted.length) body.lastElementChild.remove();
 }
 
-function drawProofIfChanged(before, verdict) {
-  const text = JSON.stringify(verdict);
+function drawProofIfChanged(before, verdict, network) {
+  const names = verdict.signers?.map((address) => findMember(network, address).name);
+  const text = JSON.stringify([verdict, names]);
   if (before && before.shown === text) return before;
-  const row = drawProof(verdict);
+  const row = drawProof(verdict, names);
   row.dataset.key = `proof ${verdict.id}`;
   row.shown = text;
   return row;
@@ -213,9 +215,9 @@ function summarize(text, good) {
   setText(summary, text);
 }
 
-function drawProof(verdict) {
+function drawProof(verdict, names) {
   const { title, icon, good } = describeOutcome(verdict);
-  const details = verdict.reason === NOT_CHECKED ? [make("p", {}, `${verdict.detail}.`)] : proof.drawDetails(verdict);
+  const details = verdict.reason === NOT_CHECKED ? [make("p", {}, `${verdict.detail}.`)] : proof.drawDetails(verdict, names);
   const attributes = { role: "cell", colspan: COLUMNS.length, class: "proof", "data-good": good };
   const cell = make("td", attributes, make("p", { class: "outcome" }, makeIcon(icon), title), ...details);
   return make("tr", { role: "row", class: "proof-row" }, cell);

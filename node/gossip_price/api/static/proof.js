@@ -18,17 +18,19 @@ export function verifySettled(price, trusted, epochs) {
   }
 }
 
-/** Return the elements that say what the verifier established, or why it could not. */
-export function drawDetails(verdict) {
-  if (verdict.proven) return [drawEvidence(verdict)];
+/** Return the elements that say what the verifier established, or why it could not. `names` are the signers'. */
+export function drawDetails(verdict, names) {
+  if (verdict.proven) return [drawEvidence(verdict, names)];
   return [
     make("p", {}, makeCode(verdict.reason), `: ${verdict.detail}`),
     verdict.isUndecided ? make("p", {}, "The price may be valid, but this data is not enough to check it.") : null,
   ];
 }
 
-function drawEvidence(verdict) {
-  const signers = verdict.signers.map((one) => makeItem(makeIcon("yes"), makeCode(one)));
+function drawEvidence(verdict, names) {
+  const signers = verdict.signers.map((address, at) =>
+    makeItem(makeIcon("yes"), makeCode(address), names[at] && make("bdi", {}, names[at])),
+  );
   return make(
     "ul",
     {},
@@ -37,6 +39,7 @@ function drawEvidence(verdict) {
     makeItem(
       `Valid signatures from ${signers.length} distinct members (${verdict.needed} required):`,
       make("ul", { class: "signed" }, ...signers),
+      names.some(Boolean) ? "Only the addresses are proven. The names are this node’s labels." : null,
     ),
     makeItem(
       `The member list comes from epoch ${verdict.epoch}, whose recomputed hash is `,

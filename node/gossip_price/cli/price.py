@@ -8,8 +8,7 @@ import json
 import os
 import signal
 import sys
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from itertools import chain
 from typing import Final
 
@@ -19,6 +18,7 @@ from gossip_price.cli.shared_options import add_scheme, parse_pairs
 from gossip_price.cli.status import find_default_url
 from gossip_price.client import AsyncClient, ClientError, CurrentPrice
 from gossip_price.client.asynchronous import NODES_MAX, PAIRS_MAX
+from gossip_price.client.node import Node
 from gossip_price.formats.json_values import read_hex
 from gossip_price.formats.rfc3339 import format_valid_s
 from gossip_price.parsing.durations import format_duration
@@ -89,7 +89,7 @@ def run(options: argparse.Namespace) -> int:
     urls = list(dict.fromkeys(options.url or [find_default_url(os.environ)]))
     try:
         _check_limits(pairs, options.max_age)
-        client = _CommandClient(urls, options.trust, options.max_age)
+        client = _CommandClient(urls, options.trust, max_age=options.max_age)
     except ValueError as error:
         _report(str(error))
         return FAILED
@@ -111,19 +111,21 @@ def run(options: argparse.Namespace) -> int:
     return PARTIAL if errors else COMPLETE
 
 
-class _CommandClient(AsyncClient):
-    """A client for one query, with the proxy and CAs of the other commands. Raises ValueError."""
+class _CommandNode(Node):
+    """A node that is reached with the proxy and CAs of the other commands."""
 
-    def __init__(self, urls: Sequence[str], trust: str, max_age_s: int | None) -> None:
-        self._transport = NodeTransport()
-        with _hiding_library_variables():
-            super().__init__(urls, trust, max_age=max_age_s)
-        for node in self._nodes:
-            node._send = self._transport.handle_async_request
+    def _make_transport(self, _url: object) -> NodeTransport:
+        return NodeTransport()
+
+
+class _CommandClient(AsyncClient):
+    """A client for one query."""
+
+    _node_type = _CommandNode
 
     async def fetch(self, pairs: Sequence[str]) -> dict[str, _Result]:
         """Return each pair's price or error, and close the client."""
-        async with self._transport, self:
+        async with self:
             results = await asyncio.gather(*map(self._find, pairs))
         # A price can expire while another pair waits for a slow node.
         return dict(zip(pairs, map(self._recheck, results), strict=True))
@@ -147,17 +149,6 @@ class _CommandClient(AsyncClient):
             except UnprovenError as error:
                 return ClientError(error.reason, f"{result.pair}: {error.detail}")
         return result
-
-
-@contextmanager
-def _hiding_library_variables() -> Iterator[None]:
-    """Hide the settings of the client's own transport, which is unused but fails on bad ones."""
-    names = [name for name in os.environ if name.upper().endswith(("_PROXY", "SSL_CERT_FILE"))]
-    hidden = {name: os.environ.pop(name) for name in names}
-    try:
-        yield
-    finally:
-        os.environ.update(hidden)
 
 
 def _parse_trust(text: str) -> str:

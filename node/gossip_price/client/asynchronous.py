@@ -38,6 +38,9 @@ class AsyncClient:
     ```
     """
 
+    #: `gossip-price price` connects to nodes in another way.
+    _node_type: type[Node] = Node
+
     def __init__(
         self,
         nodes: str | Iterable[str],
@@ -57,7 +60,9 @@ class AsyncClient:
             raise ValueError("trust: expected an epoch hash, 0x and 64 hex digits") from None
         timeout_s = _read_seconds("timeout", timeout)
         max_age_s = None if max_age is None else _read_seconds("max_age", max_age)
-        self._nodes = [Node(url, number, timeout_s) for number, url in enumerate(urls, 1)]
+        self._nodes = [
+            self._node_type(url, number, timeout_s) for number, url in enumerate(urls, 1)
+        ]
         self._chain = TrustedChain(trust)
         file = None if state is None else StateFile(state, trust)
         if file is not None:

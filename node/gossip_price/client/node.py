@@ -47,9 +47,7 @@ class Node(NodeApi):
         #: The monotonic time until which the node has rate-limited prices, and its explanation.
         self._limited_until = -math.inf
         self._limit_detail = ""
-        is_direct = urllib.request.proxy_bypass(parsed.host)
-        proxy = None if is_direct else urllib.request.getproxies().get(parsed.scheme)
-        self._transport = Transport(verify=_get_ssl_context(), proxy=proxy)
+        self._transport = self._make_transport(parsed)
         headers = {"accept-encoding": "identity", "user-agent": "gossip-price-client"}
         super().__init__(url, self._transport.handle_async_request, timeout_s, BYTES_MAX, headers)
         self.name = f"node {number} ({self.origin})"
@@ -94,6 +92,11 @@ class Node(NodeApi):
                 self._limited_until = time.monotonic() + pause_s
                 self._limit_detail = error.detail
             raise
+
+    def _make_transport(self, url: httpx.URL) -> httpx.AsyncBaseTransport:
+        is_direct = urllib.request.proxy_bypass(url.host)
+        proxy = None if is_direct else urllib.request.getproxies().get(url.scheme)
+        return Transport(verify=_get_ssl_context(), proxy=proxy)
 
     async def _request_with_retry(
         self, path: str, query: Mapping[str, str], etag: str | None

@@ -59,7 +59,7 @@ def make_network_files(inputs: Inputs, file: NetworkFile) -> list[Manifest]:
 
 def _make_names_file(inputs: Inputs, free_bytes: int) -> str:
     """Return the names file. It is empty if the names do not fit, so that they block no epoch."""
-    retired = {}
+    retired: dict[str, str] = {}
     current = {}
     for number, identity in sorted(inputs.nodes.items()):
         name = names.node(inputs.name, number)

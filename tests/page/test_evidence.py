@@ -13,6 +13,7 @@ from gossip_price.formats.evidence import (
     NOTICE,
     PATH,
     Evidence,
+    EvidenceMember,
     EvidenceObservation,
     EvidenceQuote,
     EvidenceStep,
@@ -84,3 +85,29 @@ async def test_chosen_round_shows_its_evidence_or_why_there_is_none(
     await page.keyboard.press("Escape")
     await expect(page).to_have_url(node.url + "?pair=ETH-USD")
     await expect(link).to_be_focused()
+
+
+async def test_members_have_the_names_and_addresses_of_the_rounds_own_epoch(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    evidence = make_evidence(node.rounds[1]["round"])
+    evidence.named_summary = f"No price: nothing from {MARKUP} reached Globex."
+    for digit, name in zip("1234", ("Globex", MARKUP, None, "W" * 63), strict=True):
+        evidence.roster.append(EvidenceMember("0x" + digit * 40, name))
+    response = msgspec.to_builtins(evidence)
+    page = await open_page(node.url)
+    await page.route(f"**{PATH}?*", lambda route: route.fulfill(json=response))
+    await page.get_by_role("link", name="17:19:30").press("Enter")
+    await expect_text(page, "#evidence-summary", evidence.named_summary)
+    members = page.locator('#evidence td[data-label="Member"]')
+    await expect(members).to_have_text(
+        ["Globex 0x1111…1111 (this node)", f"{MARKUP} 0x2222…2222", "2", "W" * 63 + " 0x4444…4444"]
+    )
+    await expect(members.get_by_title("0x" + "1" * 40)).to_be_visible()
+    await expect_no_overflow(page)
+
+    # During an upgrade, a load balancer can pass the request to an older node.
+    del response["roster"], response["namedSummary"]
+    await page.locator("#round-older").press("Enter")
+    await expect(members).to_have_text(["0 (this node)", "1", "2", "3"])
+    await expect_text(page, "#evidence-summary", evidence.summary)

@@ -4,6 +4,7 @@ import { ApiProblem, fetchJson } from "./connection.js";
 import { drawIfChanged, find, make, makeCell, makeTable, setText } from "./dom.js";
 import { formatPrice, formatTime } from "./format.js";
 import { getNow } from "./model.js";
+import { drawMember } from "./names.js";
 import { describeReason, isUnlisted } from "./sources.js";
 import { formatRound } from "./view.js";
 
@@ -56,7 +57,8 @@ export function drawEvidence(state) {
   newer.dataset.round = startMs + intervalMs > now ? "" : formatRound(startMs + intervalMs);
   newer.ariaDisabled = String(newer.dataset.round === "");
   setText(find("evidence-title"), `${pair} at ${formatTime(startMs, now)} UTC`);
-  setText(find("evidence-summary"), evidence?.summary ?? (problem ? "" : "Loading…"));
+  const summary = evidence?.namedSummary ?? evidence?.summary;
+  setText(find("evidence-summary"), summary ?? (problem ? "" : "Loading…"));
   setText(find("evidence-problem"), problem);
   drawIfChanged(find("evidence-body"), evidence, () => (evidence ? drawBody(evidence) : []));
 }
@@ -82,13 +84,14 @@ async function load(target, mayChange) {
 
 const showPrice = (price) => (price ? formatPrice(price) : "no price");
 
-function drawBody({ notice, member, members, needed, outcome, price, confidence, signers, observations, steps }) {
+function drawBody(evidence) {
+  const { notice, members, needed, outcome, price, confidence, signers, observations, steps } = evidence;
   const result = price ? formatPrice(price) + (confidence ? ` ± ${formatPrice(confidence)}` : "") : outcome;
   const report = outcome === "unpriced" ? "a report without this pair" : "a report";
   const rows = Array.from({ length: members }, (_, index) => {
     const one = observations.find((observation) => observation.member === index);
     return [
-      index === member ? `${index} (this node)` : String(index),
+      drawObserver(evidence, index),
       one ? showPrice(one.price) : "not received",
       { true: "yes", false: "no" }[one?.used] ?? "–",
       signers.includes(index) ? "yes" : "no",
@@ -101,6 +104,13 @@ function drawBody({ notice, member, members, needed, outcome, price, confidence,
     drawTable("Observations", ["Member", "Observation", "In the report", "Signed"], rows),
     ...(steps.length > 0 ? steps.map(drawStep) : [make("h3", {}, "This node did not query its sources")]),
   ];
+}
+
+/** The roster is that of the round's epoch, whose numbers may differ from today's. Older nodes send none. */
+function drawObserver({ member, roster }, index) {
+  const own = index === member ? " (this node)" : "";
+  const observer = roster?.[index];
+  return [observer?.name ? drawMember(observer) : String(index), own];
 }
 
 function drawStep({ pair, role, price, reason, detail, quotes }) {

@@ -72,11 +72,11 @@ _GONE: Final = (
 _ONLINE: Final = f"({_GONE} or max by (member) ({_PRESENT}) or max by (member) ({_CAN_SIGN}))"
 _LOST: Final = "increase(gossip_price_rounds_lost_total{$m}[$window])"
 _PAIR: Final = '{$m,pair=~"$pair"}'
-#: 1 for each named member, with the name that most nodes give it. Taking the name from the end of
-#: the time range keeps a renamed member's graph in one piece.
+#: 1 for each named member, with the name that most nodes give it. A rename starts a new line in a
+#: graph. `@ end()` would avoid that, but the Prometheus of Ubuntu 22.04 rejects it.
 _NAMES: Final = (
     "group by (member, name) (topk by (member) (1,"
-    " count by (member, name) (gossip_price_member_info{$m} @ end())))"
+    " count by (member, name) (gossip_price_member_info{$m})))"
 )
 
 

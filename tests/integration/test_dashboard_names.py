@@ -84,10 +84,12 @@ def test_table_has_one_row_for_each_member(prometheus: Prometheus, job: str) -> 
 
 
 @pytest.mark.parametrize("job", CASES)
-def test_graph_has_one_unbroken_line_for_each_member(prometheus: Prometheus, job: str) -> None:
+def test_graph_has_one_point_for_each_member_and_time(prometheus: Prometheus, job: str) -> None:
     _, acceptable = CASES[job]
     legends = [[f"{first} 0xA".lstrip(), f"{second} 0xB".lstrip()] for first, second in acceptable]
     lines = evaluate(prometheus, "Price deviation by member", job, TIMES)
-    assert [line["metric"]["member"] for line in lines] in legends
-    for line in lines:
-        assert line["values"] == [[unix_s, "0.25"] for unix_s in TIMES]
+    assert [one["metric"]["member"] for one in lines if one["values"][-1][0] == END] in legends
+    for member in MEMBERS:
+        own = [line for line in lines if line["metric"]["member"].endswith(member)]
+        points = sorted(point for line in own for point in line["values"])
+        assert points == [[unix_s, "0.25"] for unix_s in TIMES]

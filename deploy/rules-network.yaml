@@ -30,7 +30,9 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: Node {{ $labels.instance }} exports no metrics.
+      summary: Node {{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}"
+        $labels.job $labels.member | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{
+        end }} exports no metrics.
       description: The node is down or cannot be scraped. Check its pod or process, then its target.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNodeAbsent.md
   - alert: GossipPriceNoPriceStored
@@ -118,7 +120,10 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: The journal of {{ $labels.instance }} is full or will be within two days.
+      summary: The journal of {{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} is full or will be within
+        two days.
       description: The node keeps signing, but drops its oldest prices once the journal is full. Bring
         the database back if it is down; otherwise enlarge the journal's volume.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalFilling.md
@@ -134,7 +139,10 @@ groups:
       severity: critical
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: The journal of {{ $labels.instance }} is full and drops prices that may not be stored.
+      summary: The journal of {{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} is full and drops prices
+        that may not be stored.
       description: Bring the database back now. A price that every journal has dropped is lost.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalDropping.md
   - alert: GossipPriceMaintenanceBehind
@@ -232,7 +240,9 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: No node receives heartbeats from member {{ $labels.member }}.
+      summary: No node receives heartbeats from member {{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}"
+        $labels.job $labels.member | query }}{{ . | sortByLabel "name" | first | label "name" }} ({{ $labels.member
+        }}){{ else }}{{ $labels.member }}{{ end }}.
       description: The member is stopped or disconnected. Check its pod or process, then its connections.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberSilent.md
   - alert: GossipPriceMemberDeaf
@@ -246,7 +256,9 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: Member {{ $labels.member }} receives no messages from peers that others can reach.
+      summary: Member {{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}" $labels.job $labels.member
+        | query }}{{ . | sortByLabel "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{
+        $labels.member }}{{ end }} receives no messages from peers that others can reach.
       description: The member's own messages arrive, but messages to it do not. Check its inbound traffic.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberDeaf.md
   - alert: GossipPriceClockOff
@@ -262,8 +274,10 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: '{{ if eq $value $value }}The clock of {{ $labels.instance }} differs from the median by
-        {{ $value | humanizeDuration }}.{{ else }}A node''s clock offset exceeds half the allowed skew.{{
+      summary: '{{ if eq $value $value }}The clock of {{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} differs from the median
+        by {{ $value | humanizeDuration }}.{{ else }}A node''s clock offset exceeds half the allowed skew.{{
         end }}'
       description: Fix the host's time synchronisation. Beyond the allowed skew, the node can miss rounds.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceClockOff.md
@@ -279,7 +293,10 @@ groups:
       severity: critical
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: The network file of {{ $labels.instance }} is behind the network or on another branch.
+      summary: The network file of {{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} is behind the network
+        or on another branch.
       description: The node cannot sign once that epoch starts. Run gossip-price status, and read the
         runbook before you delete a journal or create an epoch.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNetworkFileOutdated.md
@@ -295,7 +312,10 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: '{{ $labels.instance }} is not ready: {{ $labels.problem }}.'
+      summary: '{{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} is not ready: {{ $labels.problem
+        }}.'
       description: Request GET /readyz from the node. The response explains the problem.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNodeNotReady.md
   - alert: GossipPriceSignerFailing
@@ -310,7 +330,10 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: The remote signer of {{ $labels.instance }} is failing, so the member cannot sign.
+      summary: The remote signer of {{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} is failing, so the member
+        cannot sign.
       description: Request GET /readyz from the node. The response gives the signer's error.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSignerFailing.md
   - alert: GossipPriceNoObservation
@@ -324,9 +347,11 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: '{{ if eq $value $value }}{{ $labels.instance }} has observed no price for {{ $value }}
-        pairs in 3 consecutive rounds.{{ else }}A node''s sources have given no price for a pair in three
-        consecutive rounds.{{ end }}'
+      summary: '{{ if eq $value $value }}{{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} has observed no price
+        for {{ $value }} pairs in 3 consecutive rounds.{{ else }}A node''s sources have given no price
+        for a pair in three consecutive rounds.{{ end }}'
       description: The node's source_failing log events give the errors. It still signs the prices that
         other members observe.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNoObservation.md
@@ -435,7 +460,9 @@ groups:
       severity: warning
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: Observations of {{ $labels.member }} keep deviating from the agreed prices.
+      summary: Observations of {{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}" $labels.job
+        $labels.member | query }}{{ . | sortByLabel "name" | first | label "name" }} ({{ $labels.member
+        }}){{ else }}{{ $labels.member }}{{ end }} keep deviating from the agreed prices.
       description: Check the member's price sources. A pair has no price if too many members deviate.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberOff.md
   - alert: GossipPriceEquivocation
@@ -447,7 +474,9 @@ groups:
       severity: critical
       network_job: '{{ $labels.job }}'
     annotations:
-      summary: '{{ $labels.member }} signed two different reports for one round.'
+      summary: '{{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}" $labels.job $labels.member
+        | query }}{{ . | sortByLabel "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{
+        $labels.member }}{{ end }} signed two different reports for one round.'
       description: Two processes use the member's key, its journal was restored from an old copy, or the
         key is stolen. Unless you find one of the first two, rotate the key.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceEquivocation.md
@@ -476,3 +505,47 @@ groups:
       summary: Prices come from a simulated feed, not from a market.
       description: This is expected in a trial. Configure real sources before relying on these prices.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSimulatedFeed.md
+  - alert: GossipPriceDegraded
+    expr: gossip_price_degraded{fault=~"node"} or max by (job, fault, member) (gossip_price_degraded{fault=~"relay"})
+      or gossip_price_degraded{fault=~"database"} unless on (job) ALERTS{alertname=~"GossipPriceDatabaseDown|GossipPriceNodesAbsent",alertstate="firing"}
+      or gossip_price_degraded{fault=~"network_file|not_ready|quorum|bootstrap"} unless on (job) ALERTS{alertname=~"GossipPriceNodesAbsent|GossipPriceQuorumLost",alertstate="firing"}
+      unless on (job, member) ALERTS{alertname=~"GossipPriceMemberSilent|GossipPriceMemberDeaf|GossipPriceMemberOff|GossipPriceNetworkFileOutdated|GossipPriceNodeNotReady|GossipPriceSignerFailing",alertstate="firing"}
+      or max by (job, fault, member) (gossip_price_degraded{fault=~"member"} unless on (job, instance)
+      gossip_price_degraded{fault=~"network_file|not_ready|quorum|bootstrap"}) unless on (job) ALERTS{alertname=~"GossipPriceNodesAbsent|GossipPriceQuorumLost",alertstate="firing"}
+      unless on (job, member) ALERTS{alertname=~"GossipPriceMemberSilent|GossipPriceMemberDeaf|GossipPriceMemberOff|GossipPriceNetworkFileOutdated|GossipPriceNodeNotReady|GossipPriceSignerFailing",alertstate="firing"}
+      unless on (job) ALERTS{alertname=~"GossipPriceMemberDeaf|GossipPriceClockOff",alertstate="firing"}
+      or max by (job, fault, member) (gossip_price_degraded{fault=~"price"} unless on (job, instance)
+      gossip_price_degraded{fault=~"network_file|not_ready|quorum|bootstrap"}) unless on (job) ALERTS{alertname=~"GossipPriceNodesAbsent|GossipPriceNoPriceStored|GossipPricePairUnpriced",alertstate="firing"}
+      unless on (job) (avg by (job, pair) (gossip_price_rounds_unpriced_in_a_row) >= 1 and on (job) gossip_price_interval_seconds
+      >= 300) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      and on (job, instance, fault, member) (gossip_price_degraded or max by (job, fault, member) (gossip_price_degraded))
+      or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      and on (job, member) max by (job, member) (gossip_price_member_present) == 0 or NaN * max without
+      (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      and on (job, instance) ALERTS{alertname="GossipPriceNodeAbsent"} or NaN * max without (alertname,
+      alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      and on (job) ALERTS{alertname="GossipPriceNodesAbsent"}
+    for: 15m
+    labels:
+      severity: warning
+      network_job: '{{ $labels.job }}'
+    annotations:
+      summary: '{{ if eq $labels.fault "node" }}{{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} may lose prices, or
+        fail at its next start.{{ else if eq $labels.fault "database" }}{{ $labels.instance }}{{ with
+        printf "gossip_price_member_info{job=%[1]q,instance=%[2]q} unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}"
+        $labels.job $labels.instance | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{
+        end }} cannot reach its database.{{ else if eq $labels.fault "relay" }}{{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}"
+        $labels.job $labels.member | query }}{{ . | sortByLabel "name" | first | label "name" }} ({{ $labels.member
+        }}){{ else }}{{ $labels.member }}{{ end }} is the only link between other members.{{ else if eq
+        $labels.fault "member" }}A node reports a problem with member {{ with printf "gossip_price_member_info{job=%[1]q,member=%[2]q}"
+        $labels.job $labels.member | query }}{{ . | sortByLabel "name" | first | label "name" }} ({{ $labels.member
+        }}){{ else }}{{ $labels.member }}{{ end }}.{{ else if eq $labels.fault "price" }}A node has no
+        current price for a pair.{{ else }}{{ $labels.instance }}{{ with printf "gossip_price_member_info{job=%[1]q,instance=%[2]q}
+        unless on (member) gossip_price_member_present{job=%[1]q,instance=%[2]q}" $labels.job $labels.instance
+        | query }} ({{ . | sortByLabel "name" | first | label "name" }}){{ end }} cannot take part in
+        the network: {{ $labels.fault }}.{{ end }}'
+      description: Run gossip-price status against that node, or open its dashboard, before you restart
+        any member.
+      runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceDegraded.md

@@ -156,8 +156,9 @@ def test_annotations_use_only_labels_of_the_alert(name: str) -> None:
     for scope in (PLAIN, RENDERED):
         texts = " ".join(alert.render(scope)["annotations"].values())
         named = set(re.findall(r"\$labels\.(\w+)", texts))
-        assert named <= (fired - {"node"}) | ({scope.node} if "node" in fired else set())
-        assert "$node" not in texts
+        of_node = {scope.node, "instance"} if "node" in fired else set()
+        assert named <= (fired - {"node"}) | of_node | set(scope.by.split(", "))
+        assert set(re.findall(r"\$\w+", texts)) <= {"$labels", "$value"}
 
 
 def test_held_alert_shows_no_value_and_ends_with_the_worse_failure(tmp_path: Path) -> None:
@@ -204,7 +205,7 @@ def test_rules_read_only_alerts_that_are_evaluated_before_them() -> None:
     earlier = set()
     for alert in rule_files.ALERTS:
         earlier.add(alert.name)
-        assert set(re.findall(r'alertname="(\w+)"', alert.render(PLAIN)["expr"])) <= earlier
+        assert set(re.findall(r"GossipPrice\w+", alert.render(PLAIN)["expr"])) <= earlier
 
 
 def test_promtool_accepts_published_and_rendered_rules(tmp_path: Path) -> None:

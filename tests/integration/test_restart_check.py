@@ -20,6 +20,7 @@ from gossip_price.config.host_manifest import HostManifest
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
 from gossip_price.network.status_response import NO_ADDRESS
 from gossip_price.parsing.problems import ProblemsError
+from gossip_price.readmodel import own_verdict
 from gossip_price.runtime import app, member
 from gossip_price.runtime.manifest_watch import ManifestWatch
 from support.api.canned_node import run_node
@@ -55,6 +56,7 @@ def start(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(network_file, "POLL_S", 0.005)
     monkeypatch.setattr(network_route, "CACHE_FACTOR", 0)
+    monkeypatch.setattr(own_verdict, "VERDICT_CACHE_S", 0)
     Path("network.json").write_bytes(NetworkFile((NETWORK.document,)).encode())
     for name, digit in (("signing.key", "1"), ("identity.key", "2")):
         Path(name).touch(0o600)
@@ -99,11 +101,20 @@ def start(tmp_path, monkeypatch):
         yield run
 
 
-async def read_problems(url):
-    """Return the problems about a start. Timers fire in order, so the node has polled by then."""
+async def read(url):
+    """Return the response to a request. Timers fire in order, so the node has polled by then."""
     await asyncio.sleep(3 * network_file.POLL_S)
     async with httpx.AsyncClient(trust_env=False, verify=False, timeout=30) as client:  # noqa: S501  # no TLS
-        degraded = (await client.get(f"{url}/api/v1/status")).json()["degraded"]
+        return await client.get(url)
+
+
+async def read_fault_kinds(url):
+    return {one["kind"] for one in (await read(f"{url}/api/v1/network")).json()["faults"]}
+
+
+async def read_problems(url):
+    """Return the problems about a start."""
+    degraded = (await read(f"{url}/api/v1/status")).json()["degraded"]
     return [one for one in degraded if "start again" in one["problem"]]
 
 
@@ -163,6 +174,39 @@ async def test_status_agrees_with_a_real_start(start, role):
             assert all((one["member"] == NO_ADDRESS) == (role != "member") for one in problems)
             save(name, original)
             assert await read_problems(url) == [], (name, content)
+
+
+@pytest.mark.parametrize("role", ROLES)
+async def test_refused_file_reaches_the_dashboard_and_the_metric(start, role):
+    whole = load("network.json")
+    async with start(role, "first.sqlite") as url:
+        for content in (whole[:100], whole):
+            save("network.json", content)
+            metrics = (await read(f"{url}/metrics")).text
+            assert ('gossip_price_degraded{fault="node"' in metrics) == (content != whole)
+            assert ("node" in await read_fault_kinds(url)) == (content != whole)
+
+
+@pytest.mark.parametrize(("role", "kind"), [("member", "database"), ("listener", "no_database")])
+async def test_missing_database_is_a_failure_only_if_one_is_configured(start, role, kind):
+    async with start(role, "first.sqlite", GP_RATELIMIT="1000") as url, asyncio.timeout(60):
+        found = set()
+        while not found:
+            found = await read_fault_kinds(url) & {"database", "no_database"}
+        assert found == {kind}
+
+
+@pytest.mark.parametrize("role", ROLES)
+async def test_edited_name_is_served_without_a_restart(start, role):
+    address = NETWORK.document.members[2].address
+    manifest = load("manifest.yaml")
+    async with start(role, "first.sqlite") as url:
+        for name in ("Globex", "Hooli"):
+            save("manifest.yaml", manifest + f"  memberNames: {{'{address}': {name}}}\n".encode())
+            members = (await read(f"{url}/api/v1/network")).json()["members"]
+            assert [one["name"] for one in members] == [None, None, name, None]
+            series = f'gossip_price_member_info{{member="{address}",name="{name}"}} 1'
+            assert (series in (await read(f"{url}/metrics")).text) == (role != "bootstrap")
 
 
 async def test_epoch_that_contradicts_a_setting_is_reported(start):

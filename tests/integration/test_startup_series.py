@@ -30,6 +30,7 @@ from support.monitoring.promql_names import FOREIGN, find_names
 #: The series that may be missing, and why. A pusher without --pair also has no price ages until a
 #: node has told it the pairs; GossipPricePusherFailing covers that time.
 EXCEPTIONS = {
+    "gossip_price_degraded": "only a fault has a series, and the alert needs no earlier value",
     "gossip_price_database_size_bytes": "0 would look like growth, and one NaN would silence"
     " GossipPriceDatabaseFilling for six hours",
     "gossip_price_source_outlier_since_timestamp_seconds": "a series for every source and pair"

@@ -45,7 +45,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help="print the result as one JSON object")
     parser.epilog = (
         "Exit codes: 0 if the network is healthy, 1 if it is degraded (docs/status.md "
-        "lists the reasons), 2 if the node is unreachable."
+        "lists the reasons) or waiting for a first price, 2 if the node is unreachable."
     )
 
 
@@ -64,5 +64,5 @@ def run(options: argparse.Namespace) -> int:
         health = "degraded" if reasons else "healthy"
         print(json.dumps({"health": health, "reasons": reasons, **overview.raw}))
     else:
-        show(overview, reasons, Console(highlight=False))
+        show(overview, Console(highlight=False))
     return DEGRADED if reasons else HEALTHY

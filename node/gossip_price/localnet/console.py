@@ -17,6 +17,7 @@ from rich.console import Console
 from rich.text import Text
 
 from gossip_price.network.keys import shorten
+from gossip_price.network.member_names import JOINERS
 
 #: Maximum number of reports, and of warnings, tracked for deduplication. The oldest are evicted.
 TRACKED_MAX: Final = 4_096
@@ -340,7 +341,8 @@ def parse_fields(line: str) -> dict[str, Any] | None:
 
 def clean(text: str) -> str:
     """Replace unprintable characters so that untrusted text cannot control the terminal."""
-    return "".join(letter if letter.isprintable() else "�" for letter in text.expandtabs())
+    letters = text.expandtabs()
+    return "".join(one if one.isprintable() or one in JOINERS else "�" for one in letters)
 
 
 def _describe_price(fields: Mapping[str, Any]) -> str:

@@ -23,7 +23,8 @@ NAME_ALLOWED: Final = f"1 to {NAME_LENGTH_MAX} printable characters on one line,
 ADDRESS_ALLOWED: Final = "a member's address: 0x and 40 hexadecimal digits"
 
 #: Persian and the Indic scripts need the zero-width joiners, which Python does not call printable.
-_WITHOUT_JOINERS: Final = str.maketrans("", "", "\u200c\u200d")
+JOINERS: Final = "\u200c\u200d"
+_WITHOUT_JOINERS: Final = str.maketrans("", "", JOINERS)
 
 
 def is_valid_name(name: str) -> bool:

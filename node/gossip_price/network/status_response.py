@@ -27,6 +27,12 @@ DISAGREEING_PAIRS_MAX: Final = 10
 OUTLIER_AFTER_S: Final = 1_800
 #: The `degraded` problem of a member without a heartbeat since the node or the epoch started.
 NOT_SEEN: Final = "has not been seen"
+#: Further `degraded` problems that the verdict tells apart, because their alerts differ.
+IS_RELAY: Final = "is the only link between other members"
+HAS_BACKLOG: Final = "has prices that its database has not accepted"
+HAS_DROPPED: Final = "has dropped unstored prices from its full journal"
+#: How `database.problem` begins at a node that is configured without a database.
+NO_DATABASE: Final = "GP_DATABASEURL is not set"
 #: The `member` under which a node without a signing key lists its own problems in `degraded`.
 NO_ADDRESS: Final = "0x" + "00" * 20
 

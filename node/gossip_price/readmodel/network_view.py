@@ -31,7 +31,13 @@ from gossip_price.network.document import Document
 from gossip_price.network.epochs import RUNBOOK
 from gossip_price.network.keys import format_address
 from gossip_price.network.protocols import LEVEL_BANDS, parse_advertised_protocol
-from gossip_price.network.status_response import NOT_SEEN, Disagreement, Role, StatusDegraded
+from gossip_price.network.status_response import (
+    IS_RELAY,
+    NOT_SEEN,
+    Disagreement,
+    Role,
+    StatusDegraded,
+)
 from gossip_price.ports import Connection
 from gossip_price.proofs.types import Now
 from gossip_price.readmodel.adoption import describe_adoption
@@ -67,7 +73,7 @@ class NetworkFacts:
     `me` is this node's address, or None without a signing key. `is_simulated` describes this node's
     price sources and is None if it has none. `describe_observations` returns a member's latest
     prices. `store` is the ID of this node's database, and `completeness` has the rounds that its
-    journal may lack.
+    journal may lack. `names` has the members' names by address.
     """
 
     now: Now
@@ -84,6 +90,8 @@ class NetworkFacts:
     adoption: Adoption | None = None
     store: bytes | None = None
     completeness: Completeness = COMPLETE
+    names: Mapping[str, str] = field(default_factory=dict)
+    uptime_ms: int | None = None
 
 
 def describe_network(facts: NetworkFacts) -> responses.Network:
@@ -125,6 +133,7 @@ def describe_network(facts: NetworkFacts) -> responses.Network:
         problems={name: text[:PROBLEM_CHARS_MAX] for name, text in facts.problems.items()},
         disagreement=facts.disagreement,
         network_file=file,
+        uptime_ms=facts.uptime_ms,
     )
 
 
@@ -177,10 +186,7 @@ def _find_member_problems(
     if member.address in network.deaf:
         yield "is not receiving messages", "that other members receive"
     if member.address in network.relays:
-        yield (
-            "is the only link between other members",
-            "(prices stop without it; see dial_failed in their logs)",
-        )
+        yield IS_RELAY, "(prices stop without it; see dial_failed in their logs)"
     if obstacle := member.cannot_sign:
         yield "cannot sign", f"({_OBSTACLE_DETAILS.get(obstacle, obstacle)})"
     version = member.version
@@ -219,6 +225,7 @@ def _describe_members(
         member = responses.NetworkMember(
             index=index,
             address=format_address(address),
+            name=facts.names.get(format_address(address)),
             peer_id=peer_id,
             me=address == facts.me,
             connected=peer_id in connected,

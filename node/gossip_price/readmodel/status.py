@@ -202,13 +202,31 @@ class StatusBoard:
     def describe(self) -> dict[str, Any]:
         """Return the status response as JSON-compatible values."""
         chain = self._get_chain()
-        newest = chain.newest
+        # A pair is still priced until the epoch that removes it starts.
+        pairs = {*chain.get_current(self._wall_s()).listed_pairs, *chain.newest.listed_pairs}
+        status = self.describe_without_prices()
+        status.prices = self._describe_prices(sorted(pairs))
+        status.sources.observations = {
+            one.pair: format_price(one.price) for one in self._get_seen() if one.price
+        }
+        values: dict[str, Any] = msgspec.to_builtins(status)
+        return values
+
+    def find_price_rounds(self, pairs: Iterable[str]) -> dict[str, int]:
+        """Return the round of the latest settled price, for each of the pairs that has one."""
+        return {pair: found[1].round for pair in pairs if (found := self._prices.get(pair))}
+
+    def list_own_problems(self) -> list[tuple[str, str]]:
+        """Return the problems that only this node can see, each with its details."""
+        return [*self._find_own_problems(), *self._find_duplicate()]
+
+    def describe_without_prices(self) -> Status:
+        """Return the status without its prices and observations, which are costly to format."""
+        newest = self._get_chain().newest
         peers = sorted(self._get_peers())
         proven = self._proven_epoch
-        # A pair is still priced until the epoch that removes it starts.
-        pairs = sorted({*chain.get_current(self._wall_s()).listed_pairs, *newest.listed_pairs})
         completeness = self._describe_completeness()
-        status = Status(
+        return Status(
             role=self._find_role(newest),
             address=self._me.address,
             peer_id=self._me.peer_id,
@@ -225,7 +243,7 @@ class StatusBoard:
             problems={
                 name: text[:PROBLEM_CHARS_MAX] for name, text in self._find_problems().items()
             },
-            prices=self._describe_prices(pairs),
+            prices=[],
             settled_round=self._prices.round,
             sources=self._describe_sources(newest),
             database=StatusDatabase(
@@ -245,8 +263,6 @@ class StatusBoard:
                 for gap in completeness.list_all()
             ],
         )
-        values: dict[str, Any] = msgspec.to_builtins(status)
-        return values
 
     def _describe_sources(self, newest: Document) -> StatusSources:
         """Count the priced pairs and each pair's sources, and explain one unpriced pair."""
@@ -271,7 +287,6 @@ class StatusBoard:
             start_time=self._get_queried_s(),
             counted={one.pair: len(one.sources) for one in seen},
             available=self._me.address is not None,
-            observations={one.pair: format_price(one.price) for one in seen if one.price},
             failing={
                 name: error[:PROBLEM_CHARS_MAX] for name, error in self._get_source_errors().items()
             },
@@ -281,7 +296,7 @@ class StatusBoard:
         # A fork comes first, because no manifest may be edited until it is understood.
         degraded = list(self._find_degraded())
         me = self._me.address or NO_ADDRESS
-        for problem, detail in (*self._find_own_problems(), *self._find_duplicate()):
+        for problem, detail in self.list_own_problems():
             degraded.append(StatusDegraded(member=me, problem=problem, detail=detail))
         return degraded
 

@@ -32,11 +32,13 @@ from gossip_price.network.transports import TransportName
 from gossip_price.parsing.problems import Problem
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.health import BootstrapHealth
+from gossip_price.runtime.name_watch import NameWatch
 from gossip_price.runtime.own_problems import find_file_problems
 from gossip_price.runtime.restart_check import RestartCheck, check_bootstrap
-from gossip_price.runtime.site import NodeContext, make_bootstrap_routes
+from gossip_price.runtime.site import BootstrapSite, NodeContext
 from gossip_price.system.loop_signals import catch_signals
 from gossip_price.telemetry.metrics import (
+    FaultCollector,
     TransportCollector,
     make_registry,
 )
@@ -76,6 +78,7 @@ async def run_bootstrap(settings: Settings, manifest: ManifestWatch | None = Non
         announce=transport.announce,
     )
     restart = RestartCheck(settings, watch, manifest)
+    names = NameWatch(settings.network_file, manifest)
     health = BootstrapHealth()
     context = NodeContext(
         Self(True, compute_peer_id(identity), None, __version__, settings.transport),
@@ -83,10 +86,13 @@ async def run_bootstrap(settings: Settings, manifest: ManifestWatch | None = Non
         transport=transport,
         find_problems=health.find_ready_problems,
         find_own_problems=lambda: find_file_problems(watch, restart),
+        get_names=names.get_names,
     )
-    http = make_http(settings, health, registry, make_bootstrap_routes(context))
+    site = BootstrapSite(context)
+    register(registry, FaultCollector(site.list_faults))
+    http = make_http(settings, health, registry, site.routes)
     await transport.start(lambda _author, _data: None)
-    watching = asyncio.create_task(watch.run(restart.poll))
+    watching = asyncio.create_task(watch.run(restart.poll, names.poll))
     try:
         await http.start()
         log_listening("bootstrap", transport, http, transport=settings.transport.value)

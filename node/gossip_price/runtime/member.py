@@ -44,6 +44,7 @@ from gossip_price.network.document import Document, NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import compute_peer_id, format_address
 from gossip_price.network.protocols import advertise_protocol
+from gossip_price.network.status_response import NO_DATABASE
 from gossip_price.parsing.problems import Problem
 from gossip_price.parsing.pyth_feeds import parse_pyth_feeds
 from gossip_price.ports import JournalError, Observer, RemoteSigner, StoreUnavailableError
@@ -63,6 +64,7 @@ from gossip_price.runtime.evidence_site import EvidenceSite
 from gossip_price.runtime.health import NodeHealth
 from gossip_price.runtime.journal_wait import wait_for_journal
 from gossip_price.runtime.listener import NoSources, Reception
+from gossip_price.runtime.name_watch import NameWatch
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.own_problems import (
     OwnProblem,
@@ -81,6 +83,7 @@ from gossip_price.telemetry.metrics import (
     BacklogCollector,
     EpochCollector,
     EvidenceCollector,
+    FaultCollector,
     HealthCollector,
     JournalCollector,
     JumpCollector,
@@ -184,6 +187,7 @@ class _Node:
         self.transport = self._make_transport(chain, identity)
         self.watch = self._make_watch(chain)
         self.restart_check = self._make_restart_check()
+        self.names = NameWatch(settings.network_file, manifest)
         self.storage_problems = self._make_storage_problems()
         self.evidence = self._make_evidence()
         self.site = self._make_site(restored)
@@ -230,6 +234,7 @@ class _Node:
         polling = self.watch.run(
             self._poll_manifest,
             self.restart_check.poll,
+            self.names.poll,
             self.storage_problems.poll,
             self.site.poll,
             self.telemetry.logger.poll,
@@ -361,6 +366,7 @@ class _Node:
             find_problems=self._find_ready_problems,
             find_own_problems=self._find_own_problems,
             get_database_location=self.store.get_location,
+            get_names=self.names.get_names,
         )
         return NodeSite(
             context,
@@ -448,7 +454,9 @@ class _Node:
                 self.machine.describe_presence,
                 self.transport.get_connections,
                 site.get_deviations,
+                get_names=self.names.get_names,
             ),
+            FaultCollector(site.list_faults),
             JumpCollector(site.get_jumps),
             HealthCollector(self.health.find_ready_problems, lambda: self.engine.dropped),
         )
@@ -584,10 +592,10 @@ def _make_database_url(settings: Settings) -> Callable[[], str]:
             raise StoreUnavailableError(str(error)) from error
         if url is None:
             raise StoreUnavailableError(
-                "GP_DATABASEURL is not set; this node signs and journals reports but does not"
+                f"{NO_DATABASE}; this node signs and journals reports but does not"
                 " write them to the database"
                 if settings.get_signer()
-                else "GP_DATABASEURL is not set; this node serves only the prices in its journal"
+                else f"{NO_DATABASE}; this node serves only the prices in its journal"
             )
         return url
 

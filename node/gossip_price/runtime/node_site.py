@@ -39,6 +39,7 @@ from gossip_price.readmodel.archive import (
     Replay,
 )
 from gossip_price.readmodel.live import EventRing, Jumps, LiveBoard, PresenceWatch
+from gossip_price.readmodel.own_verdict import OwnVerdict
 from gossip_price.runtime.evidence_site import EvidenceSite
 from gossip_price.runtime.history_site import HistorySite
 from gossip_price.runtime.site import NodeContext, gather, make_status, read_wall_ms
@@ -142,6 +143,7 @@ class NodeSite:
             describe_file=network.describe_file,
             describe_completeness=network.describe_completeness,
         )
+        self.list_faults = OwnVerdict(network.read, status, live.describe_rounds).list_faults
         views = (self._proven.replay, status.replay, summaries.replay)
         self._replay = Replay(recent, views, get_chain)
         select_stored = self._history.select_stored if has_database else None
@@ -180,8 +182,9 @@ class NodeSite:
                 get_chain,
                 read_wall_ms,
                 network.describe_file,
+                get_names=context.get_names,
             ),
-            *make_network_routes(network),
+            *make_network_routes(network, self.list_faults),
             *make_docs_routes(),
             *make_page_routes(),
         )

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from gossip_price.adapters.network_file import NetworkWatch
 from gossip_price.network.protocols import PROTOCOLS_KNOWN
+from gossip_price.network.status_response import HAS_BACKLOG, HAS_DROPPED
 from gossip_price.proofs.types import Now
 from gossip_price.runtime.restart_check import RestartCheck
 
@@ -88,7 +89,7 @@ class StorageProblems:
             return
         now = self._now()
         if now.mono_ms < self._report_until_ms:
-            yield "has dropped unstored prices from its full journal", _refer_to("journal_dropped")
+            yield HAS_DROPPED, _refer_to("journal_dropped")
         if self._machine.store is None:
             return  # The status has the cause under `database`.
         # Reports from before a restart are old, although this process has yet to try them.
@@ -97,7 +98,7 @@ class StorageProblems:
         if waited_ms > BACKLOG_OLD_MS:
             minutes = waited_ms // 60_000
             detail = f"(for {minutes} minutes; see poison and store_down in its log)"
-            yield "has prices that its database has not accepted", detail
+            yield HAS_BACKLOG, detail
         if self._format1_event:
             yield "cannot store its format 1 prices", _refer_to(self._format1_event)
 

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Final
 
@@ -33,6 +33,7 @@ from gossip_price.network.status_response import Disagreement, StatusDegraded, S
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
+from gossip_price.readmodel.own_verdict import OwnVerdict
 from gossip_price.readmodel.status import Self, StatusBoard
 from gossip_price.runtime.evidence_site import EvidenceSite
 
@@ -49,18 +50,25 @@ class NodeContext:
     find_problems: Callable[[], Mapping[str, str]]
     find_own_problems: Callable[[], Iterable[tuple[str, str]]] = tuple
     get_database_location: Callable[[], str | None] = lambda: None
+    get_names: Callable[[], Mapping[str, str]] = dict
+    started_mono_ms: int = field(default_factory=lambda: _CLOCK.now().mono_ms)
 
 
-def make_bootstrap_routes(context: NodeContext) -> tuple[BaseRoute, ...]:
-    """Return the HTTP routes of a bootstrap node, which serves status but no prices."""
-    return (
-        *make_status_routes(make_status(context).describe),
-        *make_network_routes(NetworkPage(lambda: gather(context, None, is_simulated=None))),
-        *make_absent_routes(),
-        *make_evidence_routes(None, context.get_chain, read_wall_ms),
-        *make_docs_routes(),
-        *make_page_routes(),
-    )
+class BootstrapSite:
+    """The HTTP routes and the faults of a bootstrap node, which serves status but no prices."""
+
+    def __init__(self, context: NodeContext) -> None:
+        status = make_status(context)
+        network = NetworkPage(lambda: gather(context, None, is_simulated=None))
+        self.list_faults = OwnVerdict(network.read, status).list_faults
+        self.routes: tuple[BaseRoute, ...] = (
+            *make_status_routes(status.describe),
+            *make_network_routes(network, self.list_faults),
+            *make_absent_routes(),
+            *make_evidence_routes(None, context.get_chain, read_wall_ms),
+            *make_docs_routes(),
+            *make_page_routes(),
+        )
 
 
 def make_status(
@@ -126,6 +134,8 @@ def gather(
         connections=context.transport.get_connections(),
         problems=context.find_problems(),
         disagreement=disagreement,
+        names=context.get_names(),
+        uptime_ms=now.mono_ms - context.started_mono_ms,
     )
 
 

@@ -29,6 +29,7 @@ from gossip_price_operator.resources.alerts import (
     Scope,
     render_alerts,
 )
+from gossip_price_operator.resources.degraded_alert import DEGRADED
 from gossip_price_operator.resources.inhibition import make_alertmanager_config, make_inhibit_rules
 from gossip_price_operator.resources.pusher_alerts import PUSHER_ALERTS
 
@@ -39,7 +40,11 @@ PLAIN: Final = Scope(
 _PUSHER: Final = replace(PLAIN, network='{{ reReplaceAll "^(.+)-pusher.*" "$1" $labels.job }}')
 #: Maps each file name to its rule group's name, scope and alerts.
 _FILES: Final[Mapping[str, tuple[str, Scope, tuple[Alert, ...]]]] = {
-    "rules-network.yaml": ("gossip-price", PLAIN, (NODES_ABSENT, NODE_ABSENT, *NETWORK_ALERTS)),
+    "rules-network.yaml": (
+        "gossip-price",
+        PLAIN,
+        (NODES_ABSENT, NODE_ABSENT, *NETWORK_ALERTS, DEGRADED),
+    ),
     "rules-operator.yaml": (
         "gossip-price-operator",
         replace(PLAIN, network=""),

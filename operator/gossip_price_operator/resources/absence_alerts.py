@@ -68,7 +68,7 @@ NODE_ABSENT: Final = Alert(
     f" (max by ($by, instance) (up{{$m}}) == 0 and on ($by) {_NODE_METRIC}{{$m}})",
     "10m",
     "warning",
-    "Node $node exports no metrics.",
+    "Node $node$member_name exports no metrics.",
     "The node is down or cannot be scraped. Check its pod or process, then its target.",
     holds=(WHILE_NODES_ABSENT,),
 )

@@ -2,8 +2,8 @@
 
 Network-specific thresholds (interval, minimum signers, clock skew) come from metrics that the nodes
 export, so the same rules work for every network and epoch. Each alert has a runbook in
-docs/runbooks. `absence_alerts` has the alerts for missing metrics, and `inhibition` says which
-alerts explain others.
+docs/runbooks. `absence_alerts` has the alerts for missing metrics, `degraded_alert` the one for
+faults that no other alert reports, and `inhibition` says which alerts explain others.
 
 The order of the rules matters: one that reads another's `ALERTS` series must come after it.
 """
@@ -14,6 +14,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from string import Template
 from typing import Any, Final, Literal
+
+from gossip_price_operator.resources.alert_names import expand_names
 
 Severity = Literal["critical", "warning", "info"]
 
@@ -50,9 +52,7 @@ WHILE_ROUND_MISSING: Final = (
 )
 _WHILE_DATABASE_DOWN: Final = f"on ($by) {_STORE_UP} == 0"
 _WHILE_BLOCKED: Final = "on ($by) gossip_price_maintenance_blocked{$m} == 1"
-_WHILE_SILENT: Final = (
-    "on ($by, member) max by ($by, member) (gossip_price_member_present{$m}) == 0"
-)
+WHILE_SILENT: Final = "on ($by, member) max by ($by, member) (gossip_price_member_present{$m}) == 0"
 # The median ignores a node that is stuck on an old round, and `>= 0` drops NaN.
 _OVER_ONE_PERCENT: Final = (
     "quantile by ($by, member) (0.5, abs(gossip_price_member_deviation_ratio{$m}) >= 0) > 0.01"
@@ -91,7 +91,7 @@ def _add_member(expr: str) -> str:
 
 
 WHILE_NODES_ABSENT: Final = while_active("GossipPriceNodesAbsent")
-_WHILE_NODE_ABSENT: Final = while_active("GossipPriceNodeAbsent", "$by, $node_id")
+WHILE_NODE_ABSENT: Final = while_active("GossipPriceNodeAbsent", "$by, $node_id")
 _WHILE_OPERATOR_ABSENT: Final = while_active("GossipPriceOperatorAbsent")
 
 
@@ -104,7 +104,7 @@ class Scope:
     `network` is the value of NETWORK_LABEL, which may be a template, and `own` holds the matchers
     for the network's `ALERTS` series. `runbooks` is the base URL of the runbooks. `database_free`
     is an expression for the bytes left on the database's disk, by network. It may use `$m` and
-    `$by`.
+    `$by`. `all_nodes` is like `selector`, but also matches bootstrap nodes and read replicas.
     """
 
     selector: str
@@ -115,6 +115,7 @@ class Scope:
     node_id: str = "instance"
     network: str = ""
     own: str = ""
+    all_nodes: str = ""
 
 
 @dataclass(frozen=True)
@@ -123,8 +124,9 @@ class Alert:
 
     `meaning` states the condition, as the runbook must too, and `after` is the rule's `for`
     duration. In `expr`, `$m` is replaced by the scope's label matchers, `$free` by its
-    `database_free`, and `$by`, `$node_id` and `$own` by those fields. In `summary` and
-    `description`, `$node` is replaced by the node's name.
+    `database_free`, and `$by`, `$node_id`, `$own` and `$all_nodes` by those fields. In `summary`
+    and `description`, `$node` is replaced by the scope's `node` label, and `alert_names` has the
+    placeholders for members' names.
 
     A worse failure often ends an alert's condition or its series. Each of `holds` describes one, as
     the right side of a PromQL `and`, and keeps a firing alert from resolving while it lasts.
@@ -149,7 +151,11 @@ class Alert:
         parts = (self.expr, *(f"{firing} and {hold}" for hold in self.holds))
         template = Template(" or ".join(parts).replace("$free", scope.database_free))
         expr = template.substitute(
-            m=scope.selector, by=scope.by, node_id=scope.node_id, own=scope.own
+            m=scope.selector,
+            by=scope.by,
+            node_id=scope.node_id,
+            own=scope.own,
+            all_nodes=scope.all_nodes,
         )
         network = {NETWORK_LABEL: scope.network} if scope.network else {}
         return {
@@ -168,7 +174,7 @@ class Alert:
         if self.holds and "$value" in text:
             # NaN is the only value that differs from itself.
             text = f"{{{{ if eq $value $value }}}}{text}{{{{ else }}}}{self.meaning}{{{{ end }}}}"
-        return text.replace("$node", f"{{{{ $labels.{scope.node} }}}}")
+        return expand_names(text, scope.by).replace("$node", f"{{{{ $labels.{scope.node} }}}}")
 
 
 def add_hold(hold: str, *alerts: Alert) -> tuple[Alert, ...]:
@@ -246,12 +252,12 @@ NETWORK_ALERTS: Final = add_hold(
         ' (increase(gossip_price_journal_dropped_total{$m,kind="stored"}[1h])) > 0',
         "1h",
         "warning",
-        "The journal of $node is full or will be within two days.",
+        "The journal of $named_node is full or will be within two days.",
         "The node keeps signing, but drops its oldest prices once the journal is full. Bring the"
         " database back if it is down; otherwise enlarge the journal's volume.",
         holds=(
             "on ($by, instance) increase(gossip_price_journal_dropped_total{$m}[1h]) > 0",
-            _WHILE_NODE_ABSENT,
+            WHILE_NODE_ABSENT,
         ),
     ),
     Alert(
@@ -261,9 +267,9 @@ NETWORK_ALERTS: Final = add_hold(
         ' (increase(gossip_price_journal_dropped_total{$m,kind="pending"}[1h])) > 0',
         "0m",
         "critical",
-        "The journal of $node is full and drops prices that may not be stored.",
+        "The journal of $named_node is full and drops prices that may not be stored.",
         "Bring the database back now. A price that every journal has dropped is lost.",
-        holds=("on ($by, instance) gossip_price_store_up{$m} == 0", _WHILE_NODE_ABSENT),
+        holds=("on ($by, instance) gossip_price_store_up{$m} == 0", WHILE_NODE_ABSENT),
     ),
     Alert(
         "GossipPriceMaintenanceBehind",
@@ -325,7 +331,7 @@ NETWORK_ALERTS: Final = add_hold(
         # Longer than the alerts that explain it.
         "6m",
         "warning",
-        "No node receives heartbeats from member {{ $labels.member }}.",
+        "No node receives heartbeats from member $named_member.",
         "The member is stopped or disconnected. Check its pod or process, then its connections.",
         # Every node that could report on the member is down.
         holds=(
@@ -339,9 +345,9 @@ NETWORK_ALERTS: Final = add_hold(
         "avg by ($by, member) (gossip_price_member_deaf{$m}) > 0.5",
         "5m",
         "warning",
-        "Member {{ $labels.member }} receives no messages from peers that others can reach.",
+        "Member $named_member receives no messages from peers that others can reach.",
         "The member's own messages arrive, but messages to it do not. Check its inbound traffic.",
-        holds=(_WHILE_SILENT,),
+        holds=(WHILE_SILENT,),
     ),
     Alert(
         "GossipPriceClockOff",
@@ -349,10 +355,10 @@ NETWORK_ALERTS: Final = add_hold(
         "abs(gossip_price_clock_offset_seconds{$m}) > gossip_price_skew_seconds{$m} / 2",
         "5m",
         "warning",
-        "The clock of $node differs from the median by {{ $value | humanizeDuration }}.",
+        "The clock of $named_node differs from the median by {{ $value | humanizeDuration }}.",
         "Fix the host's time synchronisation. Beyond the allowed skew, the node can miss rounds.",
         # A node that receives no heartbeats measures no offset.
-        holds=("on ($by, instance) gossip_price_members_present{$m} <= 1", _WHILE_NODE_ABSENT),
+        holds=("on ($by, instance) gossip_price_members_present{$m} <= 1", WHILE_NODE_ABSENT),
     ),
     Alert(
         "GossipPriceNetworkFileOutdated",
@@ -360,10 +366,10 @@ NETWORK_ALERTS: Final = add_hold(
         _add_member("gossip_price_network_file_outdated{$m} == 1"),
         "2m",
         "critical",
-        "The network file of $node is behind the network or on another branch.",
+        "The network file of $named_node is behind the network or on another branch.",
         "The node cannot sign once that epoch starts. Run gossip-price status, and read the runbook"
         " before you delete a journal or create an epoch.",
-        holds=(_WHILE_NODE_ABSENT,),
+        holds=(WHILE_NODE_ABSENT,),
     ),
     Alert(
         "GossipPriceNodeNotReady",
@@ -371,9 +377,9 @@ NETWORK_ALERTS: Final = add_hold(
         _add_member('gossip_price_problem{$m,problem!="signer"} == 1'),
         "5m",
         "warning",
-        "$node is not ready: {{ $labels.problem }}.",
+        "$named_node is not ready: {{ $labels.problem }}.",
         "Request GET /readyz from the node. The response explains the problem.",
-        holds=(_WHILE_NODE_ABSENT,),
+        holds=(WHILE_NODE_ABSENT,),
     ),
     Alert(
         "GossipPriceSignerFailing",
@@ -381,9 +387,9 @@ NETWORK_ALERTS: Final = add_hold(
         _add_member('gossip_price_problem{$m,problem="signer"} == 1'),
         "2m",
         "warning",
-        "The remote signer of $node is failing, so the member cannot sign.",
+        "The remote signer of $named_node is failing, so the member cannot sign.",
         "Request GET /readyz from the node. The response gives the signer's error.",
-        holds=(_WHILE_NODE_ABSENT,),
+        holds=(WHILE_NODE_ABSENT,),
     ),
     Alert(
         "GossipPriceNoObservation",
@@ -392,10 +398,10 @@ NETWORK_ALERTS: Final = add_hold(
         "count without (pair) (gossip_price_rounds_unobserved_in_a_row{$m} >= 3)",
         "0m",
         "warning",
-        "$node has observed no price for {{ $value }} pairs in 3 consecutive rounds.",
+        "$named_node has observed no price for {{ $value }} pairs in 3 consecutive rounds.",
         "The node's source_failing log events give the errors. It still signs the prices that"
         " other members observe.",
-        holds=(_WHILE_NODE_ABSENT,),
+        holds=(WHILE_NODE_ABSENT,),
     ),
     Alert(
         "GossipPriceSourceFailing",
@@ -473,9 +479,9 @@ NETWORK_ALERTS: Final = add_hold(
         f" or ({_PERSISTENTLY_OFF}) and on ($by) gossip_price_max_deviation_ratio{{$m}} > 0.01",
         "5m",
         "warning",
-        "Observations of {{ $labels.member }} keep deviating from the agreed prices.",
+        "Observations of $named_member keep deviating from the agreed prices.",
         "Check the member's price sources. A pair has no price if too many members deviate.",
-        holds=(_WHILE_SILENT, WHILE_ROUND_MISSING, f"on ($by, member) {_OVER_ONE_PERCENT}"),
+        holds=(WHILE_SILENT, WHILE_ROUND_MISSING, f"on ($by, member) {_OVER_ONE_PERCENT}"),
     ),
     Alert(
         "GossipPriceEquivocation",
@@ -483,7 +489,7 @@ NETWORK_ALERTS: Final = add_hold(
         "max by ($by, member) (increase(gossip_price_equivocations_total{$m}[1h])) > 0",
         "0m",
         "critical",
-        "{{ $labels.member }} signed two different reports for one round.",
+        "$named_member signed two different reports for one round.",
         "Two processes use the member's key, its journal was restored from an old copy, or the key"
         " is stolen. Unless you find one of the first two, rotate the key.",
     ),

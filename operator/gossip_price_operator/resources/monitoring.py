@@ -21,6 +21,7 @@ from gossip_price_operator.resources.alerts import (
     Scope,
     render_alerts,
 )
+from gossip_price_operator.resources.degraded_alert import DEGRADED
 from gossip_price_operator.resources.metadata import make_metadata
 from gossip_price_operator.resources.pusher_alerts import PUSHER_ALERTS
 
@@ -70,7 +71,7 @@ def make_rules(inputs: Inputs) -> Manifest:
     """Return the PrometheusRule with the alerts of one network and of its pushers."""
     name = f"gossip-price-{inputs.namespace}-{inputs.name}"
     absent = expect_nodes(_select(inputs, names.NODE), inputs.spec.nodes.count)
-    rules = render_alerts((*absent, *NETWORK_ALERTS), make_scope(inputs))
+    rules = render_alerts((*absent, *NETWORK_ALERTS, DEGRADED), make_scope(inputs))
     groups = [{"name": name, "rules": rules}]
     if inputs.spec.pushers:
         listed = (part.name for part in inputs.spec.pushers)
@@ -97,6 +98,7 @@ def make_scope(inputs: Inputs) -> Scope:
         node_id="gossip_price_io_node",
         network=job,
         own=f'{NETWORK_LABEL}="{job}"',
+        all_nodes=_select_network(inputs),
     )
 
 
@@ -111,11 +113,12 @@ def make_pusher_scope(inputs: Inputs) -> Scope:
     )
 
 
+def _select_network(inputs: Inputs) -> str:
+    return f'namespace="{inputs.namespace}",app_kubernetes_io_instance="{inputs.name}"'
+
+
 def _select(inputs: Inputs, component: str) -> str:
-    return (
-        f'namespace="{inputs.namespace}",app_kubernetes_io_instance="{inputs.name}",'
-        f'app_kubernetes_io_component="{component}"'
-    )
+    return f'{_select_network(inputs)},app_kubernetes_io_component="{component}"'
 
 
 def _make_database_free(inputs: Inputs) -> str:

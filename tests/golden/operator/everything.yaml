@@ -4246,7 +4246,9 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: Node {{ $labels.gossip_price_io_node }} exports no metrics.
+        summary: Node {{ $labels.gossip_price_io_node }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} exports no metrics.
         description: The node is down or cannot be scraped. Check its pod or process, then its target.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNodeAbsent.md
     - alert: GossipPriceNoPriceStored
@@ -4349,7 +4351,10 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: The journal of {{ $labels.pod }} is full or will be within two days.
+        summary: The journal of {{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} is full or will be within two days.
         description: The node keeps signing, but drops its oldest prices once the journal is full. Bring
           the database back if it is down; otherwise enlarge the journal's volume.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalFilling.md
@@ -4366,7 +4371,10 @@ spec:
         severity: critical
         network_job: prices/treasury-nodes
       annotations:
-        summary: The journal of {{ $labels.pod }} is full and drops prices that may not be stored.
+        summary: The journal of {{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} is full and drops prices that may not be stored.
         description: Bring the database back now. A price that every journal has dropped is lost.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceJournalDropping.md
     - alert: GossipPriceMaintenanceBehind
@@ -4484,7 +4492,10 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: No node receives heartbeats from member {{ $labels.member }}.
+        summary: No node receives heartbeats from member {{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }}{{ . | sortByLabel
+          "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{ $labels.member }}{{ end
+          }}.
         description: The member is stopped or disconnected. Check its pod or process, then its connections.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberSilent.md
     - alert: GossipPriceMemberDeaf
@@ -4499,7 +4510,10 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: Member {{ $labels.member }} receives no messages from peers that others can reach.
+        summary: Member {{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }}{{ . | sortByLabel
+          "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{ $labels.member }}{{ end
+          }} receives no messages from peers that others can reach.
         description: The member's own messages arrive, but messages to it do not. Check its inbound traffic.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberDeaf.md
     - alert: GossipPriceClockOff
@@ -4516,9 +4530,11 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: '{{ if eq $value $value }}The clock of {{ $labels.pod }} differs from the median by {{
-          $value | humanizeDuration }}.{{ else }}A node''s clock offset exceeds half the allowed skew.{{
-          end }}'
+        summary: '{{ if eq $value $value }}The clock of {{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} differs from the median by {{ $value | humanizeDuration
+          }}.{{ else }}A node''s clock offset exceeds half the allowed skew.{{ end }}'
         description: Fix the host's time synchronisation. Beyond the allowed skew, the node can miss rounds.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceClockOff.md
     - alert: GossipPriceNetworkFileOutdated
@@ -4535,7 +4551,10 @@ spec:
         severity: critical
         network_job: prices/treasury-nodes
       annotations:
-        summary: The network file of {{ $labels.pod }} is behind the network or on another branch.
+        summary: The network file of {{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} is behind the network or on another branch.
         description: The node cannot sign once that epoch starts. Run gossip-price status, and read the
           runbook before you delete a journal or create an epoch.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNetworkFileOutdated.md
@@ -4553,7 +4572,10 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: '{{ $labels.pod }} is not ready: {{ $labels.problem }}.'
+        summary: '{{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} is not ready: {{ $labels.problem }}.'
         description: Request GET /readyz from the node. The response explains the problem.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNodeNotReady.md
     - alert: GossipPriceSignerFailing
@@ -4570,7 +4592,10 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: The remote signer of {{ $labels.pod }} is failing, so the member cannot sign.
+        summary: The remote signer of {{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} is failing, so the member cannot sign.
         description: Request GET /readyz from the node. The response gives the signer's error.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSignerFailing.md
     - alert: GossipPriceNoObservation
@@ -4584,9 +4609,12 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: '{{ if eq $value $value }}{{ $labels.pod }} has observed no price for {{ $value }} pairs
-          in 3 consecutive rounds.{{ else }}A node''s sources have given no price for a pair in three
-          consecutive rounds.{{ end }}'
+        summary: '{{ if eq $value $value }}{{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} has observed no price for {{ $value }} pairs in 3
+          consecutive rounds.{{ else }}A node''s sources have given no price for a pair in three consecutive
+          rounds.{{ end }}'
         description: The node's source_failing log events give the errors. It still signs the prices that
           other members observe.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNoObservation.md
@@ -4711,7 +4739,10 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: Observations of {{ $labels.member }} keep deviating from the agreed prices.
+        summary: Observations of {{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }}{{ . | sortByLabel
+          "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{ $labels.member }}{{ end
+          }} keep deviating from the agreed prices.
         description: Check the member's price sources. A pair has no price if too many members deviate.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMemberOff.md
     - alert: GossipPriceEquivocation
@@ -4723,7 +4754,10 @@ spec:
         severity: critical
         network_job: prices/treasury-nodes
       annotations:
-        summary: '{{ $labels.member }} signed two different reports for one round.'
+        summary: '{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }}{{ . | sortByLabel
+          "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{ $labels.member }}{{ end
+          }} signed two different reports for one round.'
         description: Two processes use the member's key, its journal was restored from an old copy, or
           the key is stolen. Unless you find one of the first two, rotate the key.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceEquivocation.md
@@ -4752,6 +4786,64 @@ spec:
         summary: Prices come from a simulated feed, not from a market.
         description: This is expected in a trial. Configure real sources before relying on these prices.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceSimulatedFeed.md
+    - alert: GossipPriceDegraded
+      expr: gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"node"}
+        or max by (namespace, app_kubernetes_io_instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"relay"})
+        or gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"database"}
+        unless on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceDatabaseDown|GossipPriceNodesAbsent",alertstate="firing"}
+        or gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"network_file|not_ready|quorum|bootstrap"}
+        unless on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceNodesAbsent|GossipPriceQuorumLost",alertstate="firing"}
+        unless on (namespace, app_kubernetes_io_instance, member) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceMemberSilent|GossipPriceMemberDeaf|GossipPriceMemberOff|GossipPriceNetworkFileOutdated|GossipPriceNodeNotReady|GossipPriceSignerFailing",alertstate="firing"}
+        or max by (namespace, app_kubernetes_io_instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"member"}
+        unless on (namespace, app_kubernetes_io_instance, instance) gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"network_file|not_ready|quorum|bootstrap"})
+        unless on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceNodesAbsent|GossipPriceQuorumLost",alertstate="firing"}
+        unless on (namespace, app_kubernetes_io_instance, member) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceMemberSilent|GossipPriceMemberDeaf|GossipPriceMemberOff|GossipPriceNetworkFileOutdated|GossipPriceNodeNotReady|GossipPriceSignerFailing",alertstate="firing"}
+        unless on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceMemberDeaf|GossipPriceClockOff",alertstate="firing"}
+        or max by (namespace, app_kubernetes_io_instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"price"}
+        unless on (namespace, app_kubernetes_io_instance, instance) gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"network_file|not_ready|quorum|bootstrap"})
+        unless on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceNodesAbsent|GossipPriceNoPriceStored|GossipPricePairUnpriced",alertstate="firing"}
+        unless on (namespace, app_kubernetes_io_instance) (avg by (namespace, app_kubernetes_io_instance,
+        pair) (gossip_price_rounds_unpriced_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        >= 1 and on (namespace, app_kubernetes_io_instance) gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        >= 300) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury"}
+        or max by (namespace, app_kubernetes_io_instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury"}))
+        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, member) max by (namespace, app_kubernetes_io_instance,
+        member) (gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, gossip_price_io_node) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodeAbsent"}
+        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
+      for: 15m
+      labels:
+        severity: warning
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: '{{ if eq $labels.fault "node" }}{{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} may lose prices, or fail at its next start.{{ else
+          if eq $labels.fault "database" }}{{ $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} cannot reach its database.{{ else if eq $labels.fault
+          "relay" }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }}{{ . | sortByLabel
+          "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{ $labels.member }}{{ end
+          }} is the only link between other members.{{ else if eq $labels.fault "member" }}A node reports
+          a problem with member {{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,member=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.member | query }}{{ . | sortByLabel
+          "name" | first | label "name" }} ({{ $labels.member }}){{ else }}{{ $labels.member }}{{ end
+          }}.{{ else if eq $labels.fault "price" }}A node has no current price for a pair.{{ else }}{{
+          $labels.pod }}{{ with printf "gossip_price_member_info{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}
+          unless on (member) gossip_price_member_present{namespace=%[1]q,app_kubernetes_io_instance=%[2]q,instance=%[3]q}"
+          $labels.namespace $labels.app_kubernetes_io_instance $labels.instance | query }} ({{ . | sortByLabel
+          "name" | first | label "name" }}){{ end }} cannot take part in the network: {{ $labels.fault
+          }}.{{ end }}'
+        description: Run gossip-price status against that node, or open its dashboard, before you restart
+          any member.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceDegraded.md
   - name: gossip-price-prices-treasury-pushers
     rules:
     - alert: GossipPricePusherAbsent

@@ -116,6 +116,24 @@ _DEVIATION_CASES: Final = (
 )
 
 CASES: Final[dict[str, tuple[Case, ...]]] = {
+    # tests/page/test_faults.py has this alert together with those that it leaves a fault to.
+    "GossipPriceDegraded": (
+        Case(
+            "each node has its own alert for its own problem",
+            {("degraded", node, f'fault="node",{X}'): "1x20" for node in "ab"},
+            at=15,
+            fires=tuple({"node": node, "fault": "node", "member": "0xX"} for node in "ab"),
+        ),
+        Case(
+            "a relay that every node reports has one alert",
+            {("degraded", "", f'fault="relay",{X}'): "1x20"},
+            at=15,
+            fires=({"fault": "relay", "member": "0xX"},),
+        ),
+        Case("14 minutes", {("degraded", "a", 'fault="node"'): "1x20"}, at=14),
+        Case("corrected", {("degraded", "a", 'fault="node"'): "1x20 stale"}, at=21),
+        Case("a first price is not due", {("degraded", "a", 'fault="waiting"'): "1x60"}, at=60),
+    ),
     "GossipPriceNoPriceStored": (
         Case(
             "5-minute rounds: fires one minute after the newest stored round is 690 s old",

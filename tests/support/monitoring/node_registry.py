@@ -13,6 +13,7 @@ from gossip_price.adapters.libp2p.counters import Counters
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.reachability import MemberPresence
 from gossip_price.core.storage.write_queue import Backlog
+from gossip_price.formats.responses.network import NetworkFault
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.status_response import StatusEvidence, StatusOutlier
 from gossip_price.ports import Connection
@@ -23,6 +24,7 @@ from gossip_price.telemetry.metrics import (
     BacklogCollector,
     EpochCollector,
     EvidenceCollector,
+    FaultCollector,
     HealthCollector,
     JournalCollector,
     JumpCollector,
@@ -68,6 +70,7 @@ def make_full_registry(journal: Path) -> CollectorRegistry:
     evidence = StatusEvidence(oldest_round=START, bytes=1, max_bytes=2, failures=0, problem=None)
     for collector in (
         EvidenceCollector(lambda: ["coinbase"], watch, lambda: evidence),
+        FaultCollector(lambda: [NetworkFault("relay", document.members[1].address, "")]),
         JumpCollector(lambda: {"ETH-USD": 1}),
         SourceCollector(
             lambda: ({("coinbase", "ok"): 3}, {("coinbase", "ok"): 3}),
@@ -90,6 +93,7 @@ def make_full_registry(journal: Path) -> CollectorRegistry:
             ),
             lambda: [Connection(peers[1], is_inbound=True, since_ms=0, ping_ms=12.0)],
             lambda: {other: Deviation(PAIR, 0.05, 3)},
+            get_names=lambda: {document.members[1].address: "Globex"},
         ),
         HealthCollector(lambda: {"clock": "behind"}, lambda: 1),
     ):

@@ -13,6 +13,7 @@ import pytest
 from gossip_price.cli import run
 from gossip_price.cli.overview.responses import RESPONSE_BYTES_MAX
 from gossip_price.cli.status import DEGRADED, HEALTHY, UNREACHABLE, find_default_url
+from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection
 from gossip_price.readmodel.live import Deviation
@@ -164,6 +165,49 @@ def test_json_has_health_reasons_and_both_responses(
     node.serve(HEALTHY_RESPONSES)
     code, out = run_status(node, capsys, "--json")
     assert (code, json.loads(out)["health"], json.loads(out)["reasons"]) == (HEALTHY, "healthy", [])
+
+
+def test_shows_names_as_text_and_keeps_them_out_of_the_json_reasons(node, capsys) -> None:
+    responses = copy.deepcopy(STOPPED_RESPONSES)
+    members = responses["/api/v1/network"]["members"]
+    members[0].update(name="[red]Acme\x1b[2J", adoption="adopted")
+    members[3].update(name="Globex", adoption="missing")
+    file = dict.fromkeys(("problem", "missedFrom", "superseded"))
+    file |= {"summary": "missing at 3", "awaitsDatabase": False}
+    responses["/api/v1/status"]["networkFile"] = file
+    node.serve(responses)
+    _, out = run_status(node, capsys)
+    assert "seen by [red]Acme�[2J at" in out
+    assert "change  missing at 3 (3 is Globex)\n" in out
+    assert ["3", "Globex", SHORT[3], "silent"] in [line.split()[:4] for line in out.splitlines()]
+    assert f"  Globex ({SHORT[3]}) is silent" in out
+    assert "\x1b" not in out
+    (reason,) = json.loads(run_status(node, capsys, "--json")[1])["reasons"]
+    assert reason.startswith(f"member 3 ({SHORT[3]}) is silent")
+
+
+@pytest.mark.parametrize(
+    ("uptime_s", "epoch_age_s", "settled_round", "heading"),
+    [
+        pytest.param(75, 1000, None, "waiting", id="a new node"),
+        pytest.param(76, 1000, None, "degraded", id="a new node has waited too long"),
+        pytest.param(1000, -500, None, "waiting", id="the first epoch is pending"),
+        pytest.param(1000, 10, START - 15, "waiting", id="a new pair"),
+        pytest.param(1, 40, START, "degraded", id="a restart does not hide an unpriced pair"),
+        pytest.param(None, 10, None, "degraded", id="an older node"),
+    ],
+)
+def test_first_price_that_is_not_due_is_waited_for(
+    uptime_s, epoch_age_s, settled_round, heading, node, capsys
+) -> None:
+    def change(network, status):
+        network.update(now=format_s(START + epoch_age_s), uptimeMs=uptime_s and 1000 * uptime_s)
+        status.update(prices=[], settledRound=settled_round)
+
+    node.serve(change_responses(change))
+    code, out = run_status(node, capsys)
+    assert (code, out.splitlines()[-2]) == (DEGRADED, heading)
+    assert json.loads(run_status(node, capsys, "--json")[1])["health"] == "degraded"
 
 
 def change_member(index: int, **fields: Any) -> Change:

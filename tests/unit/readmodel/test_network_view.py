@@ -59,6 +59,7 @@ def test_describes_healthy_network() -> None:
     assert member == {
         "observations": [],
         "index": 1,
+        "name": None,
         "address": NAMES[1],
         "peerId": DOCUMENT.members[1].peer_id,
         "me": False,
@@ -79,6 +80,8 @@ def test_describes_healthy_network() -> None:
     del view["members"], view["matrix"]
     assert view == {
         "disagreement": None,
+        "faults": [],
+        "uptimeMs": None,
         "networkFile": None,
         "mode": "Rounds",
         "now": format_ms(START * 1000 + 41_250),

@@ -246,7 +246,7 @@ def test_readiness_checks_have_series_before_they_fail() -> None:
     assert registry.get_sample_value("gossip_price_messages_dropped_total") == 3
 
 
-OURS = [family for family in NODE_FAMILIES if family.type != "info"]
+OURS = [family for family in NODE_FAMILIES if family.name != "gossip_price_build_info"]
 
 
 @pytest.mark.parametrize("family", NODE_FAMILIES, ids=lambda family: family.name)
@@ -270,5 +270,7 @@ def test_exported_metrics_match_declarations(tmp_path: Path) -> None:
         name = metric.name + ("_total" if metric.type == "counter" else "")
         labels = {label for sample in metric.samples for label in sample.labels} - {"le"}
         assert metric.samples, f"{name} has no sample: its labels cannot be checked"
-        exported[name, metric.type, metric.documentation] = labels
+        # The text format has no type for info metrics, so they are exported as gauges.
+        kind = "info" if name.endswith("_info") else metric.type
+        exported[name, kind, metric.documentation] = labels
     assert exported == declared

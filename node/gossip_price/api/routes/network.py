@@ -13,6 +13,7 @@ from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.http.parameters import Parameters
 from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
+from gossip_price.formats.responses.network import Network, NetworkFault
 from gossip_price.network.status_response import StatusDegraded, StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
@@ -34,15 +35,23 @@ class NetworkPage:
     ) -> None:
         self._gather = gather
         self._mono_s = mono_s
+        self._described: Network
         self._body = b""
         self._degraded: Sequence[StatusDegraded] = ()
-        self._file: StatusNetworkFile | None = None
         self._completeness = COMPLETE
         self._fresh_until_s = 0.0
 
     def read(self) -> bytes:
         """Return the JSON body, rebuilding it if the cache has expired."""
         self._refresh()
+        return self._body
+
+    def read_with(self, faults: list[NetworkFault]) -> bytes:
+        """Return the body with the faults, which are computed from the rest of it."""
+        self._refresh()
+        if faults != self._described.faults:
+            self._described.faults = faults
+            self._body = msgspec.json.encode(self._described)
         return self._body
 
     def find_degraded(self) -> Sequence[StatusDegraded]:
@@ -53,7 +62,7 @@ class NetworkPage:
     def describe_file(self) -> StatusNetworkFile | None:
         """Return the state of the network file, from that snapshot too."""
         self._refresh()
-        return self._file
+        return self._described.network_file
 
     def describe_completeness(self) -> Completeness:
         """Return the rounds that this node's history may lack, from that snapshot."""
@@ -69,17 +78,20 @@ class NetworkPage:
         self._completeness = describe_completeness(facts)
         self._body = msgspec.json.encode(described)
         self._degraded = find_degraded(described)
-        self._file = described.network_file
+        self._described = described
         ended_s = self._mono_s()
         self._fresh_until_s = ended_s + CACHE_FACTOR * (ended_s - began_s)
 
 
-def make_network_routes(page: NetworkPage) -> list[BaseRoute]:
+def make_network_routes(
+    page: NetworkPage, list_faults: Callable[[], list[NetworkFault]] = list
+) -> list[BaseRoute]:
     """Return the `/api/v1/network` route, served from `page`."""
 
     async def network(request: Request) -> Response:
         Parameters(request, ())
         headers = {"cache-control": "no-store"}
-        return Response(page.read(), media_type="application/json", headers=headers)
+        body = page.read_with(list_faults())
+        return Response(body, media_type="application/json", headers=headers)
 
     return [Route("/api/v1/network", network, methods=["GET"])]

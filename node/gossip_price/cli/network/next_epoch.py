@@ -43,7 +43,8 @@ from gossip_price.spec.parse import SpecError
 from gossip_price.system.extras import describe_missing
 
 if TYPE_CHECKING:
-    from gossip_price.cli.overview.responses import Network, Overview
+    from gossip_price.cli.overview.responses import FetchedOverview
+    from gossip_price.readmodel.overview import Network
 
 _LEAD_USUAL_MAX_S: Final = 7 * DAY_S
 _BAND_RISK: Final = "a member of version 0.1.0 does not support bands, and may sign a wrong one"
@@ -288,7 +289,7 @@ def _ask_member(url: str, file: NetworkFile) -> Network | _NoMember:
     )
 
 
-def _refuse_conflict(overview: Overview, file: NetworkFile) -> None:
+def _refuse_conflict(overview: FetchedOverview, file: NetworkFile) -> None:
     """Raise DocumentError if the node has an epoch that `file` lacks, or is itself outdated."""
     theirs = overview.status.epoch
     if all(theirs.hash != f"0x{one.hash.hex()}" for one in file.epochs):

@@ -6,6 +6,7 @@ import os
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
@@ -23,7 +24,7 @@ class Column(NamedTuple):
     @property
     def width(self) -> int:
         """The width of the heading or the widest cell."""
-        return max([len(self.heading), *(cell.cell_len for cell in self.cells)])
+        return max([cell_len(self.heading), *(cell.cell_len for cell in self.cells)])
 
 
 def print_line(console: Console, line: Text) -> None:

@@ -5,7 +5,7 @@ Text that a member controls, such as its version, is stripped of terminal contro
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Final
 
@@ -13,18 +13,20 @@ from rich.console import Console
 from rich.text import Text
 
 from gossip_price.cli.overview.layout import Column, print_line, print_table
-from gossip_price.cli.overview.responses import Member, Network, Overview, Row
-from gossip_price.cli.overview.verdict import (
-    compute_price_age_max_s,
-    count_elsewhere,
-    find_too_few_active,
-    has_source_outage,
-)
+from gossip_price.cli.overview.responses import FetchedOverview
 from gossip_price.localnet.console import clean
 from gossip_price.network.disagreement import REMEDY, format_observations
 from gossip_price.network.keys import shorten
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.status_response import StatusPrice
+from gossip_price.readmodel.overview import Member, Network, Overview, Row
+from gossip_price.readmodel.verdict import (
+    compute_price_age_max_s,
+    count_elsewhere,
+    find_faults,
+    find_too_few_active,
+    has_source_outage,
+)
 
 #: The largest connectivity matrix that fits the width of a terminal.
 MATRIX_MEMBERS_MAX: Final = 16
@@ -37,12 +39,12 @@ _BAD = "bold red"
 _GOOD = "bold green"
 _UNKNOWN: Final = "-"
 #: The left-aligned columns of the member table.
-_TEXTS: Final = frozenset({"address", "state", "db", "version"})
+_TEXTS: Final = frozenset({"name", "address", "state", "db", "version"})
 #: The columns shown for a bootstrap node, which receives no heartbeats.
-_AT_BOOTSTRAP: Final = frozenset({"#", "address", "ping"})
+_AT_BOOTSTRAP: Final = frozenset({"#", "name", "address", "ping"})
 
 
-def show(overview: Overview, reasons: Sequence[str], console: Console) -> None:
+def show(overview: FetchedOverview, console: Console) -> None:
     """Print the network summary, members, connectivity matrix, latest prices and health."""
     network = overview.network
     _show_head(overview, console)
@@ -53,16 +55,23 @@ def show(overview: Overview, reasons: Sequence[str], console: Console) -> None:
     _show_disagreement(overview, console)
     _show_sources(overview, console)
     _show_evidence(overview, console)
+    _show_verdict(overview, console)
+
+
+def _show_verdict(overview: Overview, console: Console) -> None:
+    faults = find_faults(overview)
     console.print()
-    if not reasons:
+    if not faults:
         console.print(Text("healthy", style=_GOOD))
-        return
-    console.print(Text("degraded", style=_BAD))
-    for reason in reasons:
-        print_line(console, Text(f"  {clean(reason)}", style=_WARN))
+    elif all(fault.kind == "waiting" for fault in faults):
+        console.print(Text("waiting", style=_WARN))
+    else:
+        console.print(Text("degraded", style=_BAD))
+    for fault in faults:
+        print_line(console, Text(f"  {clean(fault.text)}", style=_WARN))
 
 
-def _show_head(overview: Overview, console: Console) -> None:
+def _show_head(overview: FetchedOverview, console: Console) -> None:
     network = overview.network
     epoch = network.epoch
     quorum = network.quorum
@@ -75,7 +84,8 @@ def _show_head(overview: Overview, console: Console) -> None:
     ]
     if (file := overview.status.network_file) is not None:
         if file.summary:
-            lines.insert(2, Text(f"change  {clean(file.summary)}", style=_WARN))
+            change = file.summary + _name_unadopted(network)
+            lines.insert(2, Text(f"change  {clean(change)}", style=_WARN))
         if file.problem:
             lines.insert(0, Text(clean(file.problem), style=_BAD))
     if elsewhere := count_elsewhere(overview):
@@ -106,15 +116,23 @@ def _show_head(overview: Overview, console: Console) -> None:
         print_line(console, line)
 
 
+def _name_unadopted(network: Network) -> str:
+    """Return the names behind the numbers of the members that lack this node's newest epoch."""
+    unadopted = (one for one in network.members if one.adoption != "adopted")
+    names = ", ".join(f"{one.index} is {one.name}" for one in unadopted if one.name)
+    return f" ({names})" if names else ""
+
+
 def _describe_node(network: Network) -> str:
     mine = next((member for member in network.members if member.me), None)
-    return clean(network.role) if mine is None else f"member {mine.index}"
+    return clean(network.role if mine is None else mine.label)
 
 
 def _show_members(network: Network, console: Console) -> None:
     pings = {peer.peer_id: peer.ping_ms for peer in network.connections.list}
     formats: dict[str, Callable[[Member], str | Text]] = {
         "#": lambda one: str(one.index),
+        "name": lambda one: clean(one.name or _UNKNOWN),
         "address": lambda one: shorten(one.address),
         "state": _format_state,
         "last seen": _format_seen,
@@ -125,6 +143,8 @@ def _show_members(network: Network, console: Console) -> None:
         "db": _format_database,
         "version": lambda one: _UNKNOWN if one.version is None else clean(one.version),
     }
+    if not any(one.name for one in network.members):
+        del formats["name"]
     columns = [
         Column(name, [Text.assemble(make(one)) for one in network.members], name not in _TEXTS)
         for name, make in formats.items()

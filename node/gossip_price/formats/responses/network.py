@@ -22,6 +22,24 @@ from gossip_price.network.status_response import (
     deprecated,
 )
 
+FaultKind = Literal[
+    "network_file",
+    "not_ready",
+    "bootstrap",
+    "quorum",
+    "sources",
+    "outlier",
+    "disagreement",
+    "member",
+    "relay",
+    "node",
+    "storage",
+    "database",
+    "no_database",
+    "price",
+    "waiting",
+]
+
 
 class EpochStart(EpochName):
     """The number, hash and start time of an epoch."""
@@ -87,6 +105,9 @@ class NetworkMember(ResponseBody):
         Deviation | None, Meta(description="Null if the member observed no price.")
     ]
     observations: Annotated[list[MemberSeen], deprecated("use `observed` of `/api/v1/rounds`")]
+    name: Annotated[
+        str | None, Meta(description="This node's own label for the member. It is not signed.")
+    ] = None
 
 
 class MatrixRow(ResponseBody):
@@ -144,6 +165,14 @@ class Quorum(ResponseBody):
     margin: int | None
 
 
+class NetworkFault(ResponseBody):
+    """A reason why `gossip-price status` would not call this node's network healthy."""
+
+    kind: Annotated[FaultKind, Meta(description="See docs/status.md. Later releases may add some.")]
+    member: Annotated[Address | None, Meta(description="The member that it concerns, if any.")]
+    text: Annotated[str, Meta(description="A description for people, whose wording may change.")]
+
+
 class Network(ResponseBody):
     """The active epoch, its members and their connectivity, as seen by this node."""
 
@@ -198,3 +227,8 @@ class Network(ResponseBody):
     problems: Annotated[dict[str, str], Meta(description="The reasons why `/readyz` returns 503.")]
     disagreement: LatestDisagreement = None
     network_file: StatusNetworkFile | None = None
+    uptime_ms: Annotated[Count | None, Meta(description="Time since this node started.")] = None
+    faults: Annotated[
+        list[NetworkFault],
+        Meta(description="Empty if the network is healthy. Updated at most once a second."),
+    ] = field(default_factory=list)

@@ -8,6 +8,7 @@ from gossip_price.telemetry.families import Family, order
 from gossip_price.telemetry.metrics.backlog import BACKLOG_FAMILIES, BacklogCollector
 from gossip_price.telemetry.metrics.epoch import EPOCH_FAMILIES, EpochCollector
 from gossip_price.telemetry.metrics.evidence import EVIDENCE_FAMILIES, EvidenceCollector
+from gossip_price.telemetry.metrics.faults import FAULT_FAMILIES, FaultCollector
 from gossip_price.telemetry.metrics.health import HEALTH_FAMILIES, HealthCollector
 from gossip_price.telemetry.metrics.jumps import JUMP_FAMILIES, JumpCollector
 from gossip_price.telemetry.metrics.members import MEMBER_FAMILIES, MembersCollector
@@ -23,7 +24,7 @@ from gossip_price.telemetry.metrics.storage import (
 from gossip_price.telemetry.metrics.transport import TRANSPORT_FAMILIES, TransportCollector
 
 #: The metrics that a bootstrap node exports. Other nodes export NODE_FAMILIES.
-BOOTSTRAP_FAMILIES = order((*PROCESS_FAMILIES, *TRANSPORT_FAMILIES))
+BOOTSTRAP_FAMILIES = order((*PROCESS_FAMILIES, *TRANSPORT_FAMILIES, *FAULT_FAMILIES))
 NODE_FAMILIES = order(
     (
         *BOOTSTRAP_FAMILIES,
@@ -47,6 +48,7 @@ __all__ = [
     "EpochCollector",
     "EvidenceCollector",
     "Family",
+    "FaultCollector",
     "HealthCollector",
     "JournalCollector",
     "JumpCollector",

@@ -33,6 +33,12 @@ def _gauge(name: str, description: str) -> Family:
     return Family("gauge", f"gossip_price_{name}", description, ("member",))
 
 
+_INFO = Family(
+    "info",
+    "gossip_price_member_info",
+    "The name that this node has for the member, with the value 1. Unnamed members have no series.",
+    ("member", "name"),
+)
 _CONNECTED = _gauge(
     "member_connected", "Whether this node is connected to the member (1) or not (0)."
 )
@@ -90,6 +96,7 @@ _MARGIN = Family(
     "Members that can sign, minus the quorum size. Below 0, no report can be proven.",
 )
 MEMBER_FAMILIES: Final = (
+    _INFO,
     _CONNECTED,
     _PING,
     _PRESENT,
@@ -113,6 +120,7 @@ class MembersCollector(Collector):
 
     `get_document` returns the active epoch, and `describe` returns the members' heartbeat state.
     `get_deviations` returns each member's deviation from the prices of the newest settled round.
+    `get_names` returns the members' names by address.
     """
 
     def __init__(
@@ -122,12 +130,15 @@ class MembersCollector(Collector):
         describe: Callable[[Now], Sequence[MemberPresence]],
         get_connections: Callable[[], Iterable[Connection]],
         get_deviations: Callable[[], Mapping[bytes, Deviation]],
+        *,
+        get_names: Callable[[], Mapping[str, str]] = dict,
     ) -> None:
         self._now = now
         self._get_document = get_document
         self._describe = describe
         self._get_connections = get_connections
         self._get_deviations = get_deviations
+        self._get_names = get_names
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current per-member metrics and the quorum margin."""
@@ -135,6 +146,7 @@ class MembersCollector(Collector):
         document = self._get_document()
         presences = self._describe(now)
         me = next((one.member for one in presences if one.is_me), None)
+        yield self._show_names(document)
         yield from self._show_connections(document, me)
         yield from _show_presences(presences, now)
         deviations = dict.fromkeys(document.addresses, _UNOBSERVED) | dict(self._get_deviations())
@@ -151,6 +163,11 @@ class MembersCollector(Collector):
         able = {one.member: is_present(one) and one.member not in obstacles for one in presences}
         yield _show(_CAN_SIGN, able)
         yield _MARGIN.show(sum(able.values()) - document.minimum_signers)
+
+    def _show_names(self, document: Document) -> Metric:
+        names = self._get_names()
+        named = (member.address for member in document.members if member.address in names)
+        return _INFO.show_all({(address, names[address]): 1 for address in named})
 
     def _show_connections(self, document: Document, me: bytes | None) -> Iterable[Metric]:
         connections = {one.peer: one for one in self._get_connections()}

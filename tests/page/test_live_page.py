@@ -104,7 +104,9 @@ async def test_highlights_outlier_without_changing_the_median(
     page = await open_page(node.url)
     name = f"3 ({node.addresses[3][:6]}…{node.addresses[3][-4:]})"
     await expect_text(
-        page, "#notices", f"Member {name} reports outlier prices. ETH-USD deviates by +5.0\u00a0%"
+        page,
+        "#notices",
+        f"Member {name} observes deviating prices that are excluded (ETH-USD by +5.0%",
     )
     record = node.begin_round(node.round_index)
     for member in range(4):
@@ -150,7 +152,7 @@ async def test_shows_source_errors_and_highlights_outlier_sources(
     await expect(page.locator("#sources-verdict")).to_have_text(
         "This node has too few healthy sources to observe ETH-USD."
     )
-    await expect_text(page, "#notices .warn", f"sources are failing. binance: status 451: {MARKUP}")
+    await expect_text(page, "#notices .warn", f"no ETH-USD price. binance: status 451: {MARKUP}")
     node.add_source_result("okx", "3500", ratio=0.19, reason="outlier", detail="too far")
     record = node.begin_round(node.round_index + 1)
     node.observe(record, 0)
@@ -161,15 +163,22 @@ async def test_shows_source_errors_and_highlights_outlier_sources(
         empty = {"member": node.addresses[member], "price": None}
         record["observed"].append(empty)
         node.emit("observation", {"pair": node.pair, "round": record["round"], **empty})
-    await expect_text(page, "#notices .bad", "The sources of members 1, 3 give no ETH-USD price.")
+    await expect_text(
+        page, "#notices .bad", "The sources of member 1, member 3 give no ETH-USD price."
+    )
     for later in range(2, 5):
         record = node.begin_round(node.round_index + later)
         for member in (0, 2):
             node.observe(record, member)
+    node.stopped[node.pair] = 90
+    node.emit("network", {})
     await expect(page.locator("#notices > :first-child")).to_have_text(
-        "Quorum lost. Only members 0, 2 took part in the latest rounds, but 3 must sign."
+        "No price can be proven. No quorum: only members 0, 2 took part in the latest rounds,"
+        " 3 must sign."
     )
-    await expect(page.locator("#notices strong")).to_have_text(["Quorum lost.", "Price is stale."])
+    await expect(page.locator("#notices strong")).to_have_text(
+        ["No price can be proven.", "Price overdue."]
+    )
     await expect_text(page, "#newest-verdict[data-good=null]", "Overdue: the signatures are valid")
 
 
@@ -534,10 +543,10 @@ async def test_highlights_silent_member(node: FakeNode, open_page: OpenPage) -> 
     name = f"3 ({node.addresses[3][:6]}…{node.addresses[3][-4:]})"
     await expect_text(page, "#matrix-verdict", f"{name} is silent.")
     ago = "3\u00a0min 15\u00a0s ago"
-    await expect_text(page, "#notices", f"Member {name} is silent. Last seen {ago}.")
+    await expect_text(page, "#notices", f"Member {name} is silent for 3\u00a0min 14\u00a0s.")
     await expect_text(page, "#members [data-member='3']", ago)
     # The age keeps changing, so screen readers must not announce each update.
-    await expect(page.get_by_text(f"Last seen {ago}.")).to_have_attribute("aria-live", "off")
+    await expect(page.get_by_text("is silent for")).to_have_attribute("aria-live", "off")
     await expect(page.locator(".matrix thead th.lost")).to_have_text("3")
     await expect(page.locator(".matrix td.lost")).to_have_count(3)
     await expect_text(page, "#members [data-member='3']", "silent")
@@ -553,13 +562,13 @@ async def test_highlights_isolated_and_non_receiving_members(
     await expect_text(page, "#matrix-verdict", "is isolated: most members receive nothing from it.")
     await expect(page.locator(".matrix thead th.lost")).to_have_text("2")
     await expect_text(page, ".matrix tr.deaf", "not receiving")
-    await expect_text(page, "#notices", "is not receiving messages.")
+    await expect_text(page, "#notices", "is not receiving messages that other members receive.")
 
 
 async def test_names_the_only_relay(node: FakeNode, open_page: OpenPage) -> None:
     node.relays = [1]
     page = await open_page(node.url)
-    await expect_text(page, "#notices", "is the only link between other members.")
+    await expect_text(page, "#notices", "is the only link between other members (prices stop")
 
 
 async def test_shows_an_alert_for_each_problem(node: FakeNode, open_page: OpenPage) -> None:
@@ -571,14 +580,36 @@ async def test_shows_an_alert_for_each_problem(node: FakeNode, open_page: OpenPa
     node.silence(3)
     page = await open_page(node.url)
     for text in (
-        "Quorum lost. This node sees 2 of 4 members online, but 3 must sign",
+        "No quorum: 2 members are online, 3 must sign",
         "Simulated prices. They are a random walk",
-        "This node cannot reach its database.",
+        "This node cannot reach its database;",
         "2 of the latest rows failed verification and are hidden",
         "clock: 2.4 s ahead of the members' median",
     ):
         await expect_text(page, "#notices", text)
-    await expect(page.locator("#notices > *").first).to_contain_text("Quorum lost")
+    await expect(page.locator("#notices > *").nth(1)).to_contain_text("No quorum")
+
+
+@pytest.mark.parametrize("node", [{"members": 20}], indirect=True)
+async def test_banner_keeps_names_as_written_and_counts_further_faults(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    node.names = {1: "prices-node-2", 2: "<b>wait 600 s</b>"}
+    node.cannot_sign[0] = "journal"
+    for member in range(1, 7):
+        node.silence(member)
+    page = await open_page(node.url)
+    for text in ("problem. prices-node-2 (0x", ". <b>wait 600 s</b> (0x", "lists 3 more."):
+        await expect_text(page, "#notices", text)
+
+
+async def test_does_not_look_healthy_if_an_older_node_responds(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page = await open_page("about:blank")
+    await page.route("**/v1/network", lambda route: route.fulfill(json=node.describe_network()))
+    await page.goto(node.url)
+    await expect_text(page, "#notices", "Health unknown.")
 
 
 async def test_renders_untrusted_data_as_text(node: FakeNode, open_page: OpenPage) -> None:
@@ -685,7 +716,7 @@ async def raise_alerts(node: FakeNode, page: Page) -> None:
     for member in (2, 3):
         node.silence(member)
     await page.reload()
-    await expect_text(page, "#notices", "Quorum lost")
+    await expect_text(page, "#notices", "No quorum")
 
 
 async def stop_node(node: FakeNode, page: Page) -> None:
@@ -811,7 +842,7 @@ async def test_member_that_cannot_sign_is_no_spare(node: FakeNode, open_page: Op
     node.cannot_sign[2] = "signer"
     page = await open_page(node.url)
     await expect(page.get_by_text("Only the required 3 members can sign.")).to_be_visible()
-    await expect(page.get_by_text("Its signer is failing.")).to_be_visible()
+    await expect(page.get_by_text("cannot sign (its signer is failing).")).to_be_visible()
     await expect(page.locator(".state", has_text="cannot sign")).to_have_count(1)
 
 
@@ -820,6 +851,7 @@ async def test_outdated_node_names_the_cause_and_blames_nobody(
 ) -> None:
     summary = "members 1, 2 and 3 moved on to an epoch that this node does not know"
     node.network_file = {"summary": summary, "problem": "this node's <b>file</b> is outdated"}
+    node.network_file |= {"missedFrom": None, "superseded": None, "awaitsDatabase": False}
     for index in (1, 2, 3):
         node.silent[index], node.adoption[index] = 90_000, "ahead"
         node.elsewhere.add(index)
@@ -827,4 +859,4 @@ async def test_outdated_node_names_the_cause_and_blames_nobody(
     await expect(page.get_by_text("This node's <b>file</b> is outdated.")).to_be_visible()
     await expect(page.get_by_text("Members 1, 2 and 3 moved on")).to_be_visible()
     await expect(page.locator(".state", has_text="other epoch")).to_have_count(3)
-    await expect(page.get_by_text(re.compile("Quorum lost|is silent"))).to_have_count(0)
+    await expect(page.get_by_text(re.compile("No quorum|is silent"))).to_have_count(0)

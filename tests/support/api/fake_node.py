@@ -15,9 +15,10 @@ import time
 from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import UTC, datetime
 from functools import cache
-from types import MappingProxyType
+from types import MappingProxyType, SimpleNamespace
 from typing import Any, Final, Self
 
+import msgspec
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response, StreamingResponse
 from starlette.routing import BaseRoute, Route
@@ -25,12 +26,17 @@ from starlette.routing import BaseRoute, Route
 from gossip_price.api import AppServer, make_app
 from gossip_price.api.dashboard import make_page_routes
 from gossip_price.formats.price_json import make_price
+from gossip_price.formats.responses.network import Network
 from gossip_price.network.bands import compute_confidence, find_bands, name_edges, omit_edges
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
+from gossip_price.network.protocols import advertise_protocol
+from gossip_price.network.status_response import StatusDatabase, StatusSources
 from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SignedReport, StoredRow, pack_prices
+from gossip_price.readmodel.network_view import find_degraded
+from gossip_price.readmodel.own_verdict import OwnVerdict
 from support.api.fake_history import FakeHistory, make_pairs, make_problem
 from support.api.response_json import make_epochs
 from support.protocol.networks import PAIR, START, SampleNetwork, make_network
@@ -102,7 +108,9 @@ class FakeNode:
         self.isolated: list[int] = []
         self.deaf: list[int] = []
         self.relays: list[int] = []
-        self.versions = ["0.1.0"] * members
+        self.versions = [advertise_protocol("0.1.0")] * members
+        #: The age in seconds of each pair's last price, if the pair has stopped.
+        self.stopped: dict[str, int] = {}
         self.problems: dict[str, str] = {}
         self.database = True
         self.older_problem: str | None = None
@@ -320,7 +328,8 @@ class FakeNode:
             return self.responses.get("latest") or JSONResponse({"prices": [newest]})
 
         async def network(_request: Request) -> Response:
-            return JSONResponse(self.describe_network())
+            described = self.describe_network()
+            return JSONResponse(described | {"faults": self._find_faults(described)})
 
         async def rounds(request: Request) -> Response:
             pair = request.query_params["pair"]
@@ -437,6 +446,31 @@ class FakeNode:
             "problems": self.problems,
             "networkFile": self.network_file,
         }
+
+    def _find_faults(self, network: Json) -> list[Json]:
+        """Apply the node's real rules. Every pair counts as priced unless it is in `stopped`."""
+        # Some tests add an invalid pair.
+        valid = msgspec.convert(network | {"pairs": []}, Network)
+        status = SimpleNamespace(
+            network_file=valid.network_file,
+            sources=StatusSources(priced=None, problem=None),
+            outliers=[],
+            disagreement=valid.disagreement,
+            degraded=find_degraded(valid),
+            database=StatusDatabase(reachable=self.database, problem=None),
+        )
+        now_s = int(self.now_ms()) // 1000
+        board: Any = SimpleNamespace(
+            describe_without_prices=lambda: status,
+            find_price_rounds=lambda pairs: {p: now_s - self.stopped.get(p, 0) for p in pairs},
+            list_own_problems=list,
+        )
+        verdict = OwnVerdict(
+            lambda: json.dumps(network).encode(),
+            board,
+            lambda pair, limit: {"rounds": self.rounds[:limit] if pair == self.pair else []},
+        )
+        return list(msgspec.to_builtins(verdict.list_faults()))
 
     def _describe_member(self, index: int, now: float) -> Json:
         silent_ms = self.silent.get(index)

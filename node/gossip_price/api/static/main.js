@@ -4,6 +4,7 @@
 import { ApiProblem, fetchJson, subscribe } from "./connection.js";
 import { find, setText } from "./dom.js";
 import { drawEvidence, setUpEvidence } from "./evidence.js";
+import { listFaults } from "./faults.js";
 import { drawHeadline, drawNetworkInfo } from "./headline.js";
 import { drawHistory, setUpHistory } from "./history.js";
 import { checkLatest, refreshLatest } from "./latest.js";
@@ -44,6 +45,8 @@ const QUOTE_DELAY_MS = 4;
 const POLL_MS = 10_000;
 /** Delay that combines a burst of events into one request. */
 const COALESCE_MS = 300;
+/** Delay from an event to a request for the faults, which the node reuses for a second. */
+const FAULTS_MS = 1100;
 /** Retry delay if the node is unreachable when the page opens. */
 const RETRY_MS = 2000;
 const EVENTS = [
@@ -270,7 +273,7 @@ function onDisconnect() {
 
 function onEvent(name, data) {
   if (name === "gap") refreshAll();
-  else if (name === "network") schedule("network", refreshNetwork);
+  else if (name === "network") schedule("network", refreshNetwork, FAULTS_MS);
   else if (applyEvent(state, name, data)) schedule("rounds", refreshRounds);
   // This node's own observation means that its sources have new results.
   if (name === "observation" && data.member === state.network?.me)
@@ -280,6 +283,7 @@ function onEvent(name, data) {
   if (name === "settled" || name === "stored") {
     schedule("prices", refreshPrices);
     scheduleQuotes();
+    if (listFaults(state.network, "waiting").length > 0) schedule("network", refreshNetwork, FAULTS_MS);
   }
   state.redraw();
 }

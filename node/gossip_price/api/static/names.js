@@ -9,7 +9,7 @@ export function findMember(network, address) {
 }
 
 /** Keep a name that may be right-to-left from reordering the text around it. */
-const isolate = (name) => (/^[ -~]*$/.test(name) ? name : `\u2068${name}\u2069`);
+export const isolate = (name) => (/^[ -~]*$/.test(name) ? name : `\u2068${name}\u2069`);
 
 /** Return "Globex (0xfa82…DdD2)", or without a name "member 2 (0xfa82…DdD2)", which starts with `noun`. */
 export function formatMember({ name, index, address }, noun = "member") {

@@ -1,0 +1,61 @@
+// Words the node's faults as banners. The node decides what a fault is, as `gossip-price status` does.
+
+import { formatDuration } from "./format.js";
+import { isOffline } from "./model.js";
+import { findMember, isolate } from "./names.js";
+
+/** The most faults that one banner lists. */
+const LISTED = 4;
+/** The style and title of the banner for each kind of fault. */
+const BANNERS = new Map([
+  ["network_file", ["bad", "Network files differ."]],
+  ["not_ready", ["bad", "Node problem."]],
+  ["bootstrap", ["bad", "No members."]],
+  ["quorum", ["bad", "No price can be proven."]],
+  ["sources", ["bad", "Source failure."]],
+  ["outlier", ["warn", "Outlier source."]],
+  ["member", ["warn", "Member problem."]],
+  ["relay", ["warn", "Too few links."]],
+  ["node", ["warn", "This node needs attention."]],
+  ["storage", ["bad", "Prices may be lost."]],
+  ["database", ["warn", "Database problem."]],
+  ["no_database", ["note", "No database."]],
+  ["price", ["bad", "Price overdue."]],
+  ["waiting", ["note", "Waiting for the first price."]],
+]);
+const OTHER_BANNER = ["warn", "Degraded."];
+
+export const toSentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+export const listFaults = (network, kind) => network?.faults?.filter((one) => one.kind === kind) ?? [];
+
+/** Return one banner for each kind of fault, as {kind, key, title, text, updatesOften}. */
+export function describeFaults(network) {
+  // During an upgrade, a load balancer can send this page's requests to an older node.
+  if (network.faults === undefined) {
+    const text = "A node of an older release has responded. Run “gossip-price status” to see its faults.";
+    return [{ kind: "note", key: "faults", title: "Health unknown.", text }];
+  }
+  const kinds = new Set(network.faults.map(({ kind }) => kind));
+  kinds.delete("disagreement"); // notices.js shows every disagreement, also before a price is overdue
+  return [...kinds].map((kind) => describeKind(network, kind));
+}
+
+function describeKind(network, kind) {
+  // A member that is down must not be left out for the lesser problems of others.
+  const rank = ({ member }) => (isOffline(findMember(network, member)) ? 0 : 1);
+  const faults = listFaults(network, kind).sort((one, other) => rank(one) - rank(other));
+  const sentences = faults.slice(0, LISTED).map(({ text }) => formatFault(text, network.members));
+  if (faults.length > LISTED) sentences.push(`“gossip-price status” lists ${faults.length - LISTED} more.`);
+  const [style, title] = BANNERS.get(kind) ?? OTHER_BANNER;
+  const updatesOften = faults.some(({ text }) => /\d (s|minutes|rounds)\b/.test(text));
+  return { kind: style, key: `fault-${kind}`, title, text: sentences.join("\n"), updatesOften };
+}
+
+/** Make a sentence with readable durations. A member's name at its start stays as it is written. */
+function formatFault(text, members) {
+  const name = members.find((one) => one.name && text.startsWith(`${one.name} (0x`))?.name ?? "";
+  const formatSeconds = (_, seconds) => ` ${formatDuration(1000 * seconds)}`;
+  const rest = text.slice(name.length).replace(/ (\d+) s\b/g, formatSeconds);
+  return isolate(name) + toSentence(rest);
+}

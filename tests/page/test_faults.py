@@ -1,0 +1,92 @@
+"""Each fault of one table shows in `gossip-price status`, on the dashboard and as an alert.
+
+The network is simulated. The node's routes, the command, the page and the alert rules are real.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from contextlib import asynccontextmanager
+from typing import get_args
+
+import pytest
+from playwright.async_api import expect
+
+from gossip_price.api import AppServer, make_app
+from gossip_price.cli import run
+from gossip_price.cli.status import DEGRADED
+from gossip_price.formats.responses.network import FaultKind
+from page.checks import expect_text
+from page.chromium import TIMEOUT_MS
+from support.monitoring.fault_cases import FAULTS, start_world
+from support.monitoring.monitored_world import MonitoredWorld
+from support.monitoring.scraped_rules import FIRED, FIRING, check_queries, label_alerts
+from support.protocol.networks import make_network
+
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
+
+#: Long enough for a price to become overdue, and then for the slowest alert to fire.
+LASTING_MINUTES = 48
+
+
+@pytest.fixture
+def expected_errors():
+    """The simulated node has neither source results nor a history."""
+    return ["status of 404", "status of 503"]
+
+
+@asynccontextmanager
+async def serve(site):
+    routes = [one for one in site.routes if one.path != "/api/v1/sources"]
+    server = AppServer("127.0.0.1:0", make_app(routes))
+    await server.start()
+    try:
+        yield f"http://{server.address}"
+    finally:
+        await server.aclose()
+
+
+async def test_table_has_every_kind_of_fault():
+    assert {case.kind for case in FAULTS.values()} == set(get_args(FaultKind)) - {"waiting"}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+async def test_fault_shows_in_every_view(name, open_page, monkeypatch, capsys, tmp_path):
+    case = FAULTS[name]
+    monkeypatch.delenv("COLUMNS", raising=False)
+    world = start_world(monkeypatch, case.members)
+    scraped = [0] if case.is_one_scraped else world.list_running()
+    assert world.select(case.seen_by).site.list_faults() == []
+    case.cause(world)
+    world.run_minutes(LASTING_MINUTES)
+    site = world.select(case.seen_by).site
+    pattern = re.compile(case.pattern)
+
+    async with serve(site) as url:
+        assert await asyncio.to_thread(run, ["status", "--url", url]) == DEGRADED
+        reasons = capsys.readouterr().out.partition("\ndegraded\n")[2]
+        assert pattern.search(reasons)
+
+        page = await open_page(url)
+        await expect(page.locator("#notices")).to_contain_text(pattern, timeout=TIMEOUT_MS)
+        published = await (await page.request.get(f"{url}/api/v1/network")).json()
+        await page.close()
+    assert len(published["faults"]) == len(reasons.splitlines())
+    assert case.kind in {one["kind"] for one in published["faults"] if pattern.search(one["text"])}
+    assert ".internal" not in str(published), "the names of the database and sources are private"
+
+    alerts = label_alerts(case.alerts)
+    check_queries(world, scraped, {FIRING: alerts, FIRED: alerts}, tmp_path)
+
+
+async def test_first_price_shows_as_waiting_until_it_settles(open_page, monkeypatch):
+    world = MonitoredWorld(make_network(4, interval=600), monkeypatch)
+    world.run_minutes(1)
+    async with serve(world.select(0).site) as url:
+        page = await open_page(url)
+        await expect_text(page, "#notices .note", "Waiting for the first price.")
+        await expect(page.locator("#notices > *")).to_have_count(1)
+        world.run_minutes(2)
+        await expect(page.locator("#notices > *")).to_have_count(0, timeout=TIMEOUT_MS)
+        await page.close()

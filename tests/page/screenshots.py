@@ -21,7 +21,7 @@ from playwright.async_api import Browser, Page, expect
 from gossip_price import __version__
 from gossip_price.network.protocols import advertise_protocol
 from page.chromium import TIMEOUT_MS, launch_chromium, make_clock_script
-from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode
+from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode, format_ms
 
 WIDE = {"width": 1200, "height": 900}
 NARROW = {"width": 360, "height": 900}
@@ -70,6 +70,16 @@ async def silence_member(node: FakeNode, page: Page) -> None:
     await expect(page.locator("#matrix-verdict")).to_contain_text("is silent")
 
 
+async def stop_pair(node: FakeNode, page: Page) -> None:
+    """Stop a member and a pair that is not selected, with long names and extreme prices."""
+    node.names = {index: f"prices-production-europe-west-node-{index}" for index in range(3)}
+    node.names[3] = "Globex Market Data Services International"
+    node.history.prices |= {"BTC-USD": 100_000, "SHIB-USD": 0.000000001}
+    node.stopped["SOL-USD"] = 360
+    node.history.quotes["SOL-USD"] = {"time": format_ms(node.now_ms() - 360_000)}
+    await silence_member(node, page)
+
+
 async def verify_all(node: FakeNode, page: Page) -> None:
     """Verify all prices, one of which has been tampered with."""
     await page.get_by_role("button", name="Verify all shown").click()
@@ -94,10 +104,12 @@ class Screenshot(NamedTuple):
 
 
 SCREENSHOTS = (
-    Screenshot("light", begin_round, pairs=200, query="?range=1d"),
+    Screenshot("light", begin_round, pairs=200, query="?range=1d", last="#lead"),
     Screenshot("dark", reach_quorum, theme="dark", deviations={3: 0.05}),
     Screenshot("narrow", reach_quorum, size=NARROW, pairs=200, query="?range=1y", last="#headline"),
     Screenshot("node-down", silence_member),
+    Screenshot("faults", stop_pair, size={"width": 1366, "height": 900}, pairs=50, last="#lead"),
+    Screenshot("faults-narrow", stop_pair, size=NARROW, pairs=50, last="#headline"),
     Screenshot("proof", verify_all, selector=".proofs"),
 )
 

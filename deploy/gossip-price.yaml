@@ -1843,7 +1843,8 @@ spec:
                   replicas:
                     type: integer
                     description: Number of bootstrap nodes. It can be 0 if the network file in `documentRef`,
-                      or `access.peers.bootstrap`, names bootstrap peers that run elsewhere.
+                      or `access.peers.bootstrap`, names bootstrap peers that run elsewhere. Nodes use
+                      an added bootstrap node only after a restart, so also set `nodes.restartedAt`.
                     minimum: 0
                     maximum: 9
                     default: 1

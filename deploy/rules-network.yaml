@@ -520,6 +520,10 @@ groups:
       >= 300) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, instance, fault, member) (gossip_price_degraded or max by (job, fault, member) (gossip_price_degraded))
       or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      and on (job, fault, member) max_over_time(gossip_price_degraded{fault=~"relay"}[5m]) or NaN * max
+      without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      and on (job, fault) ALERTS{fault="relay"} and on (job) max by (job) (min_over_time(gossip_price_quorum_margin[5m]))
+      <= 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, member) max by (job, member) (gossip_price_member_present) == 0 or NaN * max without
       (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, instance) ALERTS{alertname="GossipPriceNodeAbsent"} or NaN * max without (alertname,

@@ -7,6 +7,7 @@ import json
 from decimal import Decimal
 from typing import Final
 
+import pytest
 from playwright.async_api import Page, expect
 
 from e2e.api import Object
@@ -29,6 +30,7 @@ async def test_dashboard_shows_live_prices_and_verifies_one(main_network: Networ
         page = await open_page(f"http://127.0.0.1:{await asyncio.to_thread(forward.open)}/")
         await expect(page.locator("#link")).to_contain_text("Live")
         await expect(page.locator("#members tbody tr")).to_have_count(4)
+        await expect(page.locator("#members")).to_contain_text(f"{main_network.name}-node-2")
         await expect(page.locator("#notices")).to_contain_text("Simulated prices.")
         await expect(page.locator("#matrix-verdict")).to_have_text(
             "No connectivity problems detected."
@@ -81,6 +83,28 @@ def test_conditions_match_peers_and_prices_in_node_api(main_network: Network) ->
     assert len(price["signatures"]) >= last_price["signers"]
     proven = fetch_json(main_network, pods[-1], f"prices/{price['id']}")
     assert proven["verified"] is True
+
+
+@pytest.mark.long
+def test_rename_reaches_every_node_without_a_restart_or_an_epoch(main_network: Network) -> None:
+    def list_pods() -> set[str]:
+        return {pod["metadata"]["name"] for pod in main_network.find_node_pods().values()}
+
+    def is_renamed() -> bool:
+        members = [fetch_json(main_network, pod, "network")["members"][0] for pod in pods]
+        return all(member["name"] == "Globex" for member in members)
+
+    pods = list_pods()
+    document = main_network.get_document()
+    address = fetch_json(main_network, min(pods), "network")["members"][0]["address"]
+    main_network.patch_spec(memberNames={address.lower(): "Globex"})
+    try:
+        eventually("every node has the new name", is_renamed, deadline_s=300)
+    finally:
+        main_network.patch_spec(memberNames=None)
+    main_network.wait()
+    assert list_pods() == pods
+    assert main_network.get_document() == document
 
 
 def fetch_json(network: Network, pod: str, path: str) -> Object:

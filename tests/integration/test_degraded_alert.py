@@ -17,6 +17,7 @@ from support.protocol.networks import PAIR
 pytestmark = pytest.mark.slow
 
 NEW_PAIR = "ZZZ-USD"
+RELAY = "all links go through one member"
 
 
 def add_pair(world, lead_minutes):
@@ -66,24 +67,36 @@ def test_a_stopped_pair_without_series_of_its_own_raises_the_alert(monkeypatch, 
 
 
 @pytest.mark.parametrize(
-    "fault", ["a member's network file is half copied", "all links go through one member"]
+    ("fault", "stopped"), [("a member's network file is half copied", 1), (RELAY, 1), (RELAY, 2)]
 )
-def test_the_alert_lasts_while_its_member_is_down_and_ends_with_the_repair(
-    fault, monkeypatch, tmp_path
+def test_the_alert_lasts_while_a_member_is_down_and_ends_with_the_repair(
+    fault, stopped, monkeypatch, tmp_path
 ):
     world = start_world(monkeypatch)
     targets = world.list_running()
     FAULTS[fault].cause(world)
     world.run_minutes(20)
-    world.kill(1)
+    world.kill(stopped)
     world.run_minutes(12)
     degraded = FIRING.replace("{", '{alertname="GossipPriceDegraded",')
     check_queries(world, targets, {degraded: label_alerts(FAULTS[fault].alerts)}, tmp_path)
 
     world.set_links(lambda *_: True)
-    world.restart(1)
-    world.run_minutes(4)
+    world.restart(stopped)
+    world.run_minutes(8)
     check_queries(world, targets, {FIRING: []}, tmp_path)
+
+
+def test_a_restart_that_repairs_no_link_does_not_end_the_alert(monkeypatch, tmp_path):
+    world = start_world(monkeypatch)
+    FAULTS[RELAY].cause(world)
+    world.run_minutes(20)
+    world.kill(2)
+    world.run_until_ms(world.true_ms + 30_000)  # the next scrape sees it connecting
+    world.restart(2)
+    world.run_minutes(8)
+
+    check_queries(world, world.list_running(), {FIRING: label_alerts(["Degraded relay"])}, tmp_path)
 
 
 @pytest.mark.parametrize(

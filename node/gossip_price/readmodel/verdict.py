@@ -29,6 +29,8 @@ from gossip_price.readmodel.overview import Member, Overview
 
 #: Maximum age of a price in rounds, on top of the settle time. A single lost round is tolerated.
 ROUNDS_MAX: Final = 3
+#: The most names in one sentence.
+_NAMED_MAX: Final = 5
 _PRESENT: Final = ("alive", "late")
 _PROBLEM_KINDS: Final[dict[str, FaultKind]] = {
     IS_RELAY: "relay",
@@ -111,9 +113,11 @@ def compute_price_age_max_s(overview: Overview) -> int:
 
 def _format_members(overview: Overview, addresses: Collection[str]) -> str:
     members = [one for one in overview.network.members if one.address in addresses]
-    if len(members) == 1 or any(one.name for one in members):
-        return ", ".join(one.label for one in members)
-    return f"members {', '.join(str(one.index) for one in members)}"
+    if len(members) != 1 and not any(one.name for one in members):
+        return f"members {', '.join(str(one.index) for one in members)}"
+    labels = ", ".join(one.label for one in members[:_NAMED_MAX])
+    others = len(members) - _NAMED_MAX
+    return f"{labels} and {others} more" if others > 0 else labels
 
 
 def _list_overdue(overview: Overview) -> list[str]:

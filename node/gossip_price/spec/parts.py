@@ -314,7 +314,8 @@ class BootstrapPart(SpreadPart):
     replicas: Annotated[StrictInt, Field(ge=0, le=9)] = Field(
         default=1,
         description="Number of bootstrap nodes. It can be 0 if the network file in `documentRef`,"
-        " or `access.peers.bootstrap`, names bootstrap peers that run elsewhere.",
+        " or `access.peers.bootstrap`, names bootstrap peers that run elsewhere. Nodes use an"
+        " added bootstrap node only after a restart, so also set `nodes.restartedAt`.",
     )
 
 

@@ -80,6 +80,10 @@ DEGRADED: Final = Alert(
     holds=(
         # Another alert has started, but the fault is still there.
         f"on ($by, instance, fault, member) ({_ANY} or {_merge_nodes(_ANY)})",
+        # No relay is named while a restarted member connects, or while every member is needed.
+        f"on ($by, fault, member) max_over_time({_at_each_node('relay')}[5m])",
+        'on ($by, fault) ALERTS{$own,fault="relay"}'
+        " and on ($by) max by ($by) (min_over_time(gossip_price_quorum_margin{$m}[5m])) <= 0",
         WHILE_SILENT,
         WHILE_NODE_ABSENT,
         WHILE_NODES_ABSENT,

@@ -4809,6 +4809,12 @@ spec:
         and on (namespace, app_kubernetes_io_instance, instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury"}
         or max by (namespace, app_kubernetes_io_instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury"}))
         or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, fault, member) max_over_time(gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury",fault=~"relay"}[5m])
+        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, fault) ALERTS{network_job="prices/treasury-nodes",fault="relay"}
+        and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (min_over_time(gossip_price_quorum_margin{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[5m]))
+        <= 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance, member) max by (namespace, app_kubernetes_io_instance,
         member) (gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})

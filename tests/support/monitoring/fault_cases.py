@@ -129,10 +129,11 @@ FAULTS = {
         quote({0: None}, (PAIR, TOKEN)), "sources", "sources are failing", ("NoObservation",)
     ),
     "others' sources fail": FaultCase(
-        quote({1: None, 2: None}),
+        quote(dict.fromkeys(range(1, 7))),
         "sources",
-        f"sources of Globex, Initech give no {TOKEN} price",
+        f"sources of Globex, Initech, Hooli, Umbrella, Vandelay and 1 more give no {TOKEN} price",
         ("PairUnpriced",),
+        members=7,
         is_one_scraped=True,
     ),
     "a source is wrong": FaultCase(

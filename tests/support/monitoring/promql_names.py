@@ -12,7 +12,7 @@ FOREIGN: Final = {
     "kubelet_volume_stats_available_bytes": {"persistentvolumeclaim"},
     "gossip_price:database_capacity_bytes": set[str](),
     "up": {"gossip_price"},
-    "ALERTS": {"alertname", "alertstate", "severity", "network_job", "member"},
+    "ALERTS": {"alertname", "alertstate", "severity", "network_job", "member", "fault"},
 }
 
 

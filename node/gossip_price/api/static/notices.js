@@ -11,6 +11,8 @@ import { describeReason, isUnlisted } from "./sources.js";
 const JUMP_ALERT_PRICES = 12;
 /** The most failing sources that an alert names. The sources panel lists all. */
 const SOURCES_NAMED = 5;
+/** The most members that a sentence names. */
+const MEMBERS_NAMED = 5;
 /** The current round, which may still be collecting observations, and two finished ones. */
 const ROUNDS_EXAMINED = 3;
 
@@ -39,16 +41,21 @@ function hasFault(network, kind, pair) {
   return listFaults(network, kind).some(({ text }) => text.split(/[ ,:]/).includes(pair));
 }
 
+function joinSome(labels) {
+  const others = labels.length - MEMBERS_NAMED;
+  return labels.slice(0, MEMBERS_NAMED).join(", ") + (others > 0 ? ` and ${others} more` : "");
+}
+
 function formatMembers({ members }, addresses) {
   const listed = members.filter(({ address }) => addresses.has(address));
-  return listed.map(({ name, index }) => (name ? isolate(name) : `member ${index}`)).join(", ");
+  return joinSome(listed.map(({ name, index }) => (name ? isolate(name) : `member ${index}`)));
 }
 
 /** Return the names behind the numbers of the members that lack this node's newest epoch. */
 function nameUnadopted({ members }) {
   const named = members.filter((one) => one.name && one.adoption !== "adopted");
   const names = named.map(({ index, name }) => `${index} is ${isolate(name)}`);
-  return names.length > 0 ? ` (${names.join(", ")})` : "";
+  return names.length > 0 ? ` (${joinSome(names)})` : "";
 }
 
 /**

@@ -117,7 +117,7 @@ def check_rules(prometheus: Prometheus) -> None:
     assert {rule["name"]: rule["lastError"] for rule in rules if rule["health"] != "ok"} == {}
     selectors = {
         # Whether an offset finds samples depends on how long Prometheus has run.
-        each.partition(" offset ")[0]
+        replace_faults(each.partition(" offset ")[0])
         for rule in rules
         for each in find_names(rule["query"]).selectors
         # These need a signer, a backup or an outlier, which the network does not have.
@@ -128,6 +128,11 @@ def check_rules(prometheus: Prometheus) -> None:
         "rule selectors without series",
         lambda: [selector for selector in selectors if not prometheus.query(selector)],
     )
+
+
+def replace_faults(selector: str) -> str:
+    """A healthy node has no series of faults, so check only that their selector matches targets."""
+    return re.sub(r',fault=~"[^"]*"', "", selector.replace("gossip_price_degraded{", "up{"))
 
 
 def check_dashboard(prometheus: Prometheus, job: str) -> None:

@@ -13,6 +13,15 @@ jobs:
     uses: ./.github/workflows/system.yml
     with: { markers: long, helm: v3.17.0 } # the oldest supported Helm
 
+  test-long-alerts:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.13" }
+      - run: make test-slow MARKERS=long
+
   # The oldest supported Python, Node.js and PostgreSQL. Nodes accept PostgreSQL 13; `up` needs 14.
   oldest:
     runs-on: ubuntu-22.04 # has PostgreSQL 14 and a build of Python 3.11.0

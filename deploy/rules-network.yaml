@@ -516,14 +516,16 @@ groups:
       unless on (job) ALERTS{alertname=~"GossipPriceMemberDeaf|GossipPriceClockOff",alertstate="firing"}
       or max by (job, fault, member) (gossip_price_degraded{fault=~"price"} unless on (job, instance)
       gossip_price_degraded{fault=~"network_file|not_ready|quorum|bootstrap"}) unless on (job) ALERTS{alertname=~"GossipPriceNodesAbsent|GossipPriceNoPriceStored|GossipPricePairUnpriced",alertstate="firing"}
-      unless on (job) (avg by (job, pair) (gossip_price_rounds_unpriced_in_a_row) >= 1 and on (job) gossip_price_interval_seconds
-      >= 300) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
-      and on (job, instance, fault, member) (gossip_price_degraded or max by (job, fault, member) (gossip_price_degraded))
-      or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      unless on (job) (avg by (job, pair) (gossip_price_rounds_unpriced_in_a_row) >= 1 unless on (job,
+      pair) gossip_price_proven_price >= 0) or NaN * max without (alertname, alertstate, severity, network_job)
+      (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"}) and on (job, instance, fault, member)
+      (gossip_price_degraded or max by (job, fault, member) (gossip_price_degraded)) or NaN * max without
+      (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, fault, member) max_over_time(gossip_price_degraded{fault=~"relay"}[5m]) or NaN * max
       without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, fault) ALERTS{fault="relay"} and on (job) max by (job) (min_over_time(gossip_price_quorum_margin[5m]))
-      <= 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
+      <= 0 and on (job) max by (job) (gossip_price_members) > max by (job) (gossip_price_minimum_signers)
+      or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, member) max by (job, member) (gossip_price_member_present) == 0 or NaN * max without
       (alertname, alertstate, severity, network_job) (ALERTS{alertname="GossipPriceDegraded",alertstate="firing"})
       and on (job, instance) ALERTS{alertname="GossipPriceNodeAbsent"} or NaN * max without (alertname,

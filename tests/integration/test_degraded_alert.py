@@ -13,6 +13,7 @@ import pytest
 from support.monitoring.fault_cases import FAULTS, TOKEN, plan_epoch, quote, start_world
 from support.monitoring.scraped_rules import FIRED, FIRING, check_queries, label_alerts
 from support.protocol.networks import PAIR
+from support.protocol.world import PRICE
 
 pytestmark = pytest.mark.slow
 
@@ -66,6 +67,16 @@ def test_a_stopped_pair_without_series_of_its_own_raises_the_alert(monkeypatch, 
     check_queries(world, world.list_running(), {FIRED: label_alerts(["Degraded price"])}, tmp_path)
 
 
+def test_a_pair_that_misses_every_other_round_hides_no_overdue_price(monkeypatch, tmp_path):
+    world = start_world(monkeypatch)
+    FAULTS["only a replica lacks prices"].cause(world)
+    for price in (PRICE, None) * 3:
+        quote(dict.fromkeys(range(4), price))(world)
+        world.run_minutes(10)
+
+    check_queries(world, world.list_running(), {FIRING: label_alerts(["Degraded price"])}, tmp_path)
+
+
 @pytest.mark.parametrize(
     ("fault", "stopped"), [("a member's network file is half copied", 1), (RELAY, 1), (RELAY, 2)]
 )
@@ -97,6 +108,26 @@ def test_a_restart_that_repairs_no_link_does_not_end_the_alert(monkeypatch, tmp_
     world.run_minutes(8)
 
     check_queries(world, world.list_running(), {FIRING: label_alerts(["Degraded relay"])}, tmp_path)
+
+
+def test_the_relay_alert_ends_in_a_network_that_now_needs_every_member(monkeypatch, tmp_path):
+    world = start_world(monkeypatch)
+    FAULTS[RELAY].cause(world)
+    world.run_minutes(20)
+    chain = plan_epoch(world, 3, members=3)
+    for node in world.nodes:
+        world.adopt(node.index, chain)
+    world.run_minutes(12)
+    world.set_links(lambda *_: True)
+    world.run_minutes(10)
+
+    kept = [one.index for one in world.nodes[:4] if one.signer.address in chain.newest.addresses]
+    relay = '{alertname="GossipPriceDegraded",fault="relay",'
+    expected = {
+        FIRED.replace("{", relay): label_alerts(["Degraded relay"]),
+        FIRING.replace("{", relay): [],
+    }
+    check_queries(world, kept, expected, tmp_path)
 
 
 @pytest.mark.parametrize(

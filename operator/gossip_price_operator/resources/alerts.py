@@ -53,6 +53,10 @@ WHILE_ROUND_MISSING: Final = (
 _WHILE_DATABASE_DOWN: Final = f"on ($by) {_STORE_UP} == 0"
 _WHILE_BLOCKED: Final = "on ($by) gossip_price_maintenance_blocked{$m} == 1"
 WHILE_SILENT: Final = "on ($by, member) max by ($by, member) (gossip_price_member_present{$m}) == 0"
+#: Excludes networks that need every member (3 of 3), whose margin is never above 0.
+HAS_SPARE_MEMBERS: Final = (
+    "max by ($by) (gossip_price_members{$m}) > max by ($by) (gossip_price_minimum_signers{$m})"
+)
 # The median ignores a node that is stuck on an old round, and `>= 0` drops NaN.
 _OVER_ONE_PERCENT: Final = (
     "quantile by ($by, member) (0.5, abs(gossip_price_member_deviation_ratio{$m}) >= 0) > 0.01"
@@ -316,9 +320,7 @@ NETWORK_ALERTS: Final = add_hold(
     Alert(
         "GossipPriceQuorumWithoutSpare",
         "Some members are offline or cannot sign, and the rest form at most a quorum.",
-        # Excludes networks that need every member (3 of 3), whose margin is never above 0.
-        f"{_MARGIN} <= 0 and max by ($by) (gossip_price_members{{$m}})"
-        " > max by ($by) (gossip_price_minimum_signers{$m})",
+        f"{_MARGIN} <= 0 and {HAS_SPARE_MEMBERS}",
         "5m",
         "warning",
         "Prices stop if one more member fails.",

@@ -12,6 +12,7 @@ from __future__ import annotations
 from typing import Final
 
 from gossip_price_operator.resources.alerts import (
+    HAS_SPARE_MEMBERS,
     WHILE_NODE_ABSENT,
     WHILE_NODES_ABSENT,
     WHILE_SILENT,
@@ -57,9 +58,9 @@ _MEMBER: Final = (
 _PRICE: Final = (
     _merge_nodes(_at_each_node("price") + _UNLESS_CUT_OFF)
     + _unless_firing("NodesAbsent", "NoPriceStored", "PairUnpriced")
-    # With long rounds, GossipPricePairUnpriced takes longer to count three than this alert waits.
+    # A first price is overdue after one round, and GossipPricePairUnpriced waits for three.
     + " unless on ($by) (avg by ($by, pair) (gossip_price_rounds_unpriced_in_a_row{$m}) >= 1"
-    " and on ($by) gossip_price_interval_seconds{$m} >= 300)"
+    " unless on ($by, pair) gossip_price_proven_price{$m} >= 0)"
 )
 _ANY: Final = "gossip_price_degraded{$all_nodes}"
 
@@ -80,10 +81,11 @@ DEGRADED: Final = Alert(
     holds=(
         # Another alert has started, but the fault is still there.
         f"on ($by, instance, fault, member) ({_ANY} or {_merge_nodes(_ANY)})",
-        # No relay is named while a restarted member connects, or while every member is needed.
+        # No relay is named while a restarted member connects, or while no spare member is online.
         f"on ($by, fault, member) max_over_time({_at_each_node('relay')}[5m])",
         'on ($by, fault) ALERTS{$own,fault="relay"}'
-        " and on ($by) max by ($by) (min_over_time(gossip_price_quorum_margin{$m}[5m])) <= 0",
+        " and on ($by) max by ($by) (min_over_time(gossip_price_quorum_margin{$m}[5m])) <= 0"
+        f" and on ($by) {HAS_SPARE_MEMBERS}",
         WHILE_SILENT,
         WHILE_NODE_ABSENT,
         WHILE_NODES_ABSENT,

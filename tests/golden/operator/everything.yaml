@@ -4804,8 +4804,8 @@ spec:
         unless on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname=~"GossipPriceNodesAbsent|GossipPriceNoPriceStored|GossipPricePairUnpriced",alertstate="firing"}
         unless on (namespace, app_kubernetes_io_instance) (avg by (namespace, app_kubernetes_io_instance,
         pair) (gossip_price_rounds_unpriced_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
-        >= 1 and on (namespace, app_kubernetes_io_instance) gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
-        >= 300) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        >= 1 unless on (namespace, app_kubernetes_io_instance, pair) gossip_price_proven_price{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
+        >= 0) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance, instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury"}
         or max by (namespace, app_kubernetes_io_instance, fault, member) (gossip_price_degraded{namespace="prices",app_kubernetes_io_instance="treasury"}))
         or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
@@ -4814,7 +4814,10 @@ spec:
         and on (namespace, app_kubernetes_io_instance, fault) ALERTS{network_job="prices/treasury-nodes",fault="relay"}
         and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
         (min_over_time(gossip_price_quorum_margin{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[5m]))
-        <= 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
+        <= 0 and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_members{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        > max by (namespace, app_kubernetes_io_instance) (gossip_price_minimum_signers{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance, member) max by (namespace, app_kubernetes_io_instance,
         member) (gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDegraded",alertstate="firing"})

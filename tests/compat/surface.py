@@ -89,6 +89,7 @@ def describe_files(root: Path) -> Iterator[str]:
         "chart values", json.loads(_read(root, "charts/*/values.schema.json"))
     )
     yield from _describe_crd(yaml.safe_load(_read(root, "crds/pricenetworks.*.yaml"))["spec"])
+    yield from _describe_presets(_read(root, "crds/pricenetworks.*.yaml"))
     yield from _describe_variables(root)
     yield from _describe_metrics(_read(root, "docs/**/metrics.md"))
     yield from _describe_javascript("js", _read(root, "node/**/verify.js"))
@@ -117,6 +118,12 @@ def _describe_crd(crd: Any) -> Iterator[str]:
             yield from (f"{prefix} subresource {name}" for name in version["subresources"])
             yield from describe_input(f"{prefix} spec", fields["spec"])
             yield from describe_output(f"{prefix} status", fields["status"])
+
+
+def _describe_presets(crd: str) -> Iterator[str]:
+    """Read the pattern for a source that is only a name. The CRD has it from 219786a on."""
+    for names in re.findall(r"pattern: \^\((\S*\|coinbase\|\S*)\)\$", crd):
+        yield from (f"preset {name}" for name in names.split("|"))
 
 
 def _describe_variables(root: Path) -> Iterator[str]:

@@ -56,6 +56,12 @@ def _locate(row: Sequence[str], price: str, **fields: str) -> dict[str, Any]:
 
 
 def _add_symbols(source: Source, exchange: str) -> Source:
+    # An exchange may use a symbol for another token, so a missing table does not count as empty.
+    if exchange not in ALIASES:
+        raise LookupError(
+            f"the preset {source.name} has no symbol table; add {exchange!r} to ALIASES in"
+            " markets/preset_symbols.py, with {} if the exchange uses only the usual symbols"
+        )
     listing = source.listing._replace(
         conflicts=tuple(list_conflicts(exchange).items()), currency_quotes=TOKENS_AND_CURRENCIES
     )

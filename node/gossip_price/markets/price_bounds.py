@@ -93,7 +93,7 @@ class BoundsSpec(Part):
     @property
     def bounds(self) -> PriceBounds:
         """The limits as a plain value."""
-        return PriceBounds(*(getattr(self, name) for name in PriceBounds._fields))
+        return PriceBounds(**{name: getattr(self, name) for name in BoundsSpec.model_fields})
 
     @model_validator(mode="after")
     def _check_order(self) -> Self:

@@ -95,9 +95,12 @@ SETTINGS: Final[Table] = PRICING + STORAGE + SERVING
 #: The first version with each later field of a pusher, which takes options instead of variables.
 PUSHER_VERSIONS: Final = {
     "largeMoveMaxFee": "0.2.0",
+    "largeMove": "0.2.0",
     "handoversOnly": "0.3.0",
     "retiredPairs": "0.3.0",
 }
+#: The first version with each preset that 0.1.0 lacks.
+PRESET_VERSIONS: Final[Mapping[str, str]] = {}
 _PARTIAL_SOURCES_VERSION: Final = "0.6.0"
 
 _INDEX: Final = re.compile(r"\[\d+\]")
@@ -126,6 +129,7 @@ def find_versions(spec: NetworkSpec, table: Table = SETTINGS) -> dict[str, str]:
                 if since := one.parts.get(_INDEX.sub("", part)):
                     versions[f"spec.{one.field}[{index}].{part}"] = since
         if one.field == "price.sources":
+            versions |= _find_preset_versions(spec)
             versions |= dict.fromkeys(_list_partial_sources(spec), _PARTIAL_SOURCES_VERSION)
     return versions
 
@@ -133,6 +137,15 @@ def find_versions(spec: NetworkSpec, table: Table = SETTINGS) -> dict[str, str]:
 def find_pusher_versions(part: PusherPart) -> dict[str, str]:
     """Like `find_versions`, for the fields of a pusher."""
     return {name: since for name, since in PUSHER_VERSIONS.items() if getattr(part, to_snake(name))}
+
+
+def _find_preset_versions(spec: NetworkSpec) -> dict[str, str]:
+    versions = {}
+    for index, source in enumerate(spec.price.sources):
+        since = PRESET_VERSIONS.get(source.name)
+        if since and "url" not in format_source(source):  # a custom source may have the same name
+            versions[f"spec.price.sources[{index}] (the preset {source.name})"] = since
+    return versions
 
 
 def _list_partial_sources(spec: NetworkSpec) -> Iterator[str]:

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.adapters.sources.response import ParsedResponse
-from gossip_price.markets.presets import PRESETS
+from gossip_price.markets.presets import PRESETS, _add_symbols
 from gossip_price.markets.sources import Reading, Single, Source
 from gossip_price.pricing.quotes import Quote, SourceError
 from gossip_price.spec.parse import make_resource, parse_network
@@ -76,8 +76,14 @@ def parse(body: bytes, reading: Reading, source: Source) -> Quote:
     return replace(quote, book=None, last=None)
 
 
+def test_exchange_without_a_symbol_table_is_refused_with_the_fix() -> None:
+    with pytest.raises(LookupError, match=r"add 'acme' to ALIASES in markets/preset_symbols\.py"):
+        _add_symbols(PRESETS["okx"], "acme")
+
+
 @pytest.mark.parametrize("name", PRESETS)
 def test_preset_parses_the_documented_response(name: str) -> None:
+    assert name in KNOWN, "add a sample to tests/golden/venues, and its values to KNOWN"
     venue = KNOWN[name]
     volume = Decimal(venue.volume) if venue.volume else None
     assert read(name, venue.pair) == Quote(Decimal(venue.price), venue.time_ms, volume)

@@ -3,11 +3,20 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.settings import parse_settings
-from gossip_price.spec.node_settings import PUSHER_VERSIONS, SETTINGS, make_variables
+from gossip_price.markets.price_bounds import BoundsSpec, parse_bounds
+from gossip_price.markets.price_policy import PriceBounds
+from gossip_price.spec.node_settings import (
+    PRESET_VERSIONS,
+    PUSHER_VERSIONS,
+    SETTINGS,
+    find_versions,
+    make_variables,
+)
 from gossip_price_operator.resources.node import make_node
 from support.kube.operator_cases import make_inputs, make_raw
 
@@ -48,17 +57,55 @@ def test_operator_and_host_give_a_member_every_setting(tmp_path):
     assert HostManifest(path, {}).load_settings(given) == parse_settings(variables | given)
 
 
+def test_every_setting_of_a_pair_reaches_the_node_with_its_value():
+    limits = {
+        "minPrice": "0.5",
+        "maxPrice": 9000,
+        "sources": ["coinbase", "kraken"],
+        "minSources": 2,
+        "minVolume": 10,
+        "outlierLimit": "3%",
+        "dropOutliers": True,
+        "maxSpread": "0.7%",
+        "bandFloor": "0.1%",
+    }
+    written = BoundsSpec.model_validate(limits)
+    assert written.model_fields_set == BoundsSpec.model_fields.keys(), "add the setting above"
+    assert set(PriceBounds._fields) == written.model_fields_set, "add the setting to PriceBounds"
+
+    pairs = [{"name": "ETH-USD", "band": True, **limits}]
+    spec = make_inputs({"pairs": pairs, "price": {"sources": limits["sources"]}}).spec
+    received = parse_bounds(make_variables(spec, SETTINGS)["GP_PRICE_BOUNDS"])
+    assert received["ETH-USD"]._asdict() == dict(written)
+
+
 def test_manual_lists_each_field_under_its_first_version():
     lines = (ROOT / "docs" / "compatibility.md").read_text().splitlines()
     rows = [line.split("|")[1:-1] for line in lines if line.startswith("| `")]
+    versions = re.findall(r"\| Needs (\S+)", "\n".join(lines))
     cells = {
         (section.strip(" `[]"), version): cell
         for section, *later in rows
-        for version, cell in zip(("0.2.0", "0.3.0"), later, strict=True)
+        for version, cell in zip(versions, later, strict=True)
     }
     fields = [("pushers", name, since) for name, since in PUSHER_VERSIONS.items()]
+    fields += [("price.sources", name, since) for name, since in PRESET_VERSIONS.items()]
     for one in SETTINGS:
         fields += [(one.field, part.rpartition(".")[2], since) for part, since in one.parts.items()]
         if one.since:
             fields.append((*one.field.split("."), one.since))
-    assert [one for one in fields if f"`{one[1]}`" not in cells[one[0], one[2]]] == []
+    unlisted = [one for one in fields if f"`{one[1]}`" not in cells.get((one[0], one[2]), "")]
+    assert not unlisted, "add these to the table in docs/compatibility.md"
+
+
+def test_a_later_preset_needs_its_version_and_a_custom_source_of_that_name_does_not(monkeypatch):
+    monkeypatch.setitem(PRESET_VERSIONS, "kraken", "0.7.0")
+    custom = {"name": "kraken", "url": "https://prices.example/{pair}", "path": ["last"]}
+
+    def find(*sources):
+        return find_versions(make_inputs({"price": {"sources": list(sources)}}).spec)
+
+    expected = {"spec.price.sources[1] (the preset kraken)": "0.7.0"}
+    assert find("coinbase", "kraken") == expected
+    assert find("coinbase", {"name": "kraken", "exclude": ["JUP"]}) == expected
+    assert find("coinbase", custom) == {}

@@ -10,6 +10,7 @@ import pytest
 
 from gossip_price.adapters.sources.sender import RequestSender
 from gossip_price.adapters.sources.source_json import describe_sources
+from gossip_price.markets.presets import PRESETS
 from gossip_price.pricing.trace import trace
 from support.sources.preset_world import START_S, Member, World, make_ticker, now_s
 from support.sources.wire_formats import VENUES
@@ -42,6 +43,15 @@ def list_ages(member, name, pair=ETH, from_s=0):
 
 def fail(world, fault, from_s, until_s):
     world.fault = lambda _name, time_s: fault if from_s <= time_s < until_s else None
+
+
+@pytest.mark.parametrize("name", PRESETS)
+def test_each_preset_has_an_imitation_that_gives_a_quote(name):
+    # The generated tests and the benchmarks use only the presets that have one.
+    assert name in VENUES, "imitate the exchange in tests/support/sources/wire_formats.py"
+    assert (name in STREAMING) == (PRESETS[name].stream is not None), "imitate its stream too"
+    member = run(World(list_tickers, 60), list({name, "bitstamp"}), 1, 90)
+    assert list_ages(member, name) == [0]
 
 
 @pytest.mark.parametrize(("interval_s", "pairs"), [(15, 4), (60, 10)])

@@ -268,7 +268,8 @@ async def test_pusher_runs_without_options_that_its_image_rejects(before: str, a
     assert len(list_restarts(cluster)) == (before != after)
     ready = cluster.conditions["PushersReady"]
     assert ready["reason"] == ("Ready" if after == NEW else "ReadyWithWarnings")
-    assert (f"{OLD} does not support largeMoveMaxFee; remedy" in ready["message"]) is (after == OLD)
+    refusal = f"{OLD} does not support largeMoveMaxFee, largeMove; remedy"
+    assert (refusal in ready["message"]) is (after == OLD)
 
 
 @pytest.mark.parametrize(

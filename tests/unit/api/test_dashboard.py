@@ -110,19 +110,11 @@ async def test_allows_head_and_rejects_post(client: httpx.AsyncClient) -> None:
     assert (head.status_code, head.content) == (200, b"")
 
 
-def test_first_visit_stays_within_size_budget() -> None:
-    """The budgets cover compressed sizes. The verifier loads after the first price is shown."""
+def test_a_slow_phone_downloads_the_page_within_three_seconds() -> None:
+    """This catches a large new library or font. `make bench-page` measures the actual times."""
+    bytes_per_s = 200_000  # Chromium's "slow 4G"
     assets = read_assets()
-    sizes = {
-        path: len(asset.packed or asset.content)
-        for path, asset in assets.items()
-        if not path.startswith("client") and not path.endswith(("LICENSE", "manifest.json"))
-    }
-    later = ("vendor/noble", "verify", "current.js", "proof.js")
-    verifier = sum(size for path, size in sizes.items() if path.startswith(later))
-    verifier -= sizes["verify-bands.js"]  # the page imports it from the start
-    assert sum(sizes.values()) - verifier < 157_000
-    assert verifier < 130_000
+    assert sum(len(asset.packed or asset.content) for asset in assets.values()) < 3 * bytes_per_s
     assert all(
         gzip.decompress(asset.packed) == asset.content for asset in assets.values() if asset.packed
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal
 import time
 from collections.abc import Generator, Iterator
+from pathlib import Path
 from typing import Any, Final
 
 import pytest
@@ -62,8 +63,13 @@ def pytest_configure() -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Put this suite's files in order, after the tests of any other suite in the same run."""
     order = (*_ORDER, *_CONTAINERS)
-    items.sort(key=lambda item: order.index(item.path.stem))
+    items.sort(key=lambda item: order.index(item.path.stem) if _is_own(item) else -1)
+
+
+def _is_own(item: pytest.Item) -> bool:
+    return item.path.parent == Path(__file__).parent
 
 
 @pytest.fixture(scope="session")
@@ -206,7 +212,8 @@ def _start_early(request: pytest.FixtureRequest) -> None:
     if stem in _CONTAINERS or stem == _ORDER[0]:
         return
     number = _ORDER.index(stem)
-    later = [item for item in request.session.items if item.path.stem not in _CONTAINERS]
+    own = filter(_is_own, request.session.items)
+    later = [item for item in own if item.path.stem not in _CONTAINERS]
     needed = {name for item in later for name in getattr(item, "fixturenames", ())}
     for name in ("two_pairs_applied", "federation", "acme_applied", "chain", "rotating"):
         if name in needed:

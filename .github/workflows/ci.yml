@@ -13,10 +13,11 @@ concurrency:
   group: ci-${{ github.ref }}
   cancel-in-progress: true
 
+# As in .ci/run, a timeout only ends a job that hangs. Each allows at least the sum of its steps there.
 jobs:
   lint:
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 25
     strategy:
       fail-fast: false
       matrix:
@@ -30,7 +31,7 @@ jobs:
 
   javascript:
     runs-on: ubuntu-24.04
-    timeout-minutes: 15
+    timeout-minutes: 80
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
@@ -46,7 +47,7 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 145
     strategy:
       fail-fast: false
       matrix:
@@ -62,7 +63,7 @@ jobs:
 
   interop:
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7

@@ -15,7 +15,7 @@ jobs:
 
   test-long-alerts:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
@@ -24,21 +24,22 @@ jobs:
 
   # The oldest supported Python, Node.js and PostgreSQL. Nodes accept PostgreSQL 13; `up` needs 14.
   oldest:
-    runs-on: ubuntu-22.04 # has PostgreSQL 14 and a build of Python 3.11.0
-    timeout-minutes: 60
+    runs-on: ubuntu-24.04
+    timeout-minutes: 100
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
-        with: { python-version: "3.11.0" }
-      - uses: actions/setup-node@v7
-        with: { node-version: "20.1.0" }
-      - name: PostgreSQL 13
+      # setup-python has no build of 3.11.0 for this runner.
+      - name: Install them from conda-forge
         run: |
-          sudo /usr/share/postgresql-common/pgdg/apt.postgresql.org.sh -y
-          sudo apt-get install -y postgresql-13
+          create() { "$CONDA/bin/conda" create --yes --override-channels --channel conda-forge --prefix "$@"; }
+          create /opt/oldest python=3.11.0 nodejs=20.1.0 postgresql=14
+          create /opt/postgresql-13 postgresql=13
+          echo /opt/oldest/bin >>"$GITHUB_PATH"
+      - name: Remove the runner's PostgreSQL, because `up` chooses the newest
+        run: sudo rm -rf /usr/lib/postgresql
       - run: make test test-js
       - run: make test test-slow ARGS='tests/integration tests/compat'
-        env: { TEST_POSTGRES: /usr/lib/postgresql/13/bin }
+        env: { TEST_POSTGRES: /opt/postgresql-13/bin }
 
   test-explore:
     runs-on: ubuntu-24.04

@@ -21,7 +21,7 @@ env:
 jobs:
   install:
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: 55
     steps:
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
@@ -32,7 +32,7 @@ jobs:
 
   compat:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       # Earlier releases are checked out from the history.
       - uses: actions/checkout@v7
@@ -64,7 +64,7 @@ jobs:
 
   operator:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 60
     env:
       KUBERNETES: 1.34.1
     steps:
@@ -93,7 +93,7 @@ jobs:
 
   kind:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 190
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
@@ -106,7 +106,7 @@ jobs:
       - run: docker compose config --quiet
       - name: make e2e
         run: make e2e
-        timeout-minutes: 50
+        timeout-minutes: 180 # for the long tests, and before the job's, so that the logs are kept
       - uses: actions/upload-artifact@v7
         if: failure()
         with: { name: e2e, path: build/e2e, if-no-files-found: ignore }

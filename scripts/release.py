@@ -3,6 +3,7 @@
 
 Pushes REGISTRY/node, REGISTRY/operator and REGISTRY/charts/gossip-price, and writes the files to
 attach to the release into DIRECTORY. Log in with `docker login` first; Helm uses the same login.
+If a run is interrupted, repeat it: it keeps what this commit has published, and adds the rest.
 """
 
 from __future__ import annotations
@@ -20,8 +21,9 @@ import sys
 import tempfile
 import tomllib
 import venv
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
@@ -50,6 +52,10 @@ REGISTRY: Final = re.compile(
 )
 #: How Docker and Helm report that a registry does not have a tag.
 ABSENT: Final = re.compile(r"no such manifest|manifest unknown|name unknown|: not found$", re.M)
+_CONFLICT_FIX: Final = "release a new version, or pass --overwrite"
+
+Images = dict[str, dict[str, str]]
+"""Docker's name for each image, by part and architecture."""
 
 
 class ReleaseError(Exception):
@@ -81,6 +87,14 @@ class Release:
     def allow_http(self, option: str) -> list[str]:
         """Return `option` for a loopback registry, the only kind for which Docker needs no TLS."""
         return [option] if re.match(r"(localhost|127\.0\.0\.1)([:/]|$)", self.registry) else []
+
+
+@dataclass(frozen=True)
+class Published:
+    """What the registry already has of a version. The images are named by their digests."""
+
+    images: Images = field(default_factory=dict)
+    has_chart: bool = False
 
 
 def parse_release(tag: str, registry: str, repository: str) -> Release:
@@ -124,41 +138,86 @@ def check_checkout(root: Path, version: str) -> None:
         raise ReleaseError(f"HEAD does not have the tag v{version}; create it or check it out")
 
 
-def check_unpublished(release: Release) -> None:
-    """Check that the registry has no part of this version. An unclear response is an error."""
+def query_registry(*command: str) -> str | None:
+    """Return a query's output, or None if the tag is absent. An unclear response is an error."""
+    try:
+        return run(*command)
+    except subprocess.CalledProcessError as error:
+        if ABSENT.search(error.stderr):
+            return None
+        raise
+
+
+def find_published(release: Release) -> Published:
+    """Return the parts of this version that an earlier run of this script can have pushed."""
     inspect = ["docker", "manifest", "inspect", *release.allow_http("--insecure")]
+    images: Images = {}
+    for part in PARTS:
+        name = release.name_image(part)
+        if (manifest := query_registry(*inspect, name)) is None:
+            continue
+        members = json.loads(manifest).get("manifests")
+        if not members:
+            raise ReleaseError(f"{name} is already published by other means; {_CONFLICT_FIX}")
+        images[part] = {
+            one["platform"]["architecture"]: f"{release.registry}/{part}@{one['digest']}"
+            for one in members
+        }
     show = ["helm", "show", "chart", *release.allow_http("--plain-http")]
-    commands = [[*inspect, release.name_image(part)] for part in PARTS]
-    for command in (*commands, [*show, "--version", release.version, release.chart]):
-        try:
-            run(*command)
-        except subprocess.CalledProcessError as error:
-            if not ABSENT.search(error.stderr):
-                raise
-        else:
-            raise ReleaseError(
-                f"{command[-1]} is already published; release a new version, or pass --overwrite"
-            )
+    has_chart = query_registry(*show, "--version", release.version, release.chart) is not None
+    if has_chart and len(images) < len(PARTS):  # this script pushes the chart last
+        raise ReleaseError(f"{release.chart} is already published; {_CONFLICT_FIX}")
+    return Published(images, has_chart)
 
 
-def find_architectures(local_tags: list[str], version: str, commit: str) -> dict[str, str]:
-    """Return the local tag of each architecture, after checking what the images were built from."""
-    architectures: dict[str, str] = {}
+def is_built_from(image: str, version: str, commit: str) -> bool:
+    """Return whether the labels of a local image name this version and commit."""
+    (details,) = json.loads(run("docker", "image", "inspect", image))
+    labels = details["Config"].get("Labels") or {}
+    built = [labels.get(f"org.opencontainers.image.{key}") for key in ("version", "revision")]
+    return built == [version, commit]
+
+
+@contextlib.contextmanager
+def pull_published(release: Release, published: Published, commit: str) -> Iterator[None]:
+    """Keep local copies of the published images, which must be of this commit, for their SBOMs."""
+    with contextlib.ExitStack() as stack:
+        for part, images in published.images.items():
+            for image in images.values():
+                run("docker", "pull", image)
+                stack.callback(run, "docker", "rmi", "--no-prune", image)
+                if not is_built_from(image, release.version, commit):
+                    raise ReleaseError(
+                        f"{release.name_image(part)} is already published from another commit;"
+                        f" {_CONFLICT_FIX}"
+                    )
+        yield
+
+
+def find_built(local_tags: list[str], version: str, commit: str) -> Images:
+    """Return the local images, after checking what they were built from."""
+    built: Images = {part: {} for part in PARTS}
     for tag in local_tags:
-        names = [f"{LOCAL}/{part}:{tag}" for part in PARTS]
-        images = json.loads(run("docker", "image", "inspect", *names))
-        for name, image in zip(names, images, strict=True):
-            labels = image["Config"].get("Labels") or {}
-            built = [
-                labels.get(f"org.opencontainers.image.{key}") for key in ("version", "revision")
-            ]
-            if built != [version, commit]:
-                raise ReleaseError(f"{name} is not version {version} of {commit}; build it again")
-        architecture, *others = {image["Architecture"] for image in images}
-        if others or architecture in architectures:
-            raise ReleaseError("each --prebuilt tag must have one architecture of its own")
-        architectures[architecture] = tag
-    return architectures
+        for part in PARTS:
+            image = f"{LOCAL}/{part}:{tag}"
+            if not is_built_from(image, version, commit):
+                raise ReleaseError(f"{image} is not version {version} of {commit}; build it again")
+            architecture = run("docker", "image", "inspect", "--format={{.Architecture}}", image)
+            built[part][architecture] = image
+    node, operator = built.values()
+    if node.keys() != operator.keys() or len(node) != len(local_tags):
+        raise ReleaseError("each --prebuilt tag must have one architecture of its own")
+    return built
+
+
+def check_architectures(release: Release, published: Published, built: Images) -> None:
+    """Check that the published images have the architectures that this run would push."""
+    for part, images in published.images.items():
+        if images.keys() != built[part].keys():
+            raise ReleaseError(
+                f"{release.name_image(part)} is already published for {', '.join(images)}; build"
+                f" the same architectures, {_CONFLICT_FIX}"
+            )
 
 
 def replace_placeholders(source: Path, release: Release) -> None:
@@ -213,12 +272,12 @@ def build_packages(source: Path, tools: Path, assets: Path) -> None:
     )
 
 
-def write_sboms(release: Release, architectures: dict[str, str], tools: Path, assets: Path) -> None:
+def write_sboms(release: Release, images: Images, tools: Path, assets: Path) -> None:
     """Write an SBOM for each image and architecture."""
     for part in PARTS:
-        for architecture, tag in architectures.items():
+        for architecture, image in images[part].items():
             name = f"{release.name_image(part)}-{architecture}"
-            sbom = describe_image(f"{LOCAL}/{part}:{tag}", architecture, name, tools)
+            sbom = describe_image(image, architecture, name, tools)
             (assets / f"{part}-{release.version}-{architecture}.cdx.json").write_text(sbom)
 
 
@@ -229,63 +288,87 @@ def write_checksums(assets: Path) -> None:
     (assets / "SHA256SUMS").write_text("".join(lines))
 
 
-def push(release: Release, architectures: dict[str, str], assets: Path) -> None:
-    """Push the layers first and the chart last, so that no name refers to something missing."""
-    for part in PARTS:
-        for architecture, tag in architectures.items():
-            name = f"{release.name_image(part)}-{architecture}"
-            run("docker", "tag", f"{LOCAL}/{part}:{tag}", name)
-            try:
-                run("docker", "push", name)
-            finally:
-                run("docker", "rmi", name)
+def push_image(release: Release, part: str, images: dict[str, str]) -> None:
+    """Push each architecture's image before their list, so that the list is never incomplete."""
+    name = release.name_image(part)
+    members = [f"{name}-{architecture}" for architecture in images]
+    for member, image in zip(members, images.values(), strict=True):
+        run("docker", "tag", image, member)
+        try:
+            run("docker", "push", member)
+        finally:
+            run("docker", "rmi", member)
     insecure = release.allow_http("--insecure")
+    run("docker", "manifest", "create", *insecure, name, *members)
+    run("docker", "manifest", "push", *insecure, "--purge", name)
+
+
+def forget_lists(release: Release) -> None:
+    """Remove an interrupted run's lists from this host, because Docker shows them as published."""
     for name in map(release.name_image, PARTS):
-        # An interrupted run leaves its list on this host.
         with contextlib.suppress(subprocess.CalledProcessError):
             run("docker", "manifest", "rm", name)
-        members = [f"{name}-{architecture}" for architecture in architectures]
-        run("docker", "manifest", "create", *insecure, name, *members)
-        run("docker", "manifest", "push", *insecure, "--purge", name)
-    chart = assets / f"gossip-price-{release.version}.tgz"
-    charts = release.chart.rpartition("/")[0]
-    run("helm", "push", *release.allow_http("--plain-http"), chart, charts)
+
+
+def push(release: Release, published: Published, built: Images, assets: Path) -> None:
+    """Push what the registry lacks. The chart comes last, because it refers to the images."""
+    for part in PARTS:
+        if part not in published.images:
+            push_image(release, part, built[part])
+    plain_http = release.allow_http("--plain-http")
+    if published.has_chart:
+        # Packaging is not reproducible, and the attached chart must be the published one.
+        version = ("--version", release.version)
+        run("helm", "pull", *plain_http, *version, "--destination", assets, release.chart)
+    else:
+        chart = assets / f"gossip-price-{release.version}.tgz"
+        run("helm", "push", *plain_http, chart, release.chart.rpartition("/")[0])
+
+
+def build_images(source: Path, version: str, commit: str) -> str:
+    """Build the images for Docker's architecture, and return their local tag."""
+    print("Building the images (a few minutes the first time)", flush=True)
+    tag = f"release-{commit[:12]}"
+    run(source / "scripts/build-images", LOCAL, tag, version, os.environ.get("PYTHON_IMAGE", ""))
+    return tag
+
+
+def build_assets(source: Path, release: Release, images: Images, tools: Path, assets: Path) -> None:
+    """Write the files to attach to the release, except their checksums."""
+    print("Building the packages and SBOMs", flush=True)
+    replace_placeholders(source, release)
+    run("helm", "lint", "--strict", source / CHART)
+    install_tools(source, tools)
+    assets.mkdir()
+    with ThreadPoolExecutor() as pool:
+        packages = pool.submit(build_packages, source, tools, assets)
+        write_sboms(release, images, tools, assets)
+        packages.result()
 
 
 def publish(release: Release, directory: Path, prebuilt: list[str], *, overwrite: bool) -> None:
-    """Check, build in a temporary clone, then push. `directory` is filled before the push."""
+    """Check, build in a temporary clone, and push. `directory` stays empty until that succeeds."""
     check_tools()
     check_checkout(ROOT, release.version)
     if directory.exists() and any(directory.iterdir()):
         raise ReleaseError(f"{directory} is not empty; name a new directory")
-    if not overwrite:
-        check_unpublished(release)
-    with tempfile.TemporaryDirectory() as temporary:
+    commit = run("git", "rev-parse", "HEAD", cwd=ROOT)
+    forget_lists(release)
+    published = Published() if overwrite else find_published(release)
+    with pull_published(release, published, commit), tempfile.TemporaryDirectory() as temporary:
         source, tools, assets = (Path(temporary, name) for name in ("source", "tools", "assets"))
-        assets.mkdir()
         run("git", "clone", "--shared", ROOT, source)
-        commit = run("git", "rev-parse", "HEAD", cwd=source)
-        if not prebuilt:
-            print("Building the images (a few minutes the first time)", flush=True)
-            prebuilt, base = [f"release-{commit[:12]}"], os.environ.get("PYTHON_IMAGE", "")
-            run(source / "scripts/build-images", LOCAL, *prebuilt, release.version, base)
-        architectures = find_architectures(prebuilt, release.version, commit)
+        local_tags = prebuilt or [build_images(source, release.version, commit)]
+        built = find_built(local_tags, release.version, commit)
+        check_architectures(release, published, built)
+        build_assets(source, release, built | published.images, tools, assets)
 
-        print("Building the packages and SBOMs", flush=True)
-        replace_placeholders(source, release)
-        run("helm", "lint", "--strict", source / CHART)
-        install_tools(source, tools)
-        with ThreadPoolExecutor() as pool:
-            packages = pool.submit(build_packages, source, tools, assets)
-            write_sboms(release, architectures, tools, assets)
-            packages.result()
+        if not overwrite and find_published(release) != published:  # building takes minutes
+            raise ReleaseError("another run has pushed this version meanwhile; repeat this one")
+        print(f"Pushing to {release.registry}", flush=True)
+        push(release, published, built, assets)
         write_checksums(assets)
         shutil.copytree(assets, directory, dirs_exist_ok=True)
-
-    if not overwrite:
-        check_unpublished(release)  # again, because building takes minutes
-    print(f"Pushing to {release.registry}", flush=True)
-    push(release, architectures, directory)
     names = [*map(release.name_image, PARTS), release.chart]
     print(f"Published {', '.join(names)}. The release's files are in {directory}.")
 

@@ -53,6 +53,7 @@ jobs:
           name: ${{ env.TAG }}
           path: ${{ runner.temp }}/${{ env.TAG }}.tar
           retention-days: 7
+          overwrite: true # for a repeated run
 
   tests:
     if: github.ref_type == 'tag'
@@ -89,11 +90,6 @@ jobs:
           "$GITHUB_REF_NAME" "ghcr.io/$GITHUB_REPOSITORY_OWNER" "$RUNNER_TEMP/assets"
           --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           --prebuilt build-amd64 --prebuilt build-arm64
-      # If the next step fails, the release can be created by hand from these files.
-      - uses: actions/upload-artifact@v7
-        with:
-          name: assets
-          path: ${{ runner.temp }}/assets
       - name: Release
         run: gh release create "$GITHUB_REF_NAME" "$RUNNER_TEMP"/assets/* --verify-tag --generate-notes
         env:

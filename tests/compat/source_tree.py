@@ -82,7 +82,7 @@ def extract_release(commit: str, directory: Path) -> SourceTree:
     )
     assert archive.returncode == 0, (
         f"cannot read release {commit} from the git history: {archive.stderr.decode().strip()}; "
-        "in a shallow clone, run `git fetch --unshallow`"
+        "this test needs the unsquashed history; in a shallow clone, run `git fetch --unshallow`"
     )
     directory.mkdir(parents=True, exist_ok=True)
     subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)

@@ -10,8 +10,10 @@ import io
 import json
 import os
 import re
+import shutil
 import sys
 import tarfile
+import uuid
 import zipfile
 from dataclasses import dataclass
 from pathlib import Path
@@ -34,6 +36,11 @@ ARCHITECTURES = ("amd64", "arm64")
 REPOSITORY = "https://git.example/Acme/Oracle"
 RUNBOOKS = f"{REPOSITORY}/blob/{TAG}/docs/runbooks"
 WHEEL = f"gossip_price-{VERSION}-py3-none-any.whl"
+LISTS = (
+    "application/vnd.docker.distribution.manifest.list.v2+json,"
+    " application/vnd.oci.image.index.v1+json"
+)
+CHART = f"gossip-price-{VERSION}.tgz"
 NPM_PACKAGE = f"gossip-price-verify-{VERSION}.tgz"
 
 
@@ -59,10 +66,11 @@ class Publisher:
         return attempt(*command, deadline_s=1_800, environ=environ)
 
     def list_architectures(self, part):
-        listing = "application/vnd.docker.distribution.manifest.list.v2+json"
-        listing += ", application/vnd.oci.image.index.v1+json"
-        image = self.registry.get(f"{self.path.lower()}/{part}/manifests/{VERSION}", listing)
-        return sorted(one["platform"]["architecture"] for one in image["manifests"])
+        return sorted(self.read_digests(part))
+
+    def read_digests(self, part):
+        image = self.registry.get(f"{self.path.lower()}/{part}/manifests/{VERSION}", LISTS)
+        return {one["platform"]["architecture"]: one["digest"] for one in image["manifests"]}
 
     def read_sbom(self, part, architecture):
         return (self.assets / f"{part}-{VERSION}-{architecture}.cdx.json").read_text()
@@ -78,14 +86,14 @@ def make_tar(files):
     return buffer.getvalue()
 
 
-def load_tiny_image(name, part, architecture, revision, file):
+def load_tiny_image(name, part, architecture, revision, file, package_version="1.0"):
     """Load an image that has one Python package, named after the part, and one Debian package."""
     metadata = f"opt/gossip-price/lib/python3.13/site-packages/{part}-1.0.dist-info/METADATA"
     package = f"Package: libgmp10\nStatus: install ok installed\nArchitecture: {architecture}\n"
     package += "Version: 6.3\nMaintainer: Test <test@example.invalid>\nDescription: GMP\n"
     layer = make_tar(
         {
-            metadata: f"Metadata-Version: 2.1\nName: {part}\nVersion: 1.0\n".encode(),
+            metadata: f"Metadata-Version: 2.1\nName: {part}\nVersion: {package_version}\n".encode(),
             "var/lib/dpkg/status": package.encode(),
             "etc/os-release": b'ID=debian\nVERSION_ID="13"\n',
         }
@@ -118,15 +126,16 @@ def registry(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def prebuilt(checkout, tmp_path_factory):
-    """The --prebuilt option for each architecture, and for images of another commit."""
+    """The --prebuilt option for each architecture, for another build and for another commit."""
     file = tmp_path_factory.mktemp("images") / "image.tar"
     commit = git(checkout, "rev-parse", "@")
-    kinds = {one: (one, commit) for one in ARCHITECTURES} | {"stale": ("amd64", "0" * 40)}
+    kinds = {one: (one, commit, "1.0") for one in ARCHITECTURES}
+    kinds |= {"rebuilt": ("amd64", commit, "1.1"), "stale": ("amd64", "0" * 40, "1.0")}
     names = []
-    for kind, (architecture, revision) in kinds.items():
+    for kind, (architecture, revision, package_version) in kinds.items():
         for part in PARTS:
             names.append(f"gossip-price.test/{part}:{NAME}-{kind}")
-            load_tiny_image(names[-1], part, architecture, revision, file)
+            load_tiny_image(names[-1], part, architecture, revision, file, package_version)
     yield {kind: f"--prebuilt={NAME}-{kind}" for kind in kinds}
     run("docker", "rmi", *names)
 
@@ -169,7 +178,7 @@ def test_assets_are_complete_and_the_checkout_is_unchanged(published):
     check_checksums(published.assets)
     assert {file.name for file in published.assets.iterdir()} == {
         *("SHA256SUMS", WHEEL, NPM_PACKAGE),
-        *(f"gossip_price-{VERSION}.tar.gz", f"gossip-price-{VERSION}.tgz"),
+        *(f"gossip_price-{VERSION}.tar.gz", CHART),
         *(f"{part}-{VERSION}-{one}.cdx.json" for part in PARTS for one in ARCHITECTURES),
         *(file.name for file in (ROOT / "deploy").iterdir() if file.is_file()),
     }
@@ -194,7 +203,7 @@ def test_no_asset_names_a_placeholder(published):
     placeholder = re.compile(rb"ghcr\.io/gossip-price|github\.com/gossip-price")
     for file in published.assets.iterdir():
         assert [name for name, data in read_members(file).items() if placeholder.search(data)] == []
-    chart = b"".join(read_members(published.assets / f"gossip-price-{VERSION}.tgz").values())
+    chart = b"".join(read_members(published.assets / CHART).values())
     assert re.findall(rb"not published|\]\(\.\./", chart) == []
     for part in ("network", "operator", "pusher"):
         assert f"{RUNBOOKS}/" in (published.assets / f"rules-{part}.yaml").read_text()
@@ -232,6 +241,64 @@ def test_published_version_is_not_overwritten(published, prebuilt, tmp_path):
     assert f"{published.prefix}/node:{VERSION} is already published" in done.stderr
 
 
+def fail_command(directory, program, pattern):
+    """Return the environment in which `program` fails if its arguments match a shell pattern."""
+    directory.mkdir()
+    script = f'case "$*" in {pattern}) exit 1 ;; esac\nexec {shutil.which(program)} "$@"\n'
+    (directory / program).write_text(f"#!/bin/sh\n{script}")
+    (directory / program).chmod(0o755)
+    return {"PATH": f"{directory}:{os.environ['PATH']}"}
+
+
+@pytest.mark.parametrize(
+    ("program", "pattern", "kept"),
+    [
+        ("docker", "manifest*push*/operator:*", ["node"]),
+        pytest.param("docker", "manifest*push*/node:*", [], marks=pytest.mark.long),
+        pytest.param("docker", "push*/operator:*", ["node"], marks=pytest.mark.long),
+        pytest.param("helm", "push*", PARTS, marks=pytest.mark.long),
+    ],
+)
+def test_interrupted_release_is_completed_and_keeps_what_it_pushed(
+    checkout, registry, prebuilt, tmp_path, program, pattern, kept
+):
+    publisher = Publisher(checkout, registry, f"cut-{uuid.uuid4().hex}", tmp_path / "assets")
+    done = publisher.publish(prebuilt["amd64"], **fail_command(tmp_path / "bin", program, pattern))
+    assert done.returncode == 1
+    before = {part: publisher.read_digests(part) for part in kept}
+
+    # The second build differs, as it would after an update of the base image.
+    done = publisher.publish(prebuilt["rebuilt"])
+    assert done.returncode == 0, done.stderr
+    assert {part: publisher.read_digests(part) for part in kept} == before
+    for part in PARTS:
+        assert publisher.list_architectures(part) == ["amd64"]
+        version = "1.0" if part in kept else "1.1"
+        assert f"pkg:pypi/{part}@{version}" in publisher.read_sbom(part, "amd64")
+    check_checksums(publisher.assets)
+    run("helm", "show", "chart", *publisher.chart)
+
+
+@pytest.mark.long
+def test_repeating_a_complete_release_only_writes_its_files(published, prebuilt, tmp_path):
+    again = Publisher(published.checkout, published.registry, published.path, tmp_path / "assets")
+    no_pushes = fail_command(tmp_path / "bin", "docker", "push*|manifest*push*")
+    done = again.publish(prebuilt["rebuilt"], prebuilt["arm64"], **no_pushes)
+    assert done.returncode == 0, done.stderr
+    check_checksums(again.assets)
+    assert (again.assets / CHART).read_bytes() == (published.assets / CHART).read_bytes()
+
+
+def test_version_of_another_commit_is_not_completed(published, prebuilt, tmp_path):
+    other = tmp_path / "other"
+    run("git", "clone", "--quiet", str(published.checkout), str(other))
+    git(other, "commit", "--allow-empty", "-qm", "Move the tag")
+    git(other, "tag", "--force", TAG)
+    done = Publisher(other, published.registry, published.path, tmp_path / "assets").publish()
+    assert done.returncode == 1
+    assert f"node:{VERSION} is already published from another commit" in done.stderr
+
+
 @pytest.mark.long
 def test_published_version_is_overwritten_on_request(published, prebuilt, tmp_path):
     again = Publisher(published.checkout, published.registry, published.path, tmp_path)
@@ -242,7 +309,7 @@ def test_published_version_is_overwritten_on_request(published, prebuilt, tmp_pa
 
 def test_published_chart_alone_stops_a_release(published, prebuilt, tmp_path):
     other = Publisher(published.checkout, published.registry, "chart-only", tmp_path)
-    chart = str(published.assets / f"gossip-price-{VERSION}.tgz")
+    chart = str(published.assets / CHART)
     run("helm", "push", "--plain-http", chart, f"oci://{other.prefix}/charts")
     assert "charts/gossip-price is already published" in other.publish(prebuilt["amd64"]).stderr
 

@@ -103,7 +103,7 @@ def test_registry_error_does_not_count_as_unpublished(monkeypatch, message):
 
     monkeypatch.setattr(release, "run", fail)
     with pytest.raises(subprocess.CalledProcessError):
-        release.check_unpublished(parse_release(TAG, "a.example", REPOSITORY))
+        release.find_published(parse_release(TAG, "a.example", REPOSITORY))
 
 
 def test_workflow_publishes_every_architecture_only_after_the_tests():

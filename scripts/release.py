@@ -369,8 +369,10 @@ def publish(release: Release, directory: Path, prebuilt: list[str], *, overwrite
         push(release, published, built, assets)
         write_checksums(assets)
         shutil.copytree(assets, directory, dirs_exist_ok=True)
-    names = [*map(release.name_image, PARTS), release.chart]
-    print(f"Published {', '.join(names)}. The release's files are in {directory}.")
+    was_published = {release.name_image(part): part in published.images for part in PARTS}
+    for name, is_kept in (was_published | {release.chart: published.has_chart}).items():
+        print(f"Kept {name}; --overwrite would replace it" if is_kept else f"Published {name}")
+    print(f"The release's files are in {directory}.")
 
 
 def main() -> None:

@@ -91,6 +91,13 @@ jobs:
           --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
           --prebuilt build-amd64 --prebuilt build-arm64
       - name: Release
-        run: gh release create "$GITHUB_REF_NAME" "$RUNNER_TEMP"/assets/* --verify-tag --generate-notes
+        # The release exists if this job is repeated, or if the tag was created on GitHub's page.
+        run: |
+          if gh release view "$GITHUB_REF_NAME" >/dev/null; then
+            gh release upload "$GITHUB_REF_NAME" "$RUNNER_TEMP"/assets/* --clobber
+            gh release edit "$GITHUB_REF_NAME" --draft=false
+          else
+            gh release create "$GITHUB_REF_NAME" "$RUNNER_TEMP"/assets/* --verify-tag --generate-notes
+          fi
         env:
           GH_TOKEN: ${{ secrets.GITHUB_TOKEN }}

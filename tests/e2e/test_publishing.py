@@ -271,6 +271,7 @@ def test_interrupted_release_is_completed_and_keeps_what_it_pushed(
     done = publisher.publish(prebuilt["rebuilt"])
     assert done.returncode == 0, done.stderr
     assert {part: publisher.read_digests(part) for part in kept} == before
+    assert re.findall(r"^Kept \S+/(\w+):", done.stdout, re.M) == list(kept)
     for part in PARTS:
         assert publisher.list_architectures(part) == ["amd64"]
         version = "1.0" if part in kept else "1.1"

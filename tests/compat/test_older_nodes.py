@@ -28,6 +28,8 @@ from gossip_price.spec.pushers import PusherPart
 
 CRD = "crds/pricenetworks.gossip-price.io.yaml"
 SPEC = "crd v1alpha1 spec"
+#: Facts such as `… = minutes`, for the new values of settings that `find_versions` handles.
+CHECKED_VALUES = frozenset()
 get_snapshot = cache(read_snapshot)
 
 
@@ -94,6 +96,13 @@ def find_first_versions(facts):
     return versions
 
 
+@cache
+def describe_spec():
+    crd = yaml.load((ROOT / CRD).read_text(), yaml.CSafeLoader)
+    (version,) = crd["spec"]["versions"]
+    return set(describe_input(SPEC, version["schema"]["openAPIV3Schema"]["properties"]["spec"]))
+
+
 def get_parts(field):
     return next(one.parts for one in SETTINGS if one.field == field)
 
@@ -112,13 +121,19 @@ def test_each_setting_of_a_pair_has_its_first_version():
 
 def test_each_setting_of_a_source_has_its_first_version():
     prefix = f"{SPEC}.price.sources[]."
-    crd = yaml.load((ROOT / CRD).read_text(), yaml.CSafeLoader)
-    (version,) = crd["spec"]["versions"]
-    facts = describe_input(SPEC, version["schema"]["openAPIV3Schema"]["properties"]["spec"])
+    facts = describe_spec()
     is_field = re.compile(rf"{re.escape(prefix)}\S*\w").fullmatch
     fields = {fact.removeprefix(prefix).replace("[]", ""): fact for fact in facts if is_field(fact)}
     expected = find_first_versions(fields)
     assert get_parts("price.sources") == expected, "add it to `parts` in spec/node_settings.py"
+
+
+def test_no_released_setting_gains_a_value_without_an_image_check():
+    released = get_snapshot(SAME_PROTOCOL[-1])
+    passed_on = (*(f"{SPEC}.{one.field}" for one in SETTINGS), f"{SPEC}.pushers")
+    added = {fact for fact in describe_spec() - released if fact.startswith(passed_on)}
+    values = {fact for fact in added if " = " in fact and fact.partition(" = ")[0] in released}
+    assert values <= CHECKED_VALUES, "handle it in `find_versions`, and add it to CHECKED_VALUES"
 
 
 def test_each_setting_of_a_pusher_has_its_first_version():

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
+from gossip_price.spec.node_settings import find_pusher_versions
 from gossip_price.spec.pushers import PusherPart
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Writer, get_key
@@ -95,11 +96,11 @@ class Pushers:
     async def _update(self, part: PusherPart, access: PusherAccess) -> Blocker | None:
         wait = self.image_waits.get(part.name)
         if wait is not None and wait.is_stalled:
-            if part.handovers_only or part.retired_pairs:
-                # A fallback would pay for prices, or drop a fee limit that the image may support.
-                return Blocker(wait.reason, wait.message)
             # Without these options, the pusher still works and never pays more.
             part = part.model_copy(update={"large_move_max_fee": None, "large_move": None})
+            if find_pusher_versions(part):
+                # Without the others, it would pay for prices that the user has excluded.
+                return Blocker(wait.reason, wait.message)
         *_, deployment = manifests = render_pusher(self.inputs, part, access)
         live = self.gathered.get(*get_key(deployment)) or {}
         is_changed = get_template_hash(live) != get_template_hash(deployment)

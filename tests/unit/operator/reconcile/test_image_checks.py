@@ -10,6 +10,7 @@ import pytest
 
 from gossip_price import __version__
 from gossip_price.cli import run
+from gossip_price.spec.node_settings import PUSHER_VERSIONS
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.applying import Memory
 from gossip_price_operator.model.values import Wait
@@ -292,6 +293,14 @@ async def test_pusher_of_version_0_2_0_is_left_unchanged(
     await change(cluster, pushers=[make_pusher(image=NEW) | {field: value}])
     (container,) = cluster.server.objects[k.POD, f"{PUSHER}-pod"]["spec"]["containers"]
     assert option in container["args"]
+
+
+async def test_any_later_option_is_withheld_from_an_older_pusher(monkeypatch) -> None:
+    monkeypatch.setitem(PUSHER_VERSIONS, "standby", "0.2.0")
+    cluster = await start(NEW, {"pushers": [make_pusher(image=OLD)]})
+    await change(cluster, pushers=[make_pusher(image=OLD, standby="2m")])
+    assert list_restarts(cluster) == []
+    assert cluster.conditions["PushersReady"]["reason"] == "SettingsUnsupported"
 
 
 @pytest.mark.parametrize(("nodes", "replicas"), [(OLD, NEW), (NEW, OLD)])

@@ -28,8 +28,8 @@ jobs:
     timeout-minutes: 100
     steps:
       - uses: actions/checkout@v7
-      # setup-python has no build of 3.11.0 for this runner.
-      - name: Install them from conda-forge
+      # These builds do not depend on the runner's version of Ubuntu.
+      - name: Install the oldest versions from conda-forge
         run: |
           create() { "$CONDA/bin/conda" create --yes --override-channels --channel conda-forge --prefix "$@"; }
           create /opt/oldest python=3.11.0 nodejs=20.1.0 postgresql=14

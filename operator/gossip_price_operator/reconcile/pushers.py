@@ -99,7 +99,7 @@ class Pushers:
             # Without these options, the pusher still works and never pays more.
             part = part.model_copy(update={"large_move_max_fee": None, "large_move": None})
             if find_pusher_versions(part):
-                # Without the others, it would pay for prices that the user has excluded.
+                # Other options cannot be dropped: it might pay for prices that the user excluded.
                 return Blocker(wait.reason, wait.message)
         *_, deployment = manifests = render_pusher(self.inputs, part, access)
         live = self.gathered.get(*get_key(deployment)) or {}

@@ -104,7 +104,7 @@ def check_limits(text: str) -> None:
     # For each open collection: its anchor and the totals at its start, and its deepest level.
     starts: list[tuple[str | None, int, int]] = []
     deepest = [0]
-    for event in yaml.parse(text, _LOADER):
+    for event in _parse(text):
         if isinstance(event, yaml.ScalarEvent):
             values = values + 1
             characters = characters + len(event.value)
@@ -138,6 +138,17 @@ def check_limits(text: str) -> None:
             raise _exceed(f"{CHARACTERS_MAX:,} characters", event)
         if deepest[-1] > DEPTH_MAX:
             raise _exceed(f"{DEPTH_MAX} levels of nesting", event)
+
+
+def _parse(text: str) -> Iterator[yaml.Event]:
+    try:
+        yield from yaml.parse(text, _LOADER)
+    except yaml.MarkedYAMLError as error:
+        # libyaml 0.2.6 reads ahead, and can reach its own, higher limit before it emits an event.
+        if error.problem == "exceeded maximum nesting depth" and error.problem_mark:
+            event = yaml.Event(error.problem_mark)
+            raise _exceed(f"{DEPTH_MAX} levels of nesting", event) from None
+        raise
 
 
 def _exceed(limit: str, event: yaml.Event) -> LimitError:

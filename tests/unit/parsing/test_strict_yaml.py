@@ -103,6 +103,8 @@ OVERSIZED = {
     "merges": (chain("{<<: [*, *, *]}", 30), "100,000 keys and values"),
     "long text": (chain("[*, *]", 10, "x" * 10_000), "8,000,000 characters"),
     "nesting": ("[" * 100_000, "64 levels"),
+    "nested mappings": ("a: 1\nb: " + "[{" * 900, "64 levels"),
+    "nested blocks": ("- " * 2_000, "64 levels"),
     "nested aliases": (chain("[*]", 70), "64 levels"),
 }
 

@@ -56,7 +56,7 @@ def _list_prices(value: Any, place: str) -> Iterator[tuple[str, Any]]:
     for index, item in enumerate([None] if value is None else read_list(value)):
         where = place if item is value else f"{place}: [{index}]"
         page = get_field(item, "prices")
-        if page is None:
+        if item is None or page is None:
             yield where, item
             continue
         listed = read_list(page)

@@ -474,7 +474,8 @@ def _format_custom(source: Source) -> dict[str, Any]:
 def _format_stream(stream: Stream) -> dict[str, Any]:
     aliases = None if stream.aliases is None else dict(stream.aliases)
     fields = {name: getattr(stream, name) for name in StreamSpec.model_fields}
-    spec = StreamSpec.model_construct(**fields | {"aliases": aliases})
+    fields["aliases"] = aliases
+    spec = StreamSpec.model_construct(**fields)
     return spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
 
 

@@ -191,6 +191,7 @@ def know_all_protocols() -> AbstractContextManager[None]:
     original = Machine.__init__
 
     def init(self: Any, **given: Any) -> None:
-        original(self, **(given | {"protocols": frozenset(range(9))}))
+        given["protocols"] = frozenset(range(9))
+        original(self, **given)
 
     return changed(Machine, "__init__", init)

@@ -1,0 +1,63 @@
+"""Rewrite constraints.txt with the newest versions that the declared bounds allow.
+
+    make pins                  # update every package
+    make pins ARGS=pyyaml      # update the named ones, and others only as far as those require
+
+Either form also adds the pins of new dependencies and removes those that nothing needs.
+"""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+from image_sbom import SBOM_TOOLS
+from install_packages import make_uv_variables, read_pip_settings, run_module
+
+CONSTRAINTS: Final = Path("constraints.txt")
+#: One pin serves every supported Python, so the oldest one limits the versions.
+_TARGET: Final = ("--python-version", "3.11.0", "--python-platform", "linux")
+REQUIREMENTS: Final = (
+    "pyproject.toml",
+    "scripts/website/requirements.txt",
+    "tests/foundry/slither-requirements.txt",
+)
+_TOOLS: Final = ("uv", *SBOM_TOOLS)
+#: Slither declares an older web3, but is installed without it: see its requirements file.
+_OVERRIDE: Final = "web3>=8,<9"
+
+
+def resolve(previous: str, packages: Sequence[str]) -> str | None:
+    """Return the new pins, or None if uv has reported an error."""
+    upgrade = [f"--upgrade-package={name}" for name in packages] or ["--upgrade"]
+    with tempfile.TemporaryDirectory() as directory:
+        tools, override, pins = (Path(directory, name) for name in ("tools", "override", "pins"))
+        tools.write_text("\n".join(_TOOLS))
+        override.write_text(_OVERRIDE)
+        pins.write_text(previous)  # uv keeps the versions in its output file, except for upgrades
+        is_resolved = run_module(
+            *("uv", "pip", "compile", *REQUIREMENTS, str(tools), "--all-extras", *_TARGET),
+            *(*upgrade, f"--overrides={override}", f"--output-file={pins}"),
+            *("--no-annotate", "--no-header", "--quiet"),
+            **make_uv_variables(read_pip_settings()),
+        )
+        return pins.read_text() if is_resolved else None
+
+
+def main(packages: Sequence[str]) -> int:
+    """Replace the pins below the file's comments, and return the exit code."""
+    previous = CONSTRAINTS.read_text()
+    pins = resolve(previous, packages)
+    if pins is None:
+        print(f"{CONSTRAINTS} is unchanged. See uv's error above.", file=sys.stderr)
+        return 1
+    comments = [line for line in previous.splitlines(keepends=True) if line.startswith("#")]
+    CONSTRAINTS.write_text("".join(comments) + pins)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -49,30 +49,26 @@ class CrashingOperator:
         self.proxy.is_cut = True
         self._written.set()
 
-    async def run_once(self, seconds: float) -> bool:
-        """Run the operator until its first write. Return False if none occurs within `seconds`."""
+    async def _run_once(self) -> None:
+        """Run the operator until its first write."""
         self.proxy.reconnect()
         self._written.clear()
         await self.operator.start(GPO_LEASE_DURATION="1s")
-        try:
-            async with asyncio.timeout(seconds):
-                await self._written.wait()
-        except TimeoutError:
-            await self.operator.stop()
-            return False
+        await eventually("the operator has written", self._written.wait)
         self.proxy.cut()
         await self.operator.kill()
         self.crashes += 1
         for secret in await self.api.list("secrets"):
             metadata = secret["metadata"]
             self.uids.setdefault(metadata["name"], set()).add(metadata["uid"])
-        return True
 
-    async def run_until(self, is_done: Callable[[Object], bool], deadline_s: float = 150) -> None:
-        """Restart the operator after each write until `is_done` accepts the network."""
-        async with asyncio.timeout(deadline_s):
-            while not is_done(await self.api.get("pricenetworks", "eth")):
-                await self.run_once(12)
+    async def run_until(self, is_done: Callable[[Object], bool]) -> None:
+        """Restart the operator after each write until `is_done` accepts the network's status."""
+        for _ in range(100):
+            await self._run_once()
+            if is_done(await self.api.get("pricenetworks", "eth")):
+                return
+        raise AssertionError("the operator has not finished after 100 writes")
 
     async def run_normally(self) -> None:
         """Start the operator and let it run normally."""
@@ -94,8 +90,7 @@ async def test_creation_completes_despite_crash_after_every_write(
 ) -> None:
     crashing = CrashingOperator(api, proxy, proxied_operator)
     await api.create("pricenetworks", make_network(interval="24h"))
-    while crashing.crashes < 45 and await crashing.run_once(12):
-        pass  # a run without a write means that creation is complete
+    await crashing.run_until(is_ready)
     assert crashing.crashes > 30
     await crashing.run_normally()
     await wait_ready(cluster, api)

@@ -10,14 +10,11 @@ from typing import Any, Final
 
 import pytest
 
-from e2e import artefacts, images, measured, monitoring, port_forward
+from e2e import artefacts, images, measured, monitoring, port_forward, price_feed
 from e2e.chain import Chain
 from e2e.cluster import Cluster
-from e2e.early import apply_acme, apply_two_pairs
 from e2e.external_postgres import PASSWORD, ExternalPostgres, make_external_network
-from e2e.federation import Federation
-from e2e.network import Network, make_network
-from e2e.outage import Outage
+from e2e.network import Network, make_network, open_network
 from e2e.quickstart import Quickstart, open_quickstart
 from e2e.recovery import apply_rotating
 from e2e.release import NAMESPACE as RELEASE_NAMESPACE
@@ -122,9 +119,24 @@ def chain(cluster: Cluster, release: Release) -> Chain:
 
 
 @pytest.fixture(scope="session")
-def two_pairs_applied(cluster: Cluster, release: Release) -> Network:
-    """The two-pair network, applied but not necessarily ready."""
-    return apply_two_pairs(cluster)
+def rotating(
+    cluster: Cluster, release: Release, tmp_path_factory: pytest.TempPathFactory
+) -> Network:
+    """The network of the replica and restore tests, whose key rotation may not be finished."""
+    return apply_rotating(cluster, tmp_path_factory.mktemp("rotated"))
+
+
+@pytest.fixture(scope="module")
+def two_pairs_applied(
+    cluster: Cluster, release: Release, request: pytest.FixtureRequest
+) -> Iterator[Network]:
+    """The two-pair network of one test file, applied but not necessarily ready."""
+    cluster.apply(*price_feed.make_feed("second-feed", str(images.NODE)))
+    price = {"sources": [*map(price_feed.make_source, ("feed", "second-feed"))], "minSources": 2}
+    pairs = ["ETH-USD", "BTC-USD"]
+    with open_network(cluster, _name_namespace(request), "two-pairs") as network:
+        network.apply(make_network("two-pairs", pairs=pairs, price=price, transport="Mixed"))
+        yield network
 
 
 @pytest.fixture
@@ -134,50 +146,19 @@ def two_pairs(two_pairs_applied: Network) -> Network:
     return two_pairs_applied
 
 
-@pytest.fixture(scope="session")
-def acme_applied(cluster: Cluster, release: Release) -> Network:
-    """The network of the organisation "acme", applied but not necessarily ready."""
-    return apply_acme(cluster)
+@pytest.fixture(scope="module")
+def external(
+    cluster: Cluster, release: Release, request: pytest.FixtureRequest
+) -> Iterator[tuple[Network, ExternalPostgres]]:
+    """An external Postgres server, and the network of one test file that will use it."""
+    with open_network(cluster, _name_namespace(request)) as network:
+        postgres = ExternalPostgres(network)
+        postgres.start()
+        network.database = postgres.database
+        yield network, postgres
 
 
-@pytest.fixture
-def acme(acme_applied: Network) -> Network:
-    """Acme's operator-managed network of three members, ready and with a stored price."""
-    acme_applied.wait()
-    acme_applied.database.wait_for_price()
-    return acme_applied
-
-
-@pytest.fixture(scope="session")
-def rotating(
-    cluster: Cluster, release: Release, tmp_path_factory: pytest.TempPathFactory
-) -> Network:
-    """The network of the replica and restore tests, whose key rotation may not be finished."""
-    return apply_rotating(cluster, tmp_path_factory.mktemp("rotated"))
-
-
-@pytest.fixture(scope="session")
-def federation(
-    cluster: Cluster, release: Release, tmp_path_factory: pytest.TempPathFactory
-) -> Federation:
-    """A network shared by two organisations, applied but not necessarily ready."""
-    federation = Federation(cluster, tmp_path_factory.mktemp("federation"))
-    federation.start()
-    return federation
-
-
-@pytest.fixture(scope="session")
-def external(cluster: Cluster, release: Release) -> tuple[Network, ExternalPostgres]:
-    """An external Postgres server and the network that will use it, in a separate namespace."""
-    network = Network(cluster, "external")
-    network.make_namespace()
-    postgres = ExternalPostgres(network)
-    postgres.start()
-    network.database = postgres.database
-    return network, postgres
-
-
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def connected(external: tuple[Network, ExternalPostgres]) -> tuple[Network, ExternalPostgres]:
     """A ready network that stores its prices in the external Postgres server."""
     network, postgres = external
@@ -187,12 +168,9 @@ def connected(external: tuple[Network, ExternalPostgres]) -> tuple[Network, Exte
     return external
 
 
-@pytest.fixture(scope="session")
-def outage(connected: tuple[Network, ExternalPostgres]) -> Outage:
-    """A five-minute database outage that starts when this fixture is first requested."""
-    outage = Outage(*connected)
-    outage.start()
-    return outage
+def _name_namespace(request: pytest.FixtureRequest) -> str:
+    """Name it after the test file, because the previous file's is still being deleted."""
+    return request.path.stem.replace("_", "-")
 
 
 @pytest.fixture(autouse=True)
@@ -203,23 +181,19 @@ def _close_forwards() -> Iterator[None]:
 
 @pytest.fixture(autouse=True)
 def _start_early(request: pytest.FixtureRequest) -> None:
-    """Start the networks, pusher and outage that later tests need while earlier tests run.
+    """Start the pusher and the key rotation that later tests need while earlier tests run.
 
-    Nothing starts during the first file, which times the quickstart. The outage starts only after
-    test_external_postgres, which uses the same database.
+    Nothing starts during the first file, which times the quickstart. Every other network exists
+    only for its own tests, because networks that compete for the CPU lose rounds.
     """
     stem = request.node.path.stem
     if stem in _CONTAINERS or stem == _ORDER[0]:
         return
-    number = _ORDER.index(stem)
     own = filter(_is_own, request.session.items)
-    later = [item for item in own if item.path.stem not in _CONTAINERS]
-    needed = {name for item in later for name in getattr(item, "fixturenames", ())}
-    for name in ("two_pairs_applied", "federation", "acme_applied", "chain", "rotating"):
+    needed = {name for item in own for name in getattr(item, "fixturenames", ())}
+    for name in ("chain", "rotating"):
         if name in needed:
             request.getfixturevalue(name)
-    if "outage" in needed and number > _ORDER.index("test_external_postgres"):
-        request.getfixturevalue("outage")
 
 
 @pytest.hookimpl(wrapper=True)

@@ -10,7 +10,8 @@ import base64
 import json
 import urllib.error
 import urllib.request
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, Final
 
 import yaml
@@ -210,6 +211,17 @@ class Network:
         """Return the transport that each node reports, in the order of their numbers."""
         pods = sorted(self.find_node_pods().items())
         return [self.fetch_status(pod["metadata"]["name"])["transport"] for _, pod in pods]
+
+
+@contextmanager
+def open_network(cluster: Cluster, namespace: str, name: str = "eth-usd") -> Iterator[Network]:
+    """Yield a handle in a new namespace. Afterwards, start deleting the namespace."""
+    network = Network(cluster, namespace, name)
+    network.make_namespace()
+    try:
+        yield network
+    finally:
+        cluster.kubectl("delete", "namespace", namespace, "--wait=false", "--ignore-not-found")
 
 
 def is_pod_ready(pod: Object) -> bool:

@@ -10,7 +10,7 @@ import pytest
 
 from e2e import images, measured
 from e2e.cluster import Cluster
-from e2e.network import INTERVAL_S, Network, make_network
+from e2e.network import INTERVAL_S, Network, make_network, open_network
 from e2e.price_feed import NAMESPACE, make_feed, make_source
 from e2e.release import Release
 from e2e.rounds import check_no_round_lost, get_round
@@ -32,12 +32,10 @@ INVERTED = [
 @pytest.fixture
 def network(cluster: Cluster, release: Release, request) -> Iterator[Network]:
     name = f"edits-{next(NUMBERS)}"
-    network = Network(cluster, name, name)
-    network.make_namespace()
-    network.apply(make_network(name, pairs=PAIRS, price={"interval": request.param}))
-    network.wait()
-    yield network
-    network.kubectl("delete", "namespace", name, "--wait=false")
+    with open_network(cluster, name, name) as network:
+        network.apply(make_network(name, pairs=PAIRS, price={"interval": request.param}))
+        network.wait()
+        yield network
 
 
 def read_pods(network: Network) -> dict[int, str]:

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from e2e.network import Network, make_network
+from e2e.network import make_network, open_network
 from e2e.recovery import run_command
 from e2e.sidecar_injector import inject_sidecars
 from e2e.waiting import eventually
@@ -16,10 +16,8 @@ pytestmark = pytest.mark.long
 
 @pytest.fixture
 def network(cluster, release):
-    network = Network(cluster, "changed-jobs")
-    network.make_namespace()
-    yield network
-    network.kubectl("delete", "namespace", network.namespace, "--wait=false")
+    with open_network(cluster, "changed-jobs") as network:
+        yield network
 
 
 def list_jobs(network):

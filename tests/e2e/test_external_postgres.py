@@ -47,7 +47,6 @@ def test_move_to_an_older_copy_stores_every_round_without_a_restart(
     original.database.wait_for_price(after=get_round())
     pods = {pod["metadata"]["uid"] for pod in network.find_node_pods().values()}
 
-    # Moving back leaves the network as other tests expect it.
     for source, target in ((original, copy), (copy, original)):
         jobs = list_jobs(network)
         target.write_secret(PASSWORD)

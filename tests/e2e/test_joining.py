@@ -1,7 +1,8 @@
 """An organisation in another cluster joins a running network.
 
-The test follows the procedure in docs/organisations.md. Both clusters use the same pod address
-range, so a pod in the other cluster cannot be reached at its pod IP.
+The test follows the procedure in docs/organisations.md, but starts the new nodes before it proposes
+their epoch, because the lead time is a minute instead of an hour. Both clusters use the same pod
+address range, so a pod in the other cluster cannot be reached at its pod IP.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import time
 from collections.abc import Iterator
 from datetime import datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import pytest
 
@@ -19,9 +20,8 @@ from e2e import artefacts, images, measured, price_feed
 from e2e.api import Object
 from e2e.balancers import Balancers
 from e2e.cluster import Cluster, open_cluster
-from e2e.early import make_acme
 from e2e.external_verifier import verify_database
-from e2e.network import Network, make_network
+from e2e.network import READY_S, Network, make_network, open_network
 from e2e.programs import find_script, run
 from e2e.release import Release
 from e2e.rounds import check_no_round_lost, get_round
@@ -49,9 +49,19 @@ def remote_cluster() -> Iterator[Cluster]:
 
 
 @pytest.fixture(scope="module")
-def balancers(acme_applied: Network) -> Balancers:
+def acme(cluster: Cluster, release: Release, remote_cluster: Cluster) -> Iterator[Network]:
+    """Acme's operator-managed network, started after the work of creating the second cluster."""
+    with open_network(cluster, "acme", "acme") as network:
+        network.apply(make_acme())
+        network.wait()
+        network.database.wait_for_price()
+        yield network
+
+
+@pytest.fixture(scope="module")
+def balancers(acme: Network) -> Balancers:
     """The fake load balancers for acme's namespace."""
-    return Balancers(acme_applied.cluster, acme_applied.namespace)
+    return Balancers(acme.cluster, acme.namespace)
 
 
 @pytest.fixture
@@ -81,8 +91,6 @@ def test_organisation_joins_running_network_from_another_cluster(
     ]
     document = tmp_path / "network.json"
     document.write_text(acme.get_document())
-    added = [f"--add={member['address']},{member['peerId']}" for member in members]
-    append(document, *added)
     for network in (acme, globex):
         network.kubectl("create", "configmap", "shared", f"--from-file={document}")
     pods = list_uids(acme)
@@ -91,6 +99,13 @@ def test_organisation_joins_running_network_from_another_cluster(
     globex.apply(
         use_shared_document(make_network("globex", nodes={"count": 2}, keys={"existing": keys}))
     )
+    # The next epoch needs four of five members, so it would lose rounds until one of these runs.
+    globex.wait_condition("PostgresReady", "True")
+    eventually("the new nodes have pods", lambda: len(globex.find_node_pods()) == 2, READY_S)
+    for pod in globex.find_node_pods().values():
+        globex.fetch(pod["metadata"]["name"], deadline_s=READY_S)
+    append(document, *(f"--add={member['address']},{member['peerId']}" for member in members))
+    replace_document(document, acme, globex)
     for network in (acme, globex):
         network.wait(deadline_s=420)
     assert list_uids(acme) == pods
@@ -119,6 +134,7 @@ def test_peers_reconnect_after_load_balancer_moves_or_is_removed(
     acme: Network, globex: Network, balancers: Balancers
 ) -> None:
     """Globex is not exposed at first, so connections between the clusters use acme's balancers."""
+    acme.wait()
     first = get_round()
     node = f"{acme.name}-node-0"
     pods = list_uids(acme) | list_uids(globex)
@@ -138,7 +154,11 @@ def test_peers_reconnect_after_load_balancer_moves_or_is_removed(
         network.wait()
     assert list_uids(acme) | list_uids(globex) == pods
     check_no_round_lost(globex, "load balancer moved, then removed", first)
-    acme.kubectl("delete", "namespace", acme.namespace, "--wait=false")
+
+
+def make_acme(**nodes: Any) -> Object:
+    """Return a three-member PriceNetwork, with `nodes` merged into `spec.nodes`."""
+    return make_network("acme", nodes={"count": 3, **nodes}, transport="Builtin")
 
 
 def list_uids(network: Network) -> set[str]:

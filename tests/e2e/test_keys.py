@@ -11,7 +11,7 @@ import pytest
 
 from e2e import measured
 from e2e.cluster import Cluster
-from e2e.network import Network, make_network
+from e2e.network import Network, make_network, open_network
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.shell import CHANGES, run_block
 from e2e.watching import Watch
@@ -26,12 +26,10 @@ QUORUM = 3
 
 @pytest.fixture(scope="module")
 def network(cluster: Cluster, release: object) -> Iterator[Network]:
-    network = Network(cluster, "keys")
-    network.make_namespace()
-    network.apply(make_network())
-    network.wait()
-    yield network
-    cluster.kubectl("delete", "namespace", network.namespace, "--wait=false")
+    with open_network(cluster, "keys") as network:
+        network.apply(make_network())
+        network.wait()
+        yield network
 
 
 def list_pod_names(network: Network) -> set[str]:

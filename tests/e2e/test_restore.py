@@ -12,7 +12,7 @@ import pytest
 from e2e import measured
 from e2e.database import check_one_report_per_round
 from e2e.external_verifier import verify_database
-from e2e.network import Network
+from e2e.network import Network, open_network
 from e2e.recovery import ROTATED, read_rows, run_command
 from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
@@ -22,10 +22,8 @@ from support.kube.production_guide import Guide
 @pytest.fixture
 def target(rotating: Network) -> Iterator[Network]:
     """The same network in a new, empty namespace."""
-    network = Network(rotating.cluster, "after-disaster", rotating.name)
-    network.make_namespace()
-    yield network
-    network.cluster.kubectl("delete", "namespace", network.namespace, "--wait=false")
+    with open_network(rotating.cluster, "after-disaster", rotating.name) as network:
+        yield network
 
 
 def test_network_is_restored_into_another_namespace(

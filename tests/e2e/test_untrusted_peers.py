@@ -3,18 +3,30 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from e2e.cluster import Cluster
 from e2e.external_verifier import verify_database
 from e2e.federation import Federation
 from e2e.network import Network
+from e2e.release import Release
 from e2e.rounds import get_round
 from e2e.unknown_node import UnknownNode
 from e2e.waiting import eventually
 
 pytestmark = pytest.mark.long
+
+
+@pytest.fixture
+def federation(cluster: Cluster, release: Release, tmp_path: Path) -> Iterator[Federation]:
+    """A network shared by two organisations, applied but not necessarily ready."""
+    federation = Federation(cluster, tmp_path / "federation")
+    federation.start()
+    yield federation
+    federation.stop()
 
 
 def test_unlisted_node_receives_nothing_until_it_is_listed(
@@ -61,7 +73,6 @@ def test_two_organisations_share_a_network_isolated_from_others(
     for network in federation.networks:
         check_connected_only_to(network, shared)
     check_connected_only_to(main_network, set(main_network.read_identities().values()))
-    federation.stop()
 
 
 def check_connected_only_to(network: Network, peers: set[str]) -> None:

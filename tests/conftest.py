@@ -1,4 +1,4 @@
-"""Random seeds, the recursion limit, garbage collection, CAs and test order for every suite."""
+"""Random seeds, the recursion limit, test order and savings of CPU time for every suite."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import gc
 import os
 import random
 import sys
+from functools import cache
 from typing import Final
 
 import certifi
@@ -43,6 +44,15 @@ def _shorten_public_authorities(tmp_path_factory):
     path.write_text(first + end)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(certifi, "where", lambda: str(path))
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _compress_dashboard_once():
+    """Every node that a test builds in this process would spend 60 ms on the same files."""
+    with pytest.MonkeyPatch.context() as patch:
+        if dashboard := sys.modules.get("gossip_price.api.dashboard"):  # if any test imports it
+            patch.setattr(dashboard, "_make_asset", cache(dashboard._make_asset))
         yield
 
 

@@ -121,7 +121,10 @@ def run_prometheus(
 def run_promtool(*arguments: str | Path) -> None:
     """Run promtool, and fail the test with its output unless it succeeds."""
     command = [find_program("promtool"), *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
+    environ = {"GOGC": "400", **os.environ}  # fewer garbage collections save a sixth of the CPU
+    done = subprocess.run(
+        command, env=environ, capture_output=True, text=True, check=False, timeout=120
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 

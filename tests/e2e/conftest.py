@@ -48,7 +48,7 @@ _ORDER: Final = (
     "test_operator_upgrade",
     "test_drain",
 )
-#: These files do not use the shared cluster, and run after all files that do.
+#: These files do not use the shared cluster. They run before it exists and competes for the CPU.
 _CONTAINERS: Final = ("test_compose", "test_publishing")
 _CLUSTER = pytest.StashKey[Cluster]()
 _START_TIME: Final = time.monotonic()
@@ -61,7 +61,7 @@ def pytest_configure() -> None:
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Put this suite's files in order, after the tests of any other suite in the same run."""
-    order = (*_ORDER, *_CONTAINERS)
+    order = (*_CONTAINERS, *_ORDER)
     items.sort(key=lambda item: order.index(item.path.stem) if _is_own(item) else -1)
 
 
@@ -75,8 +75,9 @@ def quickstart(
 ) -> Iterator[Quickstart]:
     """The result of `make kind FEED=simulated`: cluster, operator, feed and one network."""
     with open_quickstart(tmp_path_factory.mktemp("quickstart")) as quickstart:
+        started = time.monotonic()
         quickstart.up()
-        measured.report("make kind, to a verified price", f"{time.monotonic() - _START_TIME:.0f} s")
+        measured.report("make kind, to a verified price", f"{time.monotonic() - started:.0f} s")
         request.config.stash[_CLUSTER] = quickstart.cluster
         yield quickstart
         del request.config.stash[_CLUSTER]  # later failures have no cluster to collect logs from

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Final
 
 _CONSTRAINTS: Final = ("-c", "constraints.txt")
+_PIP_INSTALL: Final = ("install", "--disable-pip-version-check", "--no-compile", *_CONSTRAINTS)
 #: The variable that gives uv each of pip's settings. Arguments would expose an index's password.
 _VARIABLES: Final = {
     "index-url": "UV_DEFAULT_INDEX",
@@ -58,27 +59,36 @@ def make_uv_variables(settings: Mapping[str, str]) -> dict[str, str]:
     return {"UV_SYSTEM_CERTS": "true", **variables}
 
 
+def list_ignored(settings: Mapping[str, str]) -> list[str]:
+    """Return the names of pip's settings that matter but cannot be passed on to uv."""
+    return sorted(settings.keys() - _VARIABLES.keys() - _HARMLESS)
+
+
 def run_module(*arguments: str, **variables: str) -> bool:
     """Run a module with this interpreter, and return whether it succeeded."""
     command = [sys.executable, "-m", *arguments]
     return subprocess.call(command, env=os.environ | variables) == 0  # noqa: S603 - make's arguments
 
 
+def install_uv() -> bool:
+    """Install uv beside this interpreter, and return whether that succeeded."""
+    return run_module("pip", *_PIP_INSTALL, "--quiet", "--only-binary=uv", "uv")
+
+
 def install(environment: str, *arguments: str) -> bool:
     """Install with uv or else with pip, and return whether that succeeded."""
     target = ("--python", f"{environment}/bin/python")
     settings = read_pip_settings()
-    pip_install = ("install", "--disable-pip-version-check", "--no-compile", *_CONSTRAINTS)
-    if others := settings.keys() - _VARIABLES.keys() - _HARMLESS:
-        reason = f"uv would ignore its setting {', '.join(sorted(others))}"
-    elif run_module("pip", *pip_install, "--quiet", "--only-binary=uv", "uv") and run_module(
+    if ignored := list_ignored(settings):
+        reason = f"uv would ignore its setting {', '.join(ignored)}"
+    elif install_uv() and run_module(
         "uv", "pip", "install", *target, *_CONSTRAINTS, *arguments, **make_uv_variables(settings)
     ):
         return True
     else:
         reason = "uv failed"
     print(f"Installing with pip, which takes a few minutes, because {reason}.", file=sys.stderr)
-    return run_module("pip", *target, *pip_install, *arguments)
+    return run_module("pip", *target, *_PIP_INSTALL, *arguments)
 
 
 if __name__ == "__main__":

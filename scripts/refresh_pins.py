@@ -8,6 +8,7 @@ Either form also adds the pins of new dependencies and removes those that nothin
 
 from __future__ import annotations
 
+import re
 import sys
 import tempfile
 from collections.abc import Sequence
@@ -15,7 +16,13 @@ from pathlib import Path
 from typing import Final
 
 from image_sbom import SBOM_TOOLS
-from install_packages import make_uv_variables, read_pip_settings, run_module
+from install_packages import (
+    install_uv,
+    list_ignored,
+    make_uv_variables,
+    read_pip_settings,
+    run_module,
+)
 
 CONSTRAINTS: Final = Path("constraints.txt")
 #: One pin serves every supported Python, so the oldest one limits the versions.
@@ -31,18 +38,21 @@ _OVERRIDE: Final = "web3>=8,<9"
 
 
 def resolve(previous: str, packages: Sequence[str]) -> str | None:
-    """Return the new pins, or None if uv has reported an error."""
+    """Return the new pins, or None if pip or uv has reported an error."""
+    settings = read_pip_settings()
+    if ignored := list_ignored(settings):
+        print(f"Warning: uv ignores pip's setting {', '.join(ignored)}.", file=sys.stderr)
     upgrade = [f"--upgrade-package={name}" for name in packages] or ["--upgrade"]
     with tempfile.TemporaryDirectory() as directory:
         tools, override, pins = (Path(directory, name) for name in ("tools", "override", "pins"))
         tools.write_text("\n".join(_TOOLS))
         override.write_text(_OVERRIDE)
         pins.write_text(previous)  # uv keeps the versions in its output file, except for upgrades
-        is_resolved = run_module(
+        is_resolved = install_uv() and run_module(
             *("uv", "pip", "compile", *REQUIREMENTS, str(tools), "--all-extras", *_TARGET),
             *(*upgrade, f"--overrides={override}", f"--output-file={pins}"),
             *("--no-annotate", "--no-header", "--quiet"),
-            **make_uv_variables(read_pip_settings()),
+            **make_uv_variables(settings),
         )
         return pins.read_text() if is_resolved else None
 
@@ -52,7 +62,15 @@ def main(packages: Sequence[str]) -> int:
     previous = CONSTRAINTS.read_text()
     pins = resolve(previous, packages)
     if pins is None:
-        print(f"{CONSTRAINTS} is unchanged. See uv's error above.", file=sys.stderr)
+        print(f"{CONSTRAINTS} is unchanged. See the error above.", file=sys.stderr)
+        return 1
+    pinned = {line.partition("==")[0] for line in pins.splitlines()}
+    if unknown := [name for name in packages if re.sub(r"[-_.]+", "-", name).lower() not in pinned]:
+        print(
+            f"{CONSTRAINTS} is unchanged, because nothing needs {', '.join(unknown)}. Check the"
+            " spelling, or declare the package in pyproject.toml.",
+            file=sys.stderr,
+        )
         return 1
     comments = [line for line in previous.splitlines(keepends=True) if line.startswith("#")]
     CONSTRAINTS.write_text("".join(comments) + pins)

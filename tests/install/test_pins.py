@@ -36,10 +36,16 @@ def split_off(name, pins):
 def test_updates_only_the_named_package_and_removes_unused_pins(checkout):
     _, others = split_off("base58", PINS)
     (checkout / CONSTRAINTS).write_text(others + "base58==2.1.0\nunused==1.0\n")
-    assert refresh(checkout, "base58") == 0
+    assert refresh(checkout, "Base58") == 0
     line, rest = split_off("base58", (checkout / CONSTRAINTS).read_text())
     assert line != "base58==2.1.0\n"
     assert rest == others
+
+
+def test_refuses_a_mistyped_name(checkout, capfd):
+    assert refresh(checkout, "pyyml") == 1
+    assert "nothing needs pyyml" in capfd.readouterr().err
+    assert (checkout / CONSTRAINTS).read_text() == PINS
 
 
 def test_keeps_the_pins_if_the_bounds_conflict(checkout):

@@ -48,7 +48,7 @@ _ORDER: Final = (
     "test_operator_upgrade",
     "test_drain",
 )
-#: These files do not use the shared cluster. They run before it exists and competes for the CPU.
+#: These files do not use the shared cluster. They run first, so that it takes no CPU from them.
 _CONTAINERS: Final = ("test_compose", "test_publishing")
 _CLUSTER = pytest.StashKey[Cluster]()
 _START_TIME: Final = time.monotonic()
@@ -170,7 +170,7 @@ def connected(external: tuple[Network, ExternalPostgres]) -> tuple[Network, Exte
 
 
 def _name_namespace(request: pytest.FixtureRequest) -> str:
-    """Name it after the test file, because the previous file's is still being deleted."""
+    """Return a namespace per test file, because the previous one may still be terminating."""
     return request.path.stem.replace("_", "-")
 
 

@@ -13,6 +13,7 @@ import pytest
 
 from gossip_price.api import make_app, make_status_routes
 from gossip_price.core.events import Diagnostic, DiagnosticKind
+from gossip_price.network import status_response
 from gossip_price.network.document import MEMBER_PAIRS_MAX
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next
@@ -297,6 +298,15 @@ def test_operator_rejects_values_over_limit(path: str, make_value: Any, limit: i
     parse_health(encode_with(path, make_value(limit)))
     with pytest.raises(HealthError, match=path.partition(".")[0]):
         parse_health(encode_with(path, make_value(limit + 1)))
+
+
+@pytest.mark.parametrize(
+    ("hint", "default"), [(int | None, None), (int, 0), (list[int], []), (dict[str, int], {})]
+)
+def test_decoder_keeps_the_default_of_a_new_field(monkeypatch, hint, default) -> None:
+    later = msgspec.defstruct("Status", [("added", hint, default)])
+    monkeypatch.setattr(status_response, "Status", later)
+    assert make_status_decoder(["added"]).decode(b"{}").added == default
 
 
 def test_decoder_rejects_unknown_paths() -> None:

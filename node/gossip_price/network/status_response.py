@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping
 from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 
+import msgspec
 from msgspec import Meta, Struct, defstruct, json, structs
 
 from gossip_price.network.document import PAIR_PATTERN
@@ -355,7 +356,7 @@ def make_status_decoder(
         elif issubclass(hint, Struct):
             hints = get_type_hints(hint)  # Strips `Annotated`, and with it the constraints.
             kept = [
-                (field.name, derive(hints[field.name], child), field.default)
+                (field.name, derive(hints[field.name], child), _get_default(field))
                 for field in structs.fields(hint)
                 if is_needed(child := f"{path}.{field.encode_name}".removeprefix("."))
             ]
@@ -368,3 +369,10 @@ def make_status_decoder(
     if unmatched:
         raise ValueError(f"unknown status fields: {', '.join(sorted(unmatched))}")
     return decoder
+
+
+def _get_default(field: structs.FieldInfo) -> Any:
+    """Return a field's default for `defstruct`. msgspec keeps `[]` and `{}` as factories."""
+    if field.default_factory is msgspec.NODEFAULT:
+        return field.default
+    return msgspec.field(default_factory=field.default_factory)

@@ -157,12 +157,12 @@ def find_bounds_problems(
 
 def list_quote_limits(bounds: PriceBounds) -> list[str]:
     """Return the names of the limits that are set, other than minPrice and maxPrice."""
-    return list(_format_limits(bounds.quotes_only))
+    return list(format_limits(bounds.quotes_only))
 
 
 def format_bounds(bounds: Mapping[str, PriceBounds]) -> str:
     """Return the JSON text that `parse_bounds` reads, sorted so that it is stable."""
-    return json.dumps({pair: _format_limits(bounds[pair]) for pair in sorted(bounds)})
+    return json.dumps({pair: format_limits(bounds[pair]) for pair in sorted(bounds)})
 
 
 def make_bounds_variables(
@@ -178,7 +178,7 @@ def make_bounds_variables(
 def describe_bounds(bounds: Mapping[str, PriceBounds]) -> str:
     """Summarise `bounds` in one line."""
     shown = "; ".join(
-        f"{pair} " + ", ".join(map(_describe_limit, _format_limits(bounds[pair]).items()))
+        f"{pair} " + ", ".join(map(_describe_limit, format_limits(bounds[pair]).items()))
         for pair in sorted(bounds)[:_DESCRIBED_MAX]
     )
     omitted = len(bounds) - _DESCRIBED_MAX
@@ -190,7 +190,7 @@ def _describe_limit(limit: tuple[str, object]) -> str:
     return f"{name} {' '.join(value) if isinstance(value, tuple) else str(value).lower()}"
 
 
-def _format_limits(bounds: PriceBounds) -> dict[str, object]:
+def format_limits(bounds: PriceBounds) -> dict[str, object]:
     """Return the limits that are set, as JSON values. Released nodes reject the newer names."""
     limits: dict[str, object] = {}
     for name, value in bounds._asdict().items():

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 from pydantic.alias_generators import to_snake
 
 from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
-from gossip_price.markets.price_bounds import format_bounds, list_quote_limits
+from gossip_price.markets.price_bounds import format_bounds, format_limits
 from gossip_price.markets.price_policy import Weights
 from gossip_price.markets.source_mapping import format_source, format_sources
 from gossip_price.parsing.history_limits import format_age
@@ -175,7 +175,7 @@ def _list_entries(spec: NetworkSpec, field: str) -> list[dict[str, Any]]:
     """Return the fields that a node gets for each pair or source."""
     if field == "pairs":
         return [
-            dict.fromkeys(list_quote_limits(one.bounds)) if isinstance(one, PairSpec) else {}
+            format_limits(one.bounds) if isinstance(one, PairSpec) else {}
             for one in spec.pair_entries
         ]
     return list(map(format_source, _read(spec, field)))

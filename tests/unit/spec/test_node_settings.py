@@ -57,7 +57,7 @@ def test_operator_and_host_give_a_member_every_setting(tmp_path):
     assert HostManifest(path, {}).load_settings(given) == parse_settings(variables | given)
 
 
-def test_every_setting_of_a_pair_reaches_the_node_with_its_value():
+def test_every_setting_of_a_pair_reaches_the_node_and_the_image_check():
     limits = {
         "minPrice": "0.5",
         "maxPrice": 9000,
@@ -77,6 +77,10 @@ def test_every_setting_of_a_pair_reaches_the_node_with_its_value():
     spec = make_inputs({"pairs": pairs, "price": {"sources": limits["sources"]}}).spec
     received = parse_bounds(make_variables(spec, SETTINGS)["GP_PRICE_BOUNDS"])
     assert received["ETH-USD"]._asdict() == dict(written)
+
+    versions = next(one.parts for one in SETTINGS if one.field == "pairs")
+    expected = {f"spec.pairs[0].{name}": since for name, since in versions.items()}
+    assert find_versions(spec) == expected
 
 
 def test_manual_lists_each_field_under_its_first_version():

@@ -25,10 +25,10 @@ DIRECTORY: Final = Path(__file__).parent
 ATTACKS: Final = DIRECTORY.parent / "hostile"
 #: Two cores are enough for three files, because a four-node network uses about a tenth of a core.
 CONCURRENCY: Final = 3
-#: Files in descending order of duration. Unlisted files start last.
+#: Files in descending order of duration, with their `long` tests. Unlisted files start last.
 _LONGEST: Final = (
-    "test_kills", "test_postgres", "test_network", "test_stop", "test_kills_full_node",
-    "test_volume", "test_clock", "test_transports", "test_disk",
+    "test_signers", "test_kills", "test_postgres", "test_network", "test_stop", "test_transports",
+    "test_kills_full_node", "test_clock", "test_disk", "test_volume",
 )  # fmt: skip
 _NO_TESTS_SELECTED: Final = 5
 

@@ -27,8 +27,8 @@ ATTACKS: Final = DIRECTORY.parent / "hostile"
 CONCURRENCY: Final = 3
 #: Files in descending order of duration, with their `long` tests. Unlisted files start last.
 _LONGEST: Final = (
-    "test_signers", "test_kills", "test_postgres", "test_network", "test_stop", "test_transports",
-    "test_kills_full_node", "test_clock", "test_disk", "test_volume",
+    "test_signers", "test_network", "test_postgres", "test_stop", "test_transports",
+    "test_kills_full_node", "test_clock", "test_disk", "test_kills", "test_volume",
 )  # fmt: skip
 _NO_TESTS_SELECTED: Final = 5
 

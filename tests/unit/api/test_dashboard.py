@@ -110,7 +110,7 @@ async def test_allows_head_and_rejects_post(client: httpx.AsyncClient) -> None:
     assert (head.status_code, head.content) == (200, b"")
 
 
-def test_a_slow_phone_downloads_the_page_within_three_seconds() -> None:
+def test_the_page_needs_under_three_seconds_of_a_slow_phones_bandwidth() -> None:
     """This catches a large new library or font. `make bench-page` measures the actual times."""
     bytes_per_s = 200_000  # Chromium's "slow 4G"
     assets = read_assets()

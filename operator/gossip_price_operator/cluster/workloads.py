@@ -21,7 +21,7 @@ _NO_IMAGE: Final = frozenset({"ErrImagePull", "ImagePullBackOff"})
 PROBE_FAILURE: Final = "probeFailure"
 #: Exit codes of a container that the kubelet stopped: a clean shutdown, SIGKILL and SIGTERM.
 _STOPPED_CODES: Final = (0, 137, 143)
-#: A node can exit this often merely because its signer is not reachable yet.
+#: A new pod can exit this often merely because its signer or database is not reachable yet.
 _HARMLESS_RESTARTS: Final = 2
 #: How older releases reject a newer setting. The end of that log is a list of names.
 _UNKNOWN_SETTING: Final = re.compile(r"^(GP_\w+): an unknown name", re.MULTILINE)
@@ -280,6 +280,16 @@ def find_migration_problem(job: str, pods: Iterable[Manifest]) -> str | None:
         for pod in sorted(ours, key=_get_creation_time, reverse=True)
     )
     return next((problem for problem in problems if problem is not None), None)
+
+
+def has_restarted_often(job: str, pods: Iterable[Manifest]) -> bool:
+    """Return whether a container of the named Job has restarted more often than a new pod may."""
+    return any(
+        container.get("restartCount", 0) > _HARMLESS_RESTARTS
+        for pod in pods
+        if get_labels(pod).get(JOB_LABEL) == job
+        for container in (pod.get("status") or {}).get("containerStatuses") or ()
+    )
 
 
 def _is_postgres(pod: Manifest) -> bool:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from gossip_price.spec.job_results import JobResult, read_result
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.causes import classify_pod
-from gossip_price_operator.cluster.workloads import find_migration_problem
+from gossip_price_operator.cluster.workloads import find_migration_problem, has_restarted_often
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause
 from gossip_price_operator.model.values import JobState
@@ -49,7 +49,12 @@ def observe_job(ctx: Context, name: str, container: str) -> ObservedJob:
     # The sidecar of a deleted Job's pod fails when it is stopped.
     pods = [pod for pod in ctx.gathered.pods if not pod["metadata"].get("deletionTimestamp")]
     problem = refusal or find_migration_problem(name, pods)
-    # A pod is often unschedulable until the cluster has added a Kubernetes node for it.
-    is_failing = problem is not None and Cause.UNSCHEDULABLE not in classify_pod(problem)
+    cause = classify_pod(problem)
+    # A new pod is often unschedulable until the cluster has added a Kubernetes node for it, and
+    # blocked until the network policies have admitted it.
+    is_starting = Cause.UNSCHEDULABLE in cause or (
+        Cause.BLOCKED in cause and not has_restarted_often(name, pods)
+    )
+    is_failing = problem is not None and not is_starting
     is_done = has_succeeded and result is None and not is_failing
     return ObservedJob(JobState.DONE if is_done else JobState.RUNNING, result, problem)

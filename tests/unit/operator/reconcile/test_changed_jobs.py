@@ -131,6 +131,41 @@ async def test_deleted_job_is_repeated_and_changes_no_condition_unless_it_fails(
     assert "no luck" in str(cluster.conditions)
 
 
+@pytest.mark.parametrize("state", ["terminated", "waiting", "running"])
+@pytest.mark.parametrize("restarts", range(5))
+@pytest.mark.parametrize(
+    ("error", "is_blocked"),
+    [
+        ("cannot connect to Postgres at db:5432 (Connection refused): start it", True),
+        ("permission denied for schema public", False),
+    ],
+)
+async def test_repeated_migration_may_be_blocked_while_its_pod_is_new(
+    error, is_blocked, restarts, state
+):
+    cluster = MeshCluster()
+    await cluster.start()
+    await cluster.reconcile(2)
+    before = cluster.conditions
+    cluster.meshed = "migrate"
+    (name,) = cluster.list_jobs()
+    cluster.delete_jobs()
+    await cluster.reconcile(2)
+    cluster.run_pods(None)
+    ended = {"terminated": {"exitCode": 2, "message": f"gossip-price migrate: {error}"}}
+    states = (
+        {"state": ended} if state == "terminated" else {"state": {state: {}}, "lastState": ended}
+    )
+    container = {"name": "migrate", "restartCount": restarts, **states}
+    cluster.server.change(k.POD, f"{name}-pod", status={"containerStatuses": [container]})
+    await cluster.reconcile()
+    assert error in cluster.conditions["PostgresReady"]["message"]
+    if is_blocked and restarts <= 2:
+        assert cluster.conditions["Ready"] == before["Ready"]
+    else:
+        assert cluster.conditions["Ready"]["reason"] == "MigrationFailing"
+
+
 @pytest.mark.parametrize(("exit_code", "reason"), [(0, "Succeeded"), (1, "BackupFailed")])
 async def test_finished_dump_is_ended_once_its_result_is_stored(exit_code, reason):
     cluster = await start("dump", {"backup": BACKUP})

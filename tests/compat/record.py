@@ -62,7 +62,8 @@ def record_data(
     password.chmod(0o600)
     release.run("keys", "encrypt", "--folder", directory / "node-1", "--password-file", password)
     kept = (
-        "network.json client-state.json password */*.key node-1/*.json *-1/*.sqlite *-1/*.evidence"
+        "network.json member-names.json client-state.json password */*.key"
+        " node-1/*.json *-1/*.sqlite *-1/*.evidence"
     )
     for path in (path for pattern in kept.split() for path in directory.glob(pattern)):
         _copy(path, target / "data" / path.relative_to(directory))

@@ -348,8 +348,9 @@ spec:
                         path:
                           type: array
                           description: Path to the price in the JSON response, required for a custom source.
-                            Each element is a key or an index; `key=text` selects the list entry with
-                            that value, and `a|b` the first alternative that exists.
+                            Each element is a key, or an index in quotes, where `"-1"` is the last entry.
+                            `key=text` selects the list entry with that value, and `a|b` the first alternative
+                            that exists.
                           minItems: 1
                           maxItems: 16
                           items:

@@ -49,6 +49,8 @@ def select(value: object, element: str) -> object:
         if isinstance(value, list) and "=" in alternative:
             key, name = alternative.split("=")
         entries = list_entries(value, key)
+        if name == "-1" and isinstance(value, list) and key is None:
+            name = str(len(value) - 1)
         if name == "*" and len(entries) == 1:
             (name,) = entries
         if name in entries:

@@ -301,7 +301,7 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
     configured = query.configured
     responses = results.responses
     bounds = configured.price_bounds or {}
-    dependent, fragile = find_source_warnings(
+    ambiguous, dependent, fragile = find_source_warnings(
         query.pairs,
         assign_pairs(configured.sources, bounds),
         resolve_derived(configured.derived, configured.sources),
@@ -310,7 +310,7 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
         unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
         quoted={(one.source, one.pair) for one in responses if one.price},
     )
-    warnings = dependent + fragile
+    warnings = ambiguous + dependent + fragile
     warnings += (misfit.message for misfit in results.misfits.values())
     if late_pairs:
         warnings.append(

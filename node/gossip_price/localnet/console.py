@@ -129,6 +129,7 @@ class LiveLog:
             "round_lost": self._print_lost_round,
             "unpriced": self._print_unpriced_pair,
             "disagreement": self._print_disagreement,
+            "sources_ambiguous": self._print_source_warning,
             "sources_fragile": self._print_source_warning,
             "sources_not_independent": self._print_source_warning,
             "max_deviation_high": self._print_source_warning,

@@ -1,84 +1,125 @@
-"""Explain how to correct a source that would return the same price for different pairs.
+"""Explain how to correct a source that could give a pair the price of another.
 
-The advice must be safe to follow. An API ignores a placeholder that it does not expect, and its one
-price would then become a quote of every pair.
+The advice must be safe to follow, so it never guesses a source's asset or currency. A URL may name
+ether as a token's chain, and an API ignores a placeholder that it does not expect.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
+import json
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
-from urllib.parse import urlsplit
 
-from gossip_price.markets.preset_symbols import ASSET_IDS
-from gossip_price.markets.sources import Source
+from gossip_price.markets.collisions import Collision, list_lost, name_asset
+from gossip_price.markets.source_syntax import PAIRS
+from gossip_price.markets.sources import ONLY, Source
 from gossip_price.network.pairs import format_pairs
 
-#: Stands for the source's own pair if nothing shows which one that is.
+#: Stands for the pair whose price the source has.
 _EXAMPLE_PAIR: Final = "TOKEN-USD"
+#: Stands for the path element that selects an asset's entry.
+_EXAMPLE_SELECTOR: Final = "symbol={base}"
+#: The advice shows the exclusions for at most this many currencies.
+_CURRENCIES_MAX: Final = 3
 
 
 def explain_ambiguity(source: Source, requested: Sequence[str]) -> str:
     """Return the error for a source that is ambiguous among the `requested` pairs."""
-    pairs = [pair for pair in requested if not source.find_exclusion(pair)]
-    own = _guess_own_pair(source, pairs)
-    message = (
-        f"{source.name} would return the same price for different pairs ({format_pairs(pairs)}); "
+    pairs = _list_allowed(source, requested)
+    fault = f"{source.name} would return the same price for different pairs ({format_pairs(pairs)})"
+    remedy = _advise_currency(source, pairs) if source.names_base else _advise_naming(source)
+    return f"{fault}; {remedy}; if the API has all these pairs, see docs/sources.md#custom-sources"
+
+
+def warn_of_ambiguity(
+    source: Source, pairs: Sequence[str], rates: Sequence[str], collisions: Sequence[Collision]
+) -> Iterator[str]:
+    """Yield the warnings about a valid source. The arguments are those of `find_collisions`."""
+    allowed = _list_allowed(source, pairs)
+    lost = set(list_lost(collisions))
+    # A source that cannot provide a conversion rate is simply not asked for it.
+    if harmful := [one for one in collisions if not set(one.lost).isdisjoint(allowed)]:
+        yield _explain_collisions(source, allowed, harmful)
+
+    if PAIRS in source.url and "quote" not in source.listed_halves | source.selected_halves:
+        served = [pair for pair in _list_allowed(source, (*pairs, *rates)) if pair not in lost]
+        if len(_list_currencies(source, served)) > 1:
+            yield (
+                f"{source.name} names no currency in `each` or `path`, but serves pairs in several,"
+                f" which is right only if it prices each asset in its pair's currency;"
+                f" {_advise_currency(source, served)}"
+            )
+
+    is_unclaimed = not (source.names_base or source.named_by or source.exclude)
+    if is_unclaimed and allowed and source.unassigned:
+        yield (
+            f"{source.name} has one price and no pair names it, so it is taken for"
+            f" {format_pairs(allowed)}, only because the other pairs list their own sources;"
+            f" {_advise_naming(source)}"
+        )
+
+
+def _explain_collisions(
+    source: Source, allowed: Collection[str], collisions: Sequence[Collision]
+) -> str:
+    lost = set(list_lost(collisions))
+    pairs = [pair for pair in allowed if pair in lost]
+    fault = (
+        f"{source.name} gives no quote for {format_pairs(pairs)}, because it would read different"
+        " markets from the same place in its response"
     )
-    if source.names_base:
-        first, *others = dict.fromkeys(pair.partition("-")[2] for pair in pairs)
-        patterns = ", ".join(f'"*-{quote}"' for quote in others)
-        message += f"if its prices are in {first}, add `exclude: [{patterns}]` to it"
+    if any(_have_different_bases(source, (*one.kept, *one.lost)) for one in collisions):
+        return f"{fault}; {_advise_selector(source)}, or `exclude` the pairs that it does not have"
+    involved = [pair for one in collisions for pair in (*one.kept, *one.lost)]
+    return (
+        f"{fault}; {_advise_currency(source, [*allowed, *involved])}; if the response has several"
+        " currencies, select one by {quote} in `path`"
+    )
+
+
+def _advise_naming(source: Source) -> str:
+    entry = f"{{name: {_EXAMPLE_PAIR}, sources: [{source.name}], minSources: 1}}"
+    return (
+        f"name it only in the pair whose price it has, as in `{entry}` in spec.pairs, or remove"
+        " the source if it is left over from a removed pair"
+    )
+
+
+def _advise_selector(source: Source) -> str:
+    """Return the source's path with a selector in place of its first index, if it has one."""
+    path = list(source.path)
+    indexes = [at for at, key in enumerate(path) if key == ONLY or key.removeprefix("-").isdigit()]
+    if indexes:
+        path[indexes[0]] = _EXAMPLE_SELECTOR
     else:
-        shown = own or _EXAMPLE_PAIR
-        entry = f"{{name: {shown}, sources: [{source.name}], minSources: 1}}"
-        message += (
-            f"if its price is that of {shown}, write `{entry}` in spec.pairs, and name it in no"
-            " other pair"
-        )
-    if replacements := _list_replacements(source, pairs, own):
-        message += (
-            f"; if the API also has the other pairs, replace {' and '.join(replacements)} in its"
-            " url or path instead"
-        )
-    return message
+        path = ["data", _EXAMPLE_SELECTOR, "price"]
+    return f"select each asset by the field that has its symbol, as in `path: {json.dumps(path)}`"
 
 
-def _guess_own_pair(source: Source, pairs: Sequence[str]) -> str | None:
-    """Return the pair whose price the source probably has, unless the signs conflict."""
-    text = " ".join((source.name, source.url, *source.path))
-    mentioned = set()
-    minor = set()
+def _advise_currency(source: Source, pairs: Sequence[str]) -> str:
+    """Return, for each currency that the source may have, the exclusion of the others."""
+    currencies = _list_currencies(source, pairs)
+    options = []
+    for currency in list(currencies)[:_CURRENCIES_MAX]:
+        others = (quote for one in currencies if one != currency for quote in currencies[one])
+        patterns = [*source.exclude, *(f"*-{quote}" for quote in others)]
+        options.append(f"if its prices are in {currency}, set `exclude: {json.dumps(patterns)}`")
+    return "; ".join(options)
+
+
+def _list_currencies(source: Source, pairs: Iterable[str]) -> dict[str, list[str]]:
+    """Return the pairs' quote currencies by the symbol that the source has for them."""
+    currencies: dict[str, list[str]] = {}
     for pair in pairs:
-        full_name = ASSET_IDS["coingecko"].get(pair.partition("-")[0])
-        if full_name is None:
-            minor.add(pair)
-        if _find_symbol(text, pair, "base") or (full_name and full_name in text):
-            mentioned.add(pair)
-    # An API may mention a large coin as its asset, but also as its chain or its quote currency.
-    candidates = (minor & mentioned) or (minor | mentioned)
-    return candidates.pop() if len(candidates) == 1 else None
+        quotes = currencies.setdefault(source.find_market(pair).fill("{quote}"), [])
+        if (quote := pair.partition("-")[2]) not in quotes:
+            quotes.append(quote)
+    return currencies
 
 
-def _list_replacements(source: Source, pairs: Sequence[str], own: str | None) -> list[str]:
-    """Return how to add the missing placeholders, if the API already has a symbol in each place."""
-    url = urlsplit(source.url)
-    text = " ".join((url.path, url.query, *source.path))
-    replacements = []
-    for placeholder in source.list_missing_placeholders(pairs):
-        found = (_find_symbol(text, pair, placeholder) for pair in ([own] if own else pairs))
-        symbol = next(filter(None, found), None)
-        if symbol is None:
-            return []
-        suffix = "_lower" if symbol.islower() else ""
-        replacements.append(f"{symbol} by {{{placeholder}{suffix}}}")
-    return replacements
+def _have_different_bases(source: Source, pairs: Iterable[str]) -> bool:
+    return len({name_asset(source, pair) for pair in pairs}) > 1
 
 
-def _find_symbol(text: str, pair: str, placeholder: str) -> str | None:
-    """Return how `text` spells a pair's `base` or `quote`, as a word or as in `ethusd`."""
-    base, _, quote = pair.partition("-")
-    word = f"({base})(?:{quote})?" if placeholder == "base" else f"(?:{base})?({quote})"
-    found = re.search(f"(?<![a-z0-9]){word}(?![a-z0-9])", text, re.IGNORECASE)
-    return found[1] if found else None
+def _list_allowed(source: Source, pairs: Iterable[str]) -> list[str]:
+    return [pair for pair in pairs if not source.find_exclusion(pair)]

@@ -188,8 +188,8 @@ class SourceSpec(Part):
     path: Annotated[Keys, Field(min_length=1)] | None = Field(
         default=None,
         description="Path to the price in the JSON response, required for a custom source. Each"
-        " element is a key or an index; `key=text` selects the list entry with that value, and"
-        " `a|b` the first alternative that exists.",
+        ' element is a key, or an index in quotes, where `"-1"` is the last entry. `key=text`'
+        " selects the list entry with that value, and `a|b` the first alternative that exists.",
     )
     time_path: Keys | None = Field(
         default=None,
@@ -404,7 +404,7 @@ def format_source(source: Source) -> dict[str, Any]:
 def _find_added_aliases(source: Source) -> dict[str, str] | None:
     """Return the aliases that `source` adds to its preset, or None if it is a custom source."""
     preset = PRESETS.get(source.name)
-    if preset is None or source.limit is None:  # only presets have a rate limit
+    if preset is None or source.is_custom:
         return None
     added = dict(one for one in source.aliases if one not in preset.aliases)
     rebuilt = customise_preset(

@@ -1,4 +1,7 @@
-"""Find valid source settings under which a minority can set a price, or one source stop it."""
+"""Find valid source settings under which a minority can set a price, or one source stop it.
+
+The warnings about a source that could give a pair the price of another come from `ambiguity`.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,8 @@ from itertools import combinations
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
+from gossip_price.markets.ambiguity import warn_of_ambiguity
+from gossip_price.markets.collisions import find_collisions, list_lost
 from gossip_price.markets.conversions import Derived
 from gossip_price.markets.coverage import list_requested_pairs, provides_rate
 from gossip_price.markets.presets import PRESETS
@@ -32,8 +37,13 @@ _FEW_FOR_BAND: Final = (
 
 
 class SourceWarnings(NamedTuple):
-    """Messages with their remedies. In the `dependent` ones, one provider counts as several."""
+    """Messages with their remedies.
 
+    In the `ambiguous` ones, a source cannot tell whose price it has. In the `dependent` ones, one
+    provider counts as several.
+    """
+
+    ambiguous: list[str]
     dependent: list[str]
     fragile: list[str]
 
@@ -64,13 +74,20 @@ def find_source_warnings(
     Few exchanges list a contract's rate, so for that they must be in `quoted` instead.
     """
     if len(sources) == 1 and sources[0].simulated:
-        return SourceWarnings([], [])
+        return SourceWarnings([], [], [])
     requested = list_requested_pairs(omit_edges(pairs), (), derived)
     sources = [source.reserve(requested) for source in sources]
+    rates = list_requested_pairs(requested, sources, derived)[len(requested) :]
+    ambiguous: list[str] = []
+    unserved = set(unlisted)
+    for source in sources:
+        collisions = find_collisions(source, requested, rates)
+        ambiguous += warn_of_ambiguity(source, requested, rates, collisions)
+        unserved.update((source.name, pair) for pair in list_lost(collisions))
 
     def list_sources(pair: str) -> list[Source]:
         asked = _list_likely_sources(pair, sources, bounds.get(pair, UNBOUNDED), quoted)
-        return [one for one in asked if (one.name, pair) not in unlisted]
+        return [one for one in asked if (one.name, pair) not in unserved]
 
     by_pair = {pair: list_sources(pair) for pair in sorted(requested)}
     by_rate = {rate: list_sources(rate) for rate in _list_rates(by_pair, derived)}
@@ -84,7 +101,7 @@ def find_source_warnings(
         *_find_fragile_pairs(by_pair, min_sources, bounds),
         *_find_fragile_bands(find_bands(pairs), by_pair, derived, bounds),
     )
-    return SourceWarnings(list(dict.fromkeys(dependent)), _group_faults(fragile))
+    return SourceWarnings(ambiguous, list(dict.fromkeys(dependent)), _group_faults(fragile))
 
 
 def _list_rates(by_pair: _Listing, derived: Derived) -> Sequence[str]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import cached_property, lru_cache
@@ -189,10 +189,12 @@ class Source:
     `url` and the path elements are templates that may contain PLACEHOLDERS in braces. A path
     element is one of:
 
-    - an object key or a list index;
+    - an object key or a list index, where `-1` is the last entry;
     - `*`, which selects the only entry;
     - `key=text`, which selects the list entry whose `key` (an index, for nested lists) is `text`;
     - several of these separated by `|`, of which the first that exists is used.
+
+    If several entries match on the way to the price, they must all have the same price.
 
     `time_path` locates the price's timestamp, in `time_unit`; without it the fetch time is used.
     `volume_path` locates the daily volume in the base currency. `aliases` maps currencies to the
@@ -259,6 +261,11 @@ class Source:
         if problems:
             raise ValueError("; ".join(problems))
 
+    @property
+    def is_custom(self) -> bool:
+        """Whether a user has defined the source. Only presets have a rate limit."""
+        return self.limit is None
+
     def is_narrowed(self, pairs: Sequence[str]) -> bool:
         """Return whether the request names specific markets, so an unlisted one may fail it."""
         return PAIRS in self.url or _is_single(self, pairs)
@@ -301,6 +308,13 @@ class Source:
         if quote not in self.listing.currency_quotes:
             quote = self._aliases.get(quote, quote)
         return Market(quote, base) if is_inverted else Market(base, quote)
+
+    def find_place(self, pair: str) -> Hashable:
+        """Return a value that is equal for two pairs if they would get the same number."""
+        market = self.find_market(pair)
+        url = self.url if PAIRS in self.url else _fill_url(market, self.url)
+        path = tuple(map(market.fill_element, self.path))
+        return url, path, tuple(market.fill(text) for _, text in self.echoes)
 
     def find_chain_market(self, pair: str) -> ChainMarket | None:
         """Return the on-chain market from which this source reads `pair`, if any."""
@@ -353,6 +367,28 @@ class Source:
     def names_base(self) -> bool:
         """Whether the URL, path or echoes name the base currency. If not, it has only one price."""
         return self._names(_BASE)
+
+    @cached_property
+    def listed_halves(self) -> set[str]:
+        """Which of `base` and `quote` the entries of a `{pairs}` list name."""
+        return _list_halves([self.each]) if PAIRS in self.url else set()
+
+    @cached_property
+    def selected_halves(self) -> set[str]:
+        """Which of `base` and `quote` the path and the echoes name."""
+        return _list_halves([*self.path, *(text for _, text in self.echoes)])
+
+    @property
+    def can_read_all_markets(self) -> bool:
+        """Whether the path finds a pair's own entry even if the request does not list the pair.
+
+        The path must name what the list names. An index would select the largest market instead.
+        """
+        named: set[str] = set()
+        for element in self.path:
+            alternatives = (_list_halves([one]) for one in element.split("|"))
+            named |= set.intersection(*alternatives)
+        return PAIRS not in self.url or (bool(named) and self.listed_halves <= named)
 
     @cached_property
     def _names_both(self) -> bool:
@@ -419,13 +455,19 @@ class Source:
         return Request(url, tuple(_make_reading(self, pair) for pair in pairs))
 
 
+def _list_halves(templates: Sequence[str]) -> set[str]:
+    """Return which halves of a pair, `base` and `quote`, the templates have a placeholder for."""
+    halves = {"base": _BASE, "quote": _QUOTE}
+    return {half for half, pattern in halves.items() if any(map(pattern.search, templates))}
+
+
 @lru_cache(maxsize=64)
 def _plan(source: Source, pairs: tuple[str, ...]) -> tuple[Request, ...]:
     if source.single is not None and _is_single(source, pairs):
         changed = {field: value for field, value in source.single._asdict().items() if value}
         source = replace(source, **changed)
     if PAIRS in source.url:
-        if source.limit is not None and len(pairs) > LISTED_MAX:
+        if not source.is_custom and len(pairs) > LISTED_MAX:
             # One request for all markets uses less of the rate limit than several long lists.
             return (source.make_all_markets_request(pairs),)
         chunks = (pairs[at : at + LISTED_MAX] for at in range(0, len(pairs), LISTED_MAX))

@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from gossip_price.markets.collisions import Collision, find_collisions, list_lost
 from gossip_price.markets.conversions import Derived, find_factors, order_derived
 from gossip_price.markets.coverage import list_requested_pairs
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import find_bands, omit_edges
+from gossip_price.network.pairs import format_pairs
 from gossip_price.pricing.quotes import SourceError
 
 
@@ -70,14 +72,17 @@ class Plan:
 
     def _plan_source(self, source: Source, derived: Derived) -> SourcePlan:
         required = tuple(filter(source.is_assigned, self.required))
-        unavailable = _find_unavailable(source, required, derived)
+        only_rates = [rate for rate in self.all_pairs if rate not in self.required]
+        collisions = find_collisions(source, required, only_rates)
+        unavailable = _find_unavailable(source, required, derived, collisions)
         requested = [pair for pair in required if pair not in unavailable]
         # A source with a fixed base or quote currency would return another price as the rate.
         if source.names_base:
+            lost = set(list_lost(collisions))
             requested += [
                 rate
-                for rate in self.all_pairs
-                if rate not in self.required
+                for rate in only_rates
+                if rate not in lost
                 and not source.find_exclusion(rate)
                 and not source.is_ambiguous([*requested, rate])
             ]
@@ -93,10 +98,13 @@ def _find_contracts(sources: Sequence[Source], pair: str) -> dict[str, str]:
 
 
 def _find_unavailable(
-    source: Source, required: Sequence[str], derived: Derived
+    source: Source, required: Sequence[str], derived: Derived, collisions: Sequence[Collision]
 ) -> dict[str, SourceError]:
     unavailable = {}
     is_ambiguous = source.is_ambiguous(required)
+    lost: dict[str, SourceError] = {}
+    for collision in collisions:
+        lost |= dict.fromkeys(collision.lost, _explain_collision(collision))
     for pair in required:
         if exclusion := source.find_exclusion(pair):
             unavailable[pair] = SourceError("unlisted", exclusion)
@@ -107,4 +115,16 @@ def _find_unavailable(
         elif is_ambiguous:
             detail = "the source's url and path do not distinguish between the configured pairs"
             unavailable[pair] = SourceError("wrong_pair", detail)
+        elif pair in lost:
+            unavailable[pair] = lost[pair]
     return unavailable
+
+
+def _explain_collision(collision: Collision) -> SourceError:
+    if collision.kept:
+        # The source works as it is configured, so this is no failure.
+        detail = f"its path selects the price of {collision.kept[0]}, which names the source"
+        return SourceError("unlisted", detail)
+    return SourceError(
+        "wrong_pair", f"its path selects the same price for {format_pairs(collision.lost)}"
+    )

@@ -277,10 +277,11 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
     for warning in find_deprecations(spec):
         since = f"{warning.path} {resource['metadata']['generation']}"
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
-    dependent, fragile = map(make_source_problems, review_sources(spec))
-    for warning in fragile:
-        since = f"{warning} {resource['metadata']['generation']}"
-        yield _EventData("SourcesFragile", str(warning), since, at, is_warning=True)
+    ambiguous, dependent, fragile = map(make_source_problems, review_sources(spec))
+    for reason, problems in (("SourcesAmbiguous", ambiguous), ("SourcesFragile", fragile)):
+        for warning in problems:
+            since = f"{warning} {resource['metadata']['generation']}"
+            yield _EventData(reason, str(warning), since, at, is_warning=True)
     for reason, warnings in (
         ("PairExcluded", find_unpriced(spec)),
         ("SourcesNotIndependent", dependent),

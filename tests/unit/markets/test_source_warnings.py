@@ -70,7 +70,7 @@ def test_derived_band_is_as_fragile_as_its_weakest_component():
 
 @pytest.mark.parametrize("path", EXAMPLES, ids=lambda path: path.name)
 def test_examples_give_no_warning(path):
-    assert review_sources(parse_network(load_yaml(path.read_text())).spec) == ([], [])
+    assert review_sources(parse_network(load_yaml(path.read_text())).spec) == ([], [], [])
 
 
 async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monkeypatch, caplog):
@@ -136,7 +136,7 @@ def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_war
     if pair == "VAULT-USD":
         price["derived"] = {pair: ["VAULT-ETH", "ETH-USD"]}
     spec = parse_network(make_resource({"pairs": [pair], "price": price})).spec
-    dependent, fragile = review_sources(spec)
+    _, dependent, fragile = review_sources(spec)
     assert ["rpc and spare have the same provider" in one for one in dependent] == [
         True
     ] * is_warned

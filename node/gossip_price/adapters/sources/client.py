@@ -78,7 +78,7 @@ class SourceClient:
         )
         self.requests = self._sender.requests
         self._batches: Batches | None = None
-        if PAIRS in source.url and source.limit is None:  # only presets have a rate limit
+        if PAIRS in source.url and source.is_custom:
             self._batches = Batches(self._sender, self._unlisted, clock)
         self._prefetcher: Prefetcher | None = None
         if stream is not None and not source.poll_interval_s:
@@ -225,7 +225,8 @@ class SourceClient:
         self, context: QueryContext, *, may_retry: bool = True
     ) -> Mapping[str, QuoteResult]:
         """Request all of the source's markets to find out which pairs it does not list."""
-        if self._clock.now().mono_ms < self._unlisted.search_from_ms:
+        is_paused = self._clock.now().mono_ms < self._unlisted.search_from_ms
+        if is_paused or not self.source.can_read_all_markets:
             return {}
         # Include the quoted pairs: a response with no known pair could be mistaken for an error.
         request = self.source.make_all_markets_request(self._pairs)

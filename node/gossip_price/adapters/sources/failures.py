@@ -13,8 +13,9 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Final
 
-from gossip_price.adapters.sources.sender import GOOD
+from gossip_price.adapters.sources.sender import BODY_INTRO, GOOD
 from gossip_price.network.pairs import take_omitted
+from gossip_price.parsing.redaction import CUT
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate
 from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError
@@ -176,7 +177,10 @@ def _log_recovered(name: str, state: _FailureState, pairs: list[str], mono_ms: i
 
 def _get_fingerprint(error: SourceError) -> str:
     """Return a fingerprint of a failure: its reason and its detail without variable numbers."""
-    return f"{error.reason} {_remove_numbers(error.detail)}"
+    detail = error.detail
+    if detail.endswith(CUT):  # the start of a long response changes with its prices and their order
+        detail = detail.partition(BODY_INTRO)[0]
+    return f"{error.reason} {_remove_numbers(detail)}"
 
 
 #: A source repeats the same error for each pair that it does not list, in every round.

@@ -421,7 +421,7 @@ class HttpPriceSource:
         if self._checked == (plan, unlisted, quoted, misfits):
             return
         self._checked = plan, unlisted, quoted, misfits
-        dependent, fragile = find_source_warnings(
+        ambiguous, dependent, fragile = find_source_warnings(
             plan.with_edges,
             self._sources,
             self._parts,
@@ -430,10 +430,13 @@ class HttpPriceSource:
             unlisted=unlisted,
             quoted=quoted,
         )
-        self.warnings = (*dependent, *fragile, *(one.message for one in misfits.values()))
+        fragile += (one.message for one in misfits.values())
+        events = dict.fromkeys(ambiguous, "sources_ambiguous")
+        events |= dict.fromkeys(dependent, "sources_not_independent")
+        events |= dict.fromkeys(fragile, "sources_fragile")
+        self.warnings = tuple(events)
         for warning in filterfalse(self._logged.__contains__, self.warnings):
-            event = "sources_not_independent" if warning in dependent else "sources_fragile"
-            log.warning(event, extra={"detail": warning})
+            log.warning(events[warning], extra={"detail": warning})
             self._logged.append(warning)
 
     def describe(self, pair: str | None = None) -> tuple[SourceAnswer, ...]:

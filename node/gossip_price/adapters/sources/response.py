@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Hashable, Iterable
 from decimal import Decimal
 from typing import Final
 
@@ -36,9 +37,10 @@ _NOT_FINITE = re.compile(r"[-+]?(?:nan|inf|infinity)", re.IGNORECASE)
 _NUMBER_LENGTH_MAX: Final = 100
 #: The largest timestamp that the evidence can store.
 _TIME_MS_MAX: Final = 2**63 - 1
-#: Maximum length of untrusted text quoted in an error. A body this short is probably an error
-#: message, so it is quoted when a path is missing.
+#: Maximum length of untrusted text quoted in an error.
 _SHOWN_MAX: Final = 100
+#: That of a body without the price. A vendor's message often follows a status and a timestamp.
+_BODY_SHOWN_MAX: Final = 200
 #: An object or list with at least this many entries is taken for a market list, not an error body.
 _MANY: Final = 16
 
@@ -46,6 +48,8 @@ _MANY: Final = 16
 _EXPONENT_MAX: Final = 40
 #: The path elements for the first positions of a list, which need no index.
 _POSITIONS: Final = {str(position): position for position in range(_MANY)}
+#: The path element for the last entry of a list.
+_LAST: Final = "-1"
 _MISSING: Final = object()
 
 
@@ -53,6 +57,35 @@ class _Number(str):
     """The original text of a JSON number, as a type distinct from a JSON string."""
 
     __slots__ = ()
+
+
+class _Matches:
+    """The entries that have the same name, in the order of the response."""
+
+    __slots__ = ("entries",)
+
+    def __init__(self, first: object) -> None:
+        self.entries = [first]
+
+
+def _group(named: list[tuple[str, object]]) -> dict[str, object]:
+    """Return the entries by name. Those with a repeated name are kept together as `_Matches`."""
+    entries = dict(named)
+    if len(entries) == len(named):
+        return entries
+    entries = {}
+    for name, entry in named:
+        if name not in entries:
+            entries[name] = entry
+            continue
+        known = entries[name]
+        matches = entries[name] = known if isinstance(known, _Matches) else _Matches(known)
+        matches.entries.append(entry)
+    return entries
+
+
+def _take_last(value: object) -> object:
+    return value.entries[-1] if isinstance(value, _Matches) else value
 
 
 class ParsedResponse:
@@ -67,14 +100,17 @@ class ParsedResponse:
             # valid JSON, but some servers send them. They are accepted here and fail as
             # `not_finite` only if they appear as the price.
             self._value: object = json.loads(
-                body, parse_float=_Number, parse_int=_Number, parse_constant=_Number
+                body,
+                parse_float=_Number,
+                parse_int=_Number,
+                parse_constant=_Number,
+                object_pairs_hook=_group,
             )
         except (ValueError, RecursionError) as error:
             detail = f"{type(error).__name__} in {show(body)}"
             raise SourceError("invalid_json", detail) from None
         #: Whether a failed lookup searched a container large enough to be a market list.
         self.lists_many = False
-        self._body_excerpt = f" in {show(body)}" if len(body) <= _SHOWN_MAX else ""
         #: Cached results of `_search` by (container id, path element).
         self._found: dict[tuple[int, str], tuple[object, int]] = {}
         #: Cached indexes by (list id, key), because many pairs are looked up in the same list.
@@ -86,11 +122,12 @@ class ParsedResponse:
         """Return the price, timestamp and volume at the JSON paths in `reading`.
 
         The returned price is finite, positive, of bounded magnitude and within the book. Raises
-        `SourceError` otherwise, or if the response is for another pair or shows a dead market.
+        `SourceError` otherwise, or if the response is for another pair, has several prices for it
+        or shows a dead market.
         """
         if reading.echoes:
             self._check_echoes(reading)
-        last = _read_price(self._follow(reading.path, reading.pair_elements))
+        last = _read_price(self._follow(reading.path, reading.pair_elements, is_price=True))
         book = self._read_book(reading) if reading.bid_path else None
         market_price = clamp_to_book(last, book)
         price = adjust(market_price, reading.scale, is_inverted=reading.is_inverted)
@@ -124,11 +161,13 @@ class ParsedResponse:
         """
         try:
             self._check_echoes(table.sample)
-            entries = self._follow(table.sample.path[:-1])
         except SourceError:
             return {}
+        entries = self._value
+        for element in table.sample.path[:-1]:
+            entries, _ = self._search(entries, element)
         if not isinstance(entries, dict):
-            return {}
+            return {}  # the table is missing, or several entries match
         quotes = {}
         is_inverted = table.sample.is_inverted
         is_plain = _PLAIN.fullmatch
@@ -163,9 +202,19 @@ class ParsedResponse:
                 if (key.isupper() or not is_upper) and (*path[:depth], key) != reading.time_path
             ]
         for element in path[depth + 1 :]:
-            prices = [self._search(entry, element)[0] for entry in prices]
-        texts = frozenset(one for one in prices if isinstance(one, str))
+            prices = [self._search(_take_last(entry), element)[0] for entry in prices]
+        texts = frozenset(one for one in map(_take_last, prices) if isinstance(one, str))
         return hash(texts) if texts else None
+
+    def find_place(self, path: tuple[str, ...]) -> Hashable:
+        """Return a value that is equal for two existing paths if they lead to the same entry."""
+        entry = self._follow(path)
+        if not isinstance(entry, str):
+            return id(entry)
+        # Equal strings may be one object, so a bare price is identified by its key.
+        parent = self._follow(path[:-1])
+        selected = (self._list_entries(parent, one) for one in path[-1].split("|"))
+        return id(parent), next(name for entries, name in selected if name in entries)
 
     def _check_echoes(self, reading: Reading) -> None:
         for path, expected in reading.echoes:
@@ -207,8 +256,14 @@ class ParsedResponse:
             return False
         return True
 
-    def _follow(self, path: tuple[str, ...], own: frozenset[str] = frozenset()) -> object:
-        """Return the value at `path`. `own` holds the elements that identify the pair."""
+    def _follow(
+        self, path: tuple[str, ...], own: frozenset[str] = frozenset(), *, is_price: bool = False
+    ) -> object:
+        """Return the value at `path`. `own` holds the elements that identify the pair.
+
+        Of several entries that match an element, the last is used. On the way to a price, that
+        requires them to have the same price.
+        """
         value = self._value
         depth = 0
         for element in path:
@@ -223,9 +278,37 @@ class ParsedResponse:
                 if value is _MISSING:
                     self.lists_many |= most >= _MANY
                     reason = "unlisted" if most and element in own else "missing_path"
-                    hint = self._suggest_split(path, own) or self._body_excerpt
+                    hint = self._suggest_split(path, own)
                     raise SourceError(reason, f"no {_name(path[:depth])}{hint}")
+            if type(value) is _Matches:
+                if is_price and self._have_different_prices(value, path[depth:]):
+                    raise SourceError(
+                        "wrong_pair",
+                        f"{len(value.entries)} entries with different prices match"
+                        f" {_name(path[:depth])}; select by a unique key, such as an ID or address",
+                    )
+                value = value.entries[-1]
         return value
+
+    def _have_different_prices(self, matches: _Matches, path: tuple[str, ...]) -> bool:
+        """Return whether the prices at `path` in the entries differ. A missing one differs too."""
+        if self._find_price(matches.entries[-1], path):
+            return not self._find_price(matches, path)
+        # There will be no quote, so this only chooses the error. It must not scan for every pair.
+        return bool(self._find_price(matches.entries[0], path))
+
+    def _find_price(self, value: object, path: tuple[str, ...]) -> Decimal | None:
+        """Return the valid price at `path` within `value`, if all matches have the same."""
+        if isinstance(value, _Matches):
+            prices = (self._find_price(entry, path) for entry in value.entries)
+            first = next(prices)
+            return first if first and all(price == first for price in prices) else None
+        if path:
+            return self._find_price(self._search(value, path[0])[0], path[1:])
+        try:
+            return _read_price(value)
+        except SourceError:
+            return None
 
     def _suggest_split(self, path: tuple[str, ...], own: frozenset[str]) -> str:
         """Return advice if a path such as `[data.price]` exists once it is split at its dots."""
@@ -258,7 +341,10 @@ class ParsedResponse:
         elif isinstance(value, list):
             key, is_search, selected = name.partition("=")
             entries = self._index(value, key if is_search else "")
-            name = selected if is_search else name
+            if is_search:
+                name = selected
+            elif name == _LAST:
+                name = str(len(value) - 1)
         return entries, next(iter(entries)) if name == ONLY and len(entries) == 1 else name
 
     def _index(self, listed: list[object], key: str) -> dict[str, object]:
@@ -266,20 +352,24 @@ class ParsedResponse:
         index = self._indexes.get((id(listed), key))
         if index is None:
             if key:
-                place = int(key) if re.fullmatch(r"[0-9]{1,3}", key) else None
-                index = {}
-                for entry in listed:
-                    value = None
-                    if isinstance(entry, dict):
-                        value = entry.get(key)
-                    elif isinstance(entry, list) and place is not None and place < len(entry):
-                        value = entry[place]
-                    if isinstance(value, str):
-                        index[value] = entry
+                index = _group(list(_name_entries(listed, key)))
             else:
                 index = {str(position): entry for position, entry in enumerate(listed)}
             self._indexes[id(listed), key] = index
         return index
+
+
+def _name_entries(listed: list[object], key: str) -> Iterable[tuple[str, object]]:
+    """Yield each entry that has a text or number at `key`, after that value."""
+    place = int(key) if re.fullmatch(r"[0-9]{1,3}", key) else None
+    for entry in listed:
+        value = None
+        if isinstance(entry, dict):
+            value = _take_last(entry.get(key))
+        elif isinstance(entry, list) and place is not None and place < len(entry):
+            value = entry[place]
+        if isinstance(value, str):
+            yield value, entry
 
 
 def _is_zero(text: str) -> bool:
@@ -328,11 +418,16 @@ def _name(path: tuple[str, ...]) -> str:
     return ".".join(element.partition("|")[0] for element in path)
 
 
-def show(value: object) -> str:
+def show_body(body: bytes) -> str:
+    """Like `show`, for the start of a JSON document without its indentation."""
+    return show(b" ".join(body.split(maxsplit=_BODY_SHOWN_MAX)), _BODY_SHOWN_MAX)
+
+
+def show(value: object, length_max: int = _SHOWN_MAX) -> str:
     """Return a short, escaped excerpt of an untrusted value that is safe to log."""
     if not isinstance(value, str | bytes):
         return f"a {type(value).__name__}"  # a nested value may be too deep to format
-    text = value[: 4 * _SHOWN_MAX].decode(errors="replace") if isinstance(value, bytes) else value
-    shown = ascii(text[:_SHOWN_MAX])
-    is_whole = len(text) <= _SHOWN_MAX and len(shown) <= _SHOWN_MAX + 2
-    return shown if is_whole else shown[: _SHOWN_MAX - 1] + CUT
+    text = value[: 4 * length_max].decode(errors="replace") if isinstance(value, bytes) else value
+    shown = ascii(text[:length_max])
+    is_whole = len(text) <= length_max and len(shown) <= length_max + 2
+    return shown if is_whole else shown[: length_max - 1] + CUT

@@ -17,8 +17,9 @@ from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.late_requests import LateRequests
 from gossip_price.adapters.sources.query_context import QueryContext
 from gossip_price.adapters.sources.recent_results import RecentResults
-from gossip_price.adapters.sources.response import ParsedResponse, show
+from gossip_price.adapters.sources.response import ParsedResponse, show, show_body
 from gossip_price.adapters.sources.retries import TRANSIENT
+from gossip_price.adapters.sources.shared_entries import find_shared_entries
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
@@ -35,6 +36,8 @@ _ERROR_BYTES: Final = 512
 
 GOOD: Final = "ok"
 _BUSY: Final = "busy"
+#: Precedes the start of the body in the error for a missing path.
+BODY_INTRO: Final = "; the response was "
 
 
 class _Attempt(NamedTuple):
@@ -202,9 +205,11 @@ class RequestSender:
             # An error object with several fields looks like a market list that lacks these pairs,
             # so do not conclude that they are unlisted.
             results = {pair: _downgrade_unlisted(result) for pair, result in results.items()}
+        results |= _quote_body(body, results, context)
         if all(map(is_missing, results.values())):
             # An overloaded server may return an error body with status 200.
             return _Attempt(results, GOOD if self._is_unknown_market(excerpt) else _BUSY)
+        results |= find_shared_entries(self.source, parsed, request, results)
         results |= self._find_frozen(parsed, request, results)
         self._remember(results, start_ms - age_s * 1_000, context)
         return _Attempt(results, GOOD)
@@ -283,6 +288,21 @@ def _downgrade_unlisted(result: QuoteResult) -> QuoteResult:
     if isinstance(result, SourceError) and result.reason == "unlisted":
         return SourceError("missing_path", result.detail)
     return result
+
+
+def _quote_body(
+    body: bytes, results: Mapping[str, QuoteResult], context: QueryContext
+) -> dict[str, QuoteResult]:
+    """Return the errors for missing paths with the start of the body, which may name the cause."""
+    missing = {
+        pair: result
+        for pair, result in results.items()
+        if isinstance(result, SourceError) and is_missing(result)
+    }
+    if not missing:
+        return {}
+    quoted = BODY_INTRO + context.hide(show_body(body))
+    return {pair: SourceError(one.reason, one.detail + quoted) for pair, one in missing.items()}
 
 
 def is_missing(result: QuoteResult) -> bool:

@@ -66,33 +66,38 @@ def test_minimum_that_needs_the_api_for_another_pair_is_refused():
 
 
 @pytest.mark.parametrize(
-    ("others", "url"),
-    [
-        (["BTC-USD", "ETH-USD"], ACME["url"]),
-        (["OTHER-USD"], ACME["url"]),
-        (["ETH-USD"], "https://example.com/networks/eth/pools/0x12"),
-        ([TOKEN | {"name": "BTC-USD"}, TOKEN], ACME["url"]),
-    ],
-)
-def test_ambiguous_source_gets_the_entry_that_corrects_it(others, url):
-    pairs = others if TOKEN in others else [*others, "ACME-USD"]
-    message = refuse(pairs, ACME | {"url": url})
-    assert read_advice(message) == TOKEN
-    assert "{base" not in message
-
-
-@pytest.mark.parametrize(
     ("pairs", "target"),
     [
-        ("BTC-USD ETH-USD", "price"),
-        ("ETH-USD ACME-USD", "prices/ETH-USD/spot"),
-        ("ETH-USD ACME-USD", "price?id=ethereum"),
-        ("ACME-ETH ACME-USD", "networks/eth/acme"),
+        (["BTC-USD", "ETH-USD", "ACME-USD"], "price"),
+        (["BTC-USD", "ETH-USD", TOKEN | {"sources": ["kraken"]}], "ethereum?key=hunter2"),
+        (["ETH-USD", "ACME-USD"], "networks/eth/pools/0x12"),
+        (["ETH-USD", "ACME-USD"], "prices/ETH-USD/spot"),
+        ([TOKEN | {"name": "BTC-USD"}, TOKEN], "price"),
     ],
 )
-def test_advice_does_not_guess_in_doubt(pairs, target):
-    source = ACME | {"name": "own", "url": f"https://example.com/{target}"}
-    assert read_advice(refuse(pairs.split(), source))["name"] == "TOKEN-USD"
+def test_advice_for_an_ambiguous_source_guesses_no_pair_and_no_placeholder(pairs, target):
+    message = refuse(pairs, ACME | {"url": f"https://example.com/{target}"})
+    assert read_advice(message) == TOKEN | {"name": "TOKEN-USD"}
+    assert "remove the source" in message
+    assert not re.search("{base|hunter2", message)
+
+
+@pytest.mark.parametrize("path", [["usd"], ["{quote}"]])
+def test_source_that_no_pair_names_is_reported_with_the_pair_that_gets_it(path):
+    token = TOKEN | {"sources": ["kraken"]}
+    source = ACME | {"path": path}
+    (warning,) = review_sources(parse(["ETH-USD", token], source)).ambiguous
+    assert "acme has one price and no pair names it, so it is taken for ETH-USD" in warning
+    assert read_advice(warning) == TOKEN | {"name": "TOKEN-USD"}
+
+    for pairs, changes in (
+        (["ETH-USD", TOKEN], {}),
+        (["ETH-USD", token], {"exclude": ["ACME"]}),
+        (["ETH-USD", token], {"path": ["{base}"]}),
+        (["ETH-USD"], {}),
+        ([token], {}),
+    ):
+        assert review_sources(parse(pairs, source | changes)).ambiguous == []
 
 
 def test_api_in_one_currency_gets_the_exclusion_of_the_others():
@@ -109,20 +114,6 @@ async def test_api_in_one_currency_is_not_asked_for_a_rate_in_another(monkeypatc
     exchanges = Exchanges(monkeypatch)
     await exchanges.start_node(*spec.price.sources).probe(spec.pairs, 20)
     assert {url.path for url in exchanges.urls if url.host == "acme"} == {"/eur/ACME"}
-
-
-@pytest.mark.parametrize(
-    ("target", "other", "advice"),
-    [
-        ("price?symbol=ACME&key=hunter2", "BTC-USD", "replace ACME by {base} in"),
-        ("acmeusd", "BTC-EUR", "replace acme by {base_lower} and usd by {quote_lower} in"),
-        ("{base}/USD", "BTC-EUR", "replace USD by {quote} in"),
-    ],
-)
-def test_placeholder_is_advised_where_the_api_takes_a_symbol(target, other, advice):
-    message = refuse([other, "ACME-USD"], ACME | {"url": f"https://example.com/{target}"})
-    assert advice in message
-    assert "hunter2" not in message
 
 
 @pytest.mark.parametrize("field", ["path", "timePath"])

@@ -653,6 +653,41 @@ spec:
                                 maxLength: 1024
                             minProperties: 1
                             maxProperties: 1
+                        urlKey:
+                          type: object
+                          description: Location of the API key that replaces {key} in the path of `url`,
+                            as in `https://rpc.example.com/v2/{key}`.
+                          properties:
+                            secret:
+                              type: object
+                              description: Secret key that contains the value. Not valid in `GP_SOURCES`.
+                              properties:
+                                name:
+                                  type: string
+                                  description: Name of the Secret, in the PriceNetwork's namespace.
+                                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                  minLength: 1
+                                  maxLength: 63
+                                key:
+                                  type: string
+                                  description: Key within the Secret.
+                                  minLength: 1
+                                  maxLength: 1024
+                              required:
+                              - name
+                              - key
+                            file:
+                              type: string
+                              description: Path of a file on the node that contains the value.
+                              minLength: 1
+                              maxLength: 1024
+                            env:
+                              type: string
+                              description: Environment variable of the node that contains the value.
+                              minLength: 1
+                              maxLength: 1024
+                          minProperties: 1
+                          maxProperties: 1
                         echoes:
                           type: array
                           description: Values that a response must contain to be accepted, to confirm
@@ -752,7 +787,8 @@ spec:
                             url:
                               type: string
                               description: WebSocket URL (`ws://` or `wss://`). The source's `headers`
-                                and `query` are sent with the handshake.
+                                and `query` are sent with the handshake, and {key} in the path stands
+                                for its `urlKey`.
                               pattern: ^wss?://[^\s/]
                               maxLength: 2000
                             subscribe:

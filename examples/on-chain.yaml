@@ -30,6 +30,7 @@ spec:
       - name: coingecko
       - name: coinmarketcap
       - name: ethereum
+        # For a key in the path: url: https://rpc.example.com/v2/{key} and urlKey: {env: RPC_KEY}
         url: https://rpc.example.com
         quotes: {USD: USDC} # ETH-USD is ETH-USDC times the other sources' USDC-USD
         chain: &contracts

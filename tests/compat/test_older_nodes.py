@@ -124,7 +124,13 @@ def test_each_setting_of_a_source_has_its_first_version():
     facts = describe_spec()
     is_field = re.compile(rf"{re.escape(prefix)}\S*\w").fullmatch
     fields = {fact.removeprefix(prefix).replace("[]", ""): fact for fact in facts if is_field(fact)}
-    expected = find_first_versions(fields)
+    versions = find_first_versions(fields)
+    # The version of a new field covers the fields within it.
+    expected = {
+        name: since
+        for name, since in versions.items()
+        if versions.get(name.rpartition(".")[0]) != since
+    }
     assert get_parts("price.sources") == expected, "add it to `parts` in spec/node_settings.py"
 
 

@@ -143,7 +143,7 @@ def test_rendered_nodes_load_their_settings_and_are_members(case: str, tmp_path:
         assert settings.weights is price.weights
         assert settings.read_source_proxy() == (price.proxy and price.proxy.url)
         for source in settings.sources:
-            for _, (place, path) in source.headers:
+            for _, (place, path) in source.list_credentials():
                 assert place == "file"
                 assert (tmp_path / str(number) / path.lstrip("/")).read_text() == URL
         assert settings.access is inputs.spec.access.mode

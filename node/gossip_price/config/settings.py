@@ -214,7 +214,7 @@ def _parse_proxy(value: object) -> SecretStr:
 def _parse_sources(value: object) -> tuple[Source, ...]:
     sources = parse_sources(value)
     for source in sources:
-        for name, (place, _) in (*source.headers, *source.query):
+        for name, (place, _) in source.list_credentials():
             if place == "secret":
                 raise make_hidden_error(
                     f"credential {name} of source {source.name} refers to a Secret, which only the"

@@ -50,7 +50,16 @@ EXCLUSIONS_MAX: Final = 256
 _COMMON_FIELDS: Final = ("name", "exclude", "headers", "query", "max_age", "poll_interval")
 #: The fields that a preset and an on-chain source accept.
 _PRESET_FIELDS: Final = (*_COMMON_FIELDS, "aliases", "stale_after")
-_CHAIN_FIELDS: Final = (*_COMMON_FIELDS, "url", "chain", "quotes", "scale", "inverted", "simulated")
+_CHAIN_FIELDS: Final = (
+    *_COMMON_FIELDS,
+    "url",
+    "url_key",
+    "chain",
+    "quotes",
+    "scale",
+    "inverted",
+    "simulated",
+)
 #: `[coinbase, kraken]`, as copied from a manifest into GP_SOURCES.
 _NAME_LIST: Final = re.compile(r"\[([a-z0-9, -]+)\]")
 
@@ -123,7 +132,8 @@ class CredentialSpec(Part):
         ]
         if len(given) != 1:
             raise ValueError(
-                "each entry of headers and query must set exactly one of secret, file, env"
+                "urlKey and each entry of headers and query must set exactly one of secret, file,"
+                " env"
             )
         return given[0]
 
@@ -133,7 +143,7 @@ class StreamSpec(Part):
 
     url: Annotated[StrictStr, Field(json_schema_extra=_STREAM_URL_SCHEMA)] = Field(
         description="WebSocket URL (`ws://` or `wss://`). The source's `headers` and `query` are"
-        " sent with the handshake."
+        " sent with the handshake, and {key} in the path stands for its `urlKey`."
     )
     subscribe: Text = Field(
         description="Subscription message, sent once per pair. {base}, {quote} and {pair} are"
@@ -239,6 +249,11 @@ class SourceSpec(Part):
         default_factory=dict,
         description="Query parameters to add to each request, in the format of `headers`.",
     )
+    url_key: CredentialSpec | None = Field(
+        default=None,
+        description="Location of the API key that replaces {key} in the path of `url`, as in"
+        " `https://rpc.example.com/v2/{key}`.",
+    )
     echoes: Annotated[tuple[EchoSpec, ...], Listed] = Field(
         default=(),
         description="Values that a response must contain to be accepted, to confirm that it is"
@@ -334,6 +349,7 @@ class SourceSpec(Part):
             volume_path=self.volume_path,
             headers=headers,
             query=query,
+            url_key=self.url_key.make_credential() if self.url_key else None,
             stream=self.stream.make_stream() if self.stream else None,
             bid_path=self.bid_path,
             ask_path=self.ask_path,
@@ -437,6 +453,8 @@ def _format_common(source: Source) -> dict[str, Any]:
 
 def _format_custom(source: Source) -> dict[str, Any]:
     mapping: dict[str, Any] = {"name": source.name, "url": source.url}
+    if source.url_key is not None:
+        mapping["urlKey"] = _format_credential(source.url_key)
     if source.chain is None:
         mapping["path"] = list(source.path)
     else:

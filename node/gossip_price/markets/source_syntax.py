@@ -16,6 +16,8 @@ from gossip_price.network.document import SYMBOL_PATTERN
 PLACEHOLDERS: Final = ("base", "quote", "pair", "base_lower", "quote_lower", "pair_lower")
 #: URL placeholder for a comma-separated list of pairs in one request.
 PAIRS: Final = "{pairs}"
+#: Placeholder in a URL's path for the credential `urlKey`. Only the request itself has its value.
+KEY: Final = "{key}"
 URL_LENGTH_MAX: Final = 2_000
 #: Maximum length of a path element or an expected echo value.
 TEXT_LENGTH_MAX: Final = 1_024
@@ -91,8 +93,8 @@ def is_text(text: str) -> bool:
 def find_url_problems(url: str, scheme: str = "http") -> list[str]:
     """Return the errors in a URL template, whose scheme is `scheme` or its TLS form."""
     form = f"url: expected {scheme}:// or {scheme}s:// and a fixed host"
-    problems = find_template_problems("url", url, (*PLACEHOLDERS, "pairs"))
-    if PAIRS in url and len(BRACES.findall(url)) > 1:
+    problems = find_template_problems("url", url, (*PLACEHOLDERS, "pairs", "key"))
+    if PAIRS in url and len(BRACES.findall(url.replace(KEY, ""))) > 1:
         problems.append("url: {pairs} cannot be combined with other placeholders")
     if len(url) > URL_LENGTH_MAX or not url.isascii() or re.search(r"[\s\x00-\x1f\x7f]", url):
         return [
@@ -111,11 +113,13 @@ def find_url_problems(url: str, scheme: str = "http") -> list[str]:
         # The URL is not shown, because it contains credentials.
         problems.append(
             "url: must not contain a user name or password, because specs and logs are not"
-            " secret; use headers or query for credentials"
+            " secret; use headers, query or urlKey for credentials"
         )
     elif parts.scheme not in (scheme, f"{scheme}s") or not host or "{" in parts.netloc:
         # The URL is not shown, because its query may contain an API key.
         problems.append(form)
+    elif KEY in parts.query + parts.fragment:
+        problems.append(f"url: {KEY} is allowed only in the path; use `query` for a parameter")
     return problems
 
 

@@ -20,6 +20,7 @@ from gossip_price.markets.chain_markets import Chain, ChainMarket
 from gossip_price.markets.source_syntax import (
     ALIAS,
     BRACES,
+    KEY,
     PAIRS,
     TEXT_LENGTH_MAX,
     Credential,
@@ -201,8 +202,8 @@ class Source:
     source's symbols. `quotes` maps a quote currency to the one that the source offers instead;
     those prices are converted at a rate from other sources. `echoes` lists (path, text) values that
     a response must contain, because a server that ignores a parameter returns the price of another
-    pair. `headers` and `query` list credentials to send with every request. `simulated` marks
-    prices that are not market data.
+    pair. `headers` and `query` list credentials to send with every request, and `url_key`
+    replaces `{key}` in the URL's path. `simulated` marks prices that are not market data.
 
     `bid_path` and `ask_path` locate the best orders, which bound the price. `change_path` locates
     the 24-hour change, which reveals a frozen row where there is no book. `delay_s` is the source's
@@ -233,6 +234,7 @@ class Source:
     volume_path: tuple[str, ...] | None = None
     headers: tuple[tuple[str, Credential], ...] = ()
     query: tuple[tuple[str, Credential], ...] = ()
+    url_key: Credential | None = None
     single: Single | None = None
     stream: Stream | None = None
     bid_path: tuple[str, ...] | None = None
@@ -265,6 +267,11 @@ class Source:
     def is_custom(self) -> bool:
         """Whether a user has defined the source. Only presets have a rate limit."""
         return self.limit is None
+
+    def list_credentials(self) -> list[tuple[str, Credential]]:
+        """Return the name and location of each credential."""
+        in_url = [("urlKey", self.url_key)] if self.url_key else []
+        return [*self.headers, *self.query, *in_url]
 
     def is_narrowed(self, pairs: Sequence[str]) -> bool:
         """Return whether the request names specific markets, so an unlisted one may fail it."""
@@ -546,8 +553,12 @@ def _make_reading(source: Source, pair: str, *, is_inverted: bool = False) -> Re
 
 
 def _fill_url(market: Market, template: str) -> str:
-    """Expand a URL template, percent-encoding the symbols."""
-    return BRACES.sub(lambda match: quote(market.fill(match.group()), "~"), template)
+    """Expand a URL template, percent-encoding the symbols. `{key}` stays."""
+
+    def fill(match: re.Match[str]) -> str:
+        return KEY if match[0] == KEY else quote(market.fill(match[0]), "~")
+
+    return BRACES.sub(fill, template)
 
 
 def find_problems(source: Source) -> list[str]:
@@ -560,8 +571,8 @@ def find_problems(source: Source) -> list[str]:
     problems += find_url_problems(source.url)
     if source.chain is None:
         problems += _find_path_problems(source, *(("echoes", path) for path, _ in source.echoes))
-    elif "{" in source.url:
-        problems.append("url: must not contain a placeholder if chain is set")
+    elif "{" in source.url.replace(KEY, ""):
+        problems.append(f"url: must not contain a placeholder other than {KEY} if chain is set")
     problems += (
         f"exclude: got {pattern!r:.40}, expected a symbol (JUP), a base (JUP-*), a quote (*-EUR)"
         " or a pair (JUP-USD)"
@@ -589,9 +600,18 @@ def find_problems(source: Source) -> list[str]:
     problems += _find_age_problems(source)
     problems += find_credential_problems("headers", source.headers)
     problems += find_credential_problems("query", source.query)
+    problems += _find_url_key_problems(source)
     if source.stream is not None:
         problems += (f"stream.{one}" for one in _find_stream_problems(source, source.stream))
     return problems
+
+
+def _find_url_key_problems(source: Source) -> Iterator[str]:
+    has_placeholder = KEY in source.url or (source.stream is not None and KEY in source.stream.url)
+    if has_placeholder and source.url_key is None:
+        yield f"urlKey: is required for {KEY} in a url, as in `urlKey: {{env: API_KEY}}`"
+    if source.url_key is not None and not has_placeholder:
+        yield f"urlKey: has no effect; write {KEY} in place of the key in the url's path"
 
 
 def _find_age_problems(source: Source) -> Iterator[str]:
@@ -617,7 +637,8 @@ def _find_stream_problems(source: Source, stream: Stream) -> Iterator[str]:
     yield from find_url_problems(stream.url, "ws")
     if source.url.lower().startswith("https:") and stream.url.lower().startswith("ws:"):
         yield "url: must use wss:// if the source uses https://, to protect prices and credentials"
-    for field, text in (("url", stream.url), ("market_path", "".join(stream.market_path))):
+    shared = {"url": stream.url.replace(KEY, ""), "market_path": "".join(stream.market_path)}
+    for field, text in shared.items():
         if "{" in text:
             yield f"{field}: must not contain a placeholder, because all pairs share it"
     yield from _find_path_problems(stream, ("market_path", stream.market_path))

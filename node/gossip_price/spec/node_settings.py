@@ -50,7 +50,8 @@ PRICING: Final[Table] = (
         format_sources,
         affects_prices=True,
         parts=dict.fromkeys(("maxAge", "pollInterval", "staleAfter", "scale", "inverted"), "0.2.0")
-        | dict.fromkeys(("chain.markets.call.result", "chain.markets.call.timeResult"), "0.2.0"),
+        | dict.fromkeys(("chain.markets.call.result", "chain.markets.call.timeResult"), "0.2.0")
+        | {"urlKey": "0.7.0"},
     ),
     Setting("price.minSources", "GP_MINSOURCES", affects_prices=True),
     Setting(

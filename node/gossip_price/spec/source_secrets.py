@@ -11,7 +11,7 @@ from gossip_price.spec.parts import NetworkSpec, PricePart
 
 def list_secrets(price: PricePart) -> list[Credential]:
     """Return the distinct Secret credentials that the sources use, each named `name/key`."""
-    given = (one for source in price.sources for one in (*source.headers, *source.query))
+    given = (one for source in price.sources for one in source.list_credentials())
     return list(dict.fromkeys(value for _, value in given if value.place == "secret"))
 
 
@@ -24,7 +24,12 @@ def point_to_files(spec: NetworkSpec, locate: Callable[[str], str]) -> NetworkSp
     price = spec.price
     files = {secret: Credential("file", locate(secret.name)) for secret in list_secrets(price)}
     sources = [
-        replace(source, headers=point(source.headers), query=point(source.query))
+        replace(
+            source,
+            headers=point(source.headers),
+            query=point(source.query),
+            url_key=source.url_key and files.get(source.url_key, source.url_key),
+        )
         for source in price.sources
     ]
     return spec.model_copy(update={"price": price.model_copy(update={"sources": tuple(sources)})})

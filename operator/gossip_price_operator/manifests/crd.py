@@ -40,7 +40,11 @@ _LIST_MAPS: Final[Mapping[str, str]] = {"keys.existing": "node", "pushers": "nam
 #: Lists whose entries are names or mappings. CEL rules reach them only through `dyn(self)`.
 _ENTRY_SCHEMAS: Final = {"pairs": make_pair_entry, "price.sources": make_source_entry}
 #: Mappings that take exactly one of their fields.
-_ONE_FIELD: Final = ("price.sources[].headers{}", "price.sources[].query{}")
+_ONE_FIELD: Final = (
+    "price.sources[].headers{}",
+    "price.sources[].query{}",
+    "price.sources[].urlKey",
+)
 #: The rule is on the field, so that a network admitted under an invalid name can still be edited.
 _METADATA: Final = {
     "type": "object",

@@ -120,7 +120,7 @@ def test_secrets_are_files_that_must_exist(environ: dict[str, str], pattern: str
         manifest.load_settings(MEMBER)
     write(pattern.format("proxy", "url"), PROXY)
     settings = manifest.load_settings(MEMBER)
-    assert read_credentials(settings.sources[0].headers) == {"X-Key": "hunter2"}
+    assert read_credentials(settings.sources[0]).headers == {"X-Key": "hunter2"}
     assert settings.read_source_proxy() == PROXY
     with pytest.raises(SettingsError, match=pattern.format("company", "ca.crt")):
         read(environ, price={"ca": {"name": "company"}}).load_settings(MEMBER)

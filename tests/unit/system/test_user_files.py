@@ -9,6 +9,7 @@ import pytest
 
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.adapters.sources.credentials import read_credentials
+from gossip_price.markets.source_mapping import parse_source
 from gossip_price.system import user_files
 from gossip_price.system.user_files import (
     UserFileError,
@@ -45,7 +46,8 @@ def test_keys_and_credentials_saved_on_windows(tmp_path, encoding):
     path.touch(0o600)
     path.write_bytes(("AB" * 32 + " \r\n").encode(encoding))
     assert read_key(path) == b"\xab" * 32
-    assert read_credentials([("key", ("file", str(path)))]) == {"key": "AB" * 32}
+    source = parse_source({"name": "kraken", "headers": {"key": {"file": str(path)}}})
+    assert read_credentials(source).headers == {"key": "AB" * 32}
 
 
 def test_concatenated_files():

@@ -169,12 +169,11 @@ class SourceClient:
         if unlisted:
             results.update({pair: unlisted[pair] for pair in self._pairs if pair in unlisted})
         try:
-            headers = read_credentials(self.source.headers)
-            query = read_credentials(self.source.query)
+            credentials = read_credentials(self.source)
         except SourceError as error:
             results.update({pair: error for pair in self._pairs if pair not in unlisted})
             return None
-        return QueryContext(self.source.url, headers, query, results, observation.retries, unlisted)
+        return QueryContext(self.source.url, credentials, results, observation.retries, unlisted)
 
     def find_misfit(self, timing: Timing, rates: Collection[str]) -> Misfit | None:
         """Return why the last query's pairs cannot all have a new quote in each round, if so."""
@@ -248,7 +247,7 @@ class SourceClient:
         # Do not open a stream during a pause, or if the source lists none of the pairs.
         if quotes or not (self._throttle.get_pause_s() or set(self._unlisted.errors) >= set(pairs)):
             self._stream.want(
-                StreamRequest(pairs, context.headers, context.query),
+                StreamRequest(pairs, context.credentials),
                 self._unlisted.errors,
                 timing.skew_s,
                 is_needed=self._find_request_misfit(timing, observation.rates) is not None,

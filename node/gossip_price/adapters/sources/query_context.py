@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Final
 
-from gossip_price.adapters.sources.credentials import hide_keys
+from gossip_price.adapters.sources.credentials import Credentials
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.pricing.quotes import QuoteResult, SourceError, get_quote
 
@@ -22,8 +22,7 @@ class QueryContext:
     """State shared by all requests to one source during one observation."""
 
     url: str = field(repr=False)
-    headers: Mapping[str, str] = field(repr=False)
-    query: Mapping[str, str] = field(repr=False)
+    credentials: Credentials
     results: dict[str, QuoteResult]
     retries: Retries
     #: The errors of the pairs that the source is known not to list, which responses update.
@@ -38,7 +37,7 @@ class QueryContext:
 
     def detach(self) -> QueryContext:
         """Return a context for a request between observations, which must not change this one."""
-        return QueryContext(self.url, self.headers, self.query, {}, self.retries, self.unlisted)
+        return QueryContext(self.url, self.credentials, {}, self.retries, self.unlisted)
 
     def keep_quotes(self, results: Mapping[str, QuoteResult]) -> None:
         """Protect the pairs that have a quote in `results` from the failure of a later request."""
@@ -56,7 +55,7 @@ class QueryContext:
 
     def hide(self, text: str) -> str:
         """Return `text` with credentials redacted, since servers may echo them in errors."""
-        return hide_keys(text, [self.url], [*self.headers.values(), *self.query.values()])
+        return self.credentials.hide(text, self.url)
 
     def hide_quoted(self, error: SourceError) -> SourceError:
         """Redact a quoted response, but not the words before it, which the URL may also contain."""

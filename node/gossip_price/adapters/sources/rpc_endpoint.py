@@ -11,7 +11,7 @@ from typing import Final
 import httpx
 
 from gossip_price.adapters.rpc_errors import NOT_REPEATED, Cause, classify
-from gossip_price.adapters.sources.credentials import hide_keys, read_credentials
+from gossip_price.adapters.sources.credentials import read_credentials
 from gossip_price.adapters.sources.fetch import fetch
 from gossip_price.adapters.sources.late_requests import LateRequests
 from gossip_price.adapters.sources.query_context import REQUESTS_MAX
@@ -73,8 +73,7 @@ class RpcEndpoint:
             return await self.late.run(self._send(method, parameters))
 
     async def _send(self, method: str, parameters: Sequence[object]) -> ParsedResponse:
-        headers = read_credentials(self._source.headers)
-        query = read_credentials(self._source.query)
+        credentials = read_credentials(self._source)
         payload = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
         if self.throttle.get_pause_s():
             raise SourceError(self.throttle.pause_error.reason, self.throttle.pause_error.detail)
@@ -83,18 +82,17 @@ class RpcEndpoint:
         try:
             body, _ = await fetch(
                 self._client,
-                self._source.url,
+                credentials.fill_url(self._source.url),
                 self._timeout_s,
-                headers=headers,
-                query=query,
+                headers=credentials.headers,
+                query=credentials.query,
                 payload=payload,
             )
             response = _parse(body)
             outcome = GOOD
         except SourceError as error:
             outcome = error.reason
-            keys = [*headers.values(), *query.values()]
-            detail = hide_keys(error.detail, [self._source.url], keys)
+            detail = credentials.hide(error.detail, self._source.url)
             # Some providers send their JSON-RPC errors with a 4xx status.
             is_rpc = outcome == "http_4xx" and error.status not in _UNAUTHORIZED
             kind = _choose_error(classify(None, error.detail)) if is_rpc else type(error)

@@ -172,10 +172,10 @@ class RequestSender:
         try:
             body, age_s = await fetch(
                 self._client,
-                request.url,
+                context.credentials.fill_url(request.url),
                 self._timeout_s,
-                headers=context.headers,
-                query=context.query,
+                headers=context.credentials.headers,
+                query=context.credentials.query,
             )
             excerpt = body[:_ERROR_BYTES].decode(errors="replace")
             if self._throttle.is_signal(excerpt):

@@ -10,7 +10,7 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import partial
 from math import inf
 from typing import Any, Final
@@ -22,7 +22,7 @@ from websockets.exceptions import InvalidProxy, InvalidStatus, InvalidURI, WebSo
 from gossip_price.adapters.http_body import USER_AGENT
 from gossip_price.adapters.http_client import SOURCE_CA_FIX, suggest_ca
 from gossip_price.adapters.sources.bounded_connection import BoundedConnection
-from gossip_price.adapters.sources.credentials import hide_keys
+from gossip_price.adapters.sources.credentials import Credentials
 from gossip_price.adapters.sources.fetch import explain_status
 from gossip_price.adapters.sources.response import ParsedResponse, show
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
@@ -74,8 +74,7 @@ class StreamRequest:
     """The pairs and credentials of a connection. Changing either requires a new connection."""
 
     pairs: tuple[str, ...]
-    headers: Mapping[str, str] = field(repr=False)
-    query: Mapping[str, str] = field(repr=False)
+    credentials: Credentials
 
 
 class _Connect(connect):
@@ -252,13 +251,14 @@ class StreamClient:
         for one in subscriptions:  # ETH-USD and ETH-USDT may map to the same market
             readings.setdefault(one.market, []).append(one.reading)
         messages = list(dict.fromkeys(one.message for one in subscriptions))
-        url = self._stream.url
+        url = wanted.credentials.fill_url(self._stream.url)
+        query = wanted.credentials.query
         markets = min(len(readings), SEPARATE_PAIRS_MAX)
         bounded = partial(BoundedConnection, clock=self._clock, markets=markets)
         options: dict[str, Any] = {**self._connect_options, "create_connection": bounded}
         socket = await _Connect(
-            str(httpx.URL(url).copy_merge_params(wanted.query)) if wanted.query else url,
-            additional_headers=wanted.headers,
+            str(httpx.URL(url).copy_merge_params(query)) if query else url,
+            additional_headers=wanted.credentials.headers,
             user_agent_header=USER_AGENT,
             compression=None,
             max_size=MESSAGE_BYTES_MAX,
@@ -385,8 +385,7 @@ class StreamClient:
         # a Retry-After delay.
         if (self._pause_ms or error.retry_after_s) and error.reason != self._logged_reason:
             self._logged_reason = error.reason
-            keys = [*wanted.headers.values(), *wanted.query.values()]
-            cause = hide_keys(error.detail, [self._stream.url, self._source.url], keys)
+            cause = wanted.credentials.hide(error.detail, self._stream.url, self._source.url)
             detail = f"{cause}; falling back to HTTP requests"
             fields = {"source": self._source.name, "reason": error.reason, "detail": detail}
             log.warning("stream_failing", extra=fields)

@@ -414,6 +414,19 @@ async def test_changed_key_opens_a_new_connection(monkeypatch: pytest.MonkeyPatc
             assert (request.path, request.headers["key"]) == (f"/?key={key}", key)
 
 
+async def test_changed_key_in_the_path_opens_a_new_connection(monkeypatch) -> None:
+    async with open_venue() as venue:
+        stream = venue.stream._replace(url=venue.stream.url + "/v2/{key}")
+        venue.stream = stream
+        venue.source = replace(venue.source, stream=stream, url_key=Credential("env", "KEY"))
+        venue.start()
+        for key in ("old", "new"):
+            monkeypatch.setenv("KEY", key)
+            await venue.observe()
+            await venue.connect()
+            assert venue.socket.request.path == f"/v2/{key}"
+
+
 @pytest.mark.parametrize("is_tls", [False, True])
 async def test_stream_connects_through_the_proxy(tmp_path: Path, is_tls: bool) -> None:
     authority, certificate = make_private_ca_certificates(tmp_path)

@@ -100,6 +100,18 @@ async def test_api_for_one_of_several_pairs_needs_a_new_image() -> None:
     assert "version 0.6.0 or later" in stalled["message"]
 
 
+async def test_key_in_the_path_needs_a_new_image() -> None:
+    cluster = await start(OLD, PLAIN)
+    key = {"secret": {"name": "rpc", "key": "token"}}
+    source = SOURCE | {"url": "https://prices.example/{key}/{pair}", "urlKey": key}
+    await change(cluster, price={"sources": [source]})
+    assert list_restarts(cluster) == []
+    stalled = cluster.conditions["Stalled"]
+    assert stalled["reason"] == "SettingsUnsupported"
+    assert "spec.price.sources[0].urlKey" in stalled["message"]
+    assert "version 0.7.0 or later" in stalled["message"]
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("image", "before", "after"),

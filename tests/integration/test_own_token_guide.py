@@ -25,9 +25,20 @@ def respond():
     return body
 
 
+def read_response(index):
+    return json.loads(read_block(GUIDE, "Add more sources", index, language="json"))
+
+
+APIS = {
+    "api.acme.example": respond,
+    "api.vendor.example": lambda: read_response(0),
+    "api.dexscreener.com": lambda: read_response(1),
+}
+
+
 @pytest.fixture
 def user(tmp_path):
-    with serve_exchanges(tmp_path, MARKET, {"api.acme.example": respond}) as variables:
+    with serve_exchanges(tmp_path, MARKET, APIS) as variables:
         user = Organisation("acme", tmp_path, variables)
         edits = {"spec:\n": "spec:\n  consensus: {settle: 1s}\n"}
         manifest = read_block(GUIDE, "Describe the API", edits=edits, language="yaml")
@@ -62,3 +73,17 @@ def test_token_is_stored_beside_two_pairs_from_exchanges(user, tmp_path):
     finally:
         network.terminate()
         network.wait(DEADLINE_S)
+
+
+@pytest.mark.slow
+def test_further_sources_count_only_for_the_token(user):
+    sources, entry = (read_block(GUIDE, "Add more sources", at, language="yaml") for at in (0, 1))
+    path = user.directory / "acme.yaml"
+    lines = path.read_text().splitlines(keepends=True)
+    path.write_text(
+        "".join(entry if "name: ACME-USD" in line else line for line in lines) + sources
+    )
+    output = user.run(read_block(GUIDE, "Add more sources"))
+    assert read_block(GUIDE, "Add more sources", language="text") in output
+    assert "ETH-USD  3000  from 3 sources" in output
+    assert "warning" not in output

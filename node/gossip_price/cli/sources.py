@@ -12,6 +12,7 @@ import os
 import sys
 import time
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -67,7 +68,8 @@ TIMEOUT_MARGIN_S: Final = 1
 class _Query(NamedTuple):
     """What to query. `settings` are the `configured` ones with the presets that the command adds.
 
-    `timing` is None if neither a manifest nor a network file gives the interval.
+    `timing` is None if neither a manifest nor a network file gives the interval. `others` are the
+    pairs of the manifest that `--pairs` omits.
     """
 
     configured: SourceSettings
@@ -76,6 +78,7 @@ class _Query(NamedTuple):
     default_bounds: Mapping[str, PriceBounds] = {}
     max_deviation_bp: int = MAX_DEVIATION_BP
     timing: Timing | None = None
+    others: Sequence[str] = ()
 
 
 class _Results(NamedTuple):
@@ -197,13 +200,16 @@ def _read_query(options: argparse.Namespace) -> _Query:
         default_bounds = {}
         if spec.document_ref is None:
             timing = Timing.from_interval(spec.price.interval)
+    pairs = _complete_bands(options.pairs or known_pairs, known_pairs)
+    manifest_pairs = spec.pairs if spec is not None and spec.names_pairs else ()
     return _Query(
         configured=configured,
         settings=_add_presets(configured, is_cross_check=options.cross_check),
-        pairs=_complete_bands(options.pairs or known_pairs, known_pairs),
+        pairs=pairs,
         default_bounds=default_bounds,
         max_deviation_bp=max_deviation_bp,
         timing=timing,
+        others=[pair for pair in manifest_pairs if pair not in pairs],
     )
 
 
@@ -301,15 +307,19 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
     configured = query.configured
     responses = results.responses
     bounds = configured.price_bounds or {}
-    ambiguous, dependent, fragile = find_source_warnings(
-        query.pairs,
-        assign_pairs(configured.sources, bounds),
-        resolve_derived(configured.derived, configured.sources),
+    review = partial(
+        find_source_warnings,
+        sources=assign_pairs(configured.sources, bounds),
+        derived=resolve_derived(configured.derived, configured.sources),
         min_sources=configured.min_sources,
         bounds=bounds,
         unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
         quoted={(one.source, one.pair) for one in responses if one.price},
     )
+    ambiguous, dependent, fragile = review(query.pairs)
+    if query.others:
+        # A node observes all pairs together, and may then lack a quote that this query has.
+        ambiguous = review([*query.pairs, *query.others]).ambiguous
     warnings = ambiguous + dependent + fragile
     warnings += (misfit.message for misfit in results.misfits.values())
     if late_pairs:

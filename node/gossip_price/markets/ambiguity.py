@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import Final
 
 from gossip_price.markets.collisions import Collision, list_lost, name_asset
 from gossip_price.markets.source_syntax import PAIRS
-from gossip_price.markets.sources import ONLY, Source
+from gossip_price.markets.sources import Source
 from gossip_price.network.pairs import format_pairs
 
-#: Stands for the pair whose price the source has.
+#: Stands for a pair that only the user can name.
 _EXAMPLE_PAIR: Final = "TOKEN-USD"
 #: Stands for the path element that selects an asset's entry.
 _EXAMPLE_SELECTOR: Final = "symbol={base}"
@@ -27,19 +28,29 @@ def explain_ambiguity(source: Source, requested: Sequence[str]) -> str:
     """Return the error for a source that is ambiguous among the `requested` pairs."""
     pairs = _list_allowed(source, requested)
     fault = f"{source.name} would return the same price for different pairs ({format_pairs(pairs)})"
-    remedy = _advise_currency(source, pairs) if source.names_base else _advise_naming(source)
+    # `is_ambiguous` tells the currencies apart before their aliases.
+    unaliased = replace(source, aliases=())
+    remedy = _advise_currency(unaliased, pairs) if source.names_base else _advise_naming(source)
     return f"{fault}; {remedy}; if the API has all these pairs, see docs/sources.md#custom-sources"
 
 
 def warn_of_ambiguity(
-    source: Source, pairs: Sequence[str], rates: Sequence[str], collisions: Sequence[Collision]
+    source: Source,
+    pairs: Sequence[str],
+    rates: Sequence[str],
+    collisions: Sequence[Collision],
+    provided: Collection[str],
 ) -> Iterator[str]:
-    """Yield the warnings about a valid source. The arguments are those of `find_collisions`."""
+    """Yield the warnings about a valid source, given the result of `find_collisions`.
+
+    `provided` has the `rates` that some source still provides. Losing a quote of those is harmless.
+    """
     allowed = _list_allowed(source, pairs)
     lost = set(list_lost(collisions))
-    # A source that cannot provide a conversion rate is simply not asked for it.
-    if harmful := [one for one in collisions if not set(one.lost).isdisjoint(allowed)]:
-        yield _explain_collisions(source, allowed, harmful)
+    missed = [pair for pair in (*allowed, *rates) if pair in lost and pair not in provided]
+    if missed:
+        causes = [one for one in collisions if not set(missed).isdisjoint(one.lost)]
+        yield _explain_collisions(source, allowed, missed, causes)
 
     if PAIRS in source.url and "quote" not in source.listed_halves | source.selected_halves:
         served = [pair for pair in _list_allowed(source, (*pairs, *rates)) if pair not in lost]
@@ -60,16 +71,15 @@ def warn_of_ambiguity(
 
 
 def _explain_collisions(
-    source: Source, allowed: Collection[str], collisions: Sequence[Collision]
+    source: Source, allowed: Sequence[str], pairs: Sequence[str], collisions: Sequence[Collision]
 ) -> str:
-    lost = set(list_lost(collisions))
-    pairs = [pair for pair in allowed if pair in lost]
+    """Return the warning for the `pairs` that the collisions have left without a quote."""
     fault = (
         f"{source.name} gives no quote for {format_pairs(pairs)}, because it would read different"
         " markets from the same place in its response"
     )
     if any(_have_different_bases(source, (*one.kept, *one.lost)) for one in collisions):
-        return f"{fault}; {_advise_selector(source)}, or `exclude` the pairs that it does not have"
+        return f"{fault}; {_advise_assets(source)}"
     involved = [pair for one in collisions for pair in (*one.kept, *one.lost)]
     return (
         f"{fault}; {_advise_currency(source, [*allowed, *involved])}; if the response has several"
@@ -85,15 +95,15 @@ def _advise_naming(source: Source) -> str:
     )
 
 
-def _advise_selector(source: Source) -> str:
-    """Return the source's path with a selector in place of its first index, if it has one."""
-    path = list(source.path)
-    indexes = [at for at, key in enumerate(path) if key == ONLY or key.removeprefix("-").isdigit()]
-    if indexes:
-        path[indexes[0]] = _EXAMPLE_SELECTOR
-    else:
-        path = ["data", _EXAMPLE_SELECTOR, "price"]
-    return f"select each asset by the field that has its symbol, as in `path: {json.dumps(path)}`"
+def _advise_assets(source: Source) -> str:
+    """Return how to correct a path that cannot tell assets apart."""
+    patterns = json.dumps([*source.exclude, _EXAMPLE_PAIR])
+    advice = f"exclude each pair that it does not have, as in `exclude: {patterns}`"
+    index = source.find_index()
+    if index is None:
+        return f"{advice}, or select each asset by {{base}} in `path`"
+    path = json.dumps([*source.path[:index], _EXAMPLE_SELECTOR, *source.path[index + 1 :]])
+    return f"select each asset by the field that has its symbol, as in `path: {path}`, or {advice}"
 
 
 def _advise_currency(source: Source, pairs: Sequence[str]) -> str:

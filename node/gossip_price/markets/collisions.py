@@ -47,8 +47,7 @@ def find_collisions(
         [pair for pair in pairs if pair not in source.named_by],
         rates,
     )
-    # With `[data, "0", "{quote}"]`, the currencies have their own fields, but in one asset's entry.
-    shares_entry = "base" in source.listed_halves and source.selected_halves == {"quote"}
+    shares_entry = _shares_one_entry(source)
     claims_by_place: dict[Hashable, list[_Claim]] = {}
     for rank, claimants in enumerate(ranked):
         for pair in claimants:
@@ -72,6 +71,14 @@ def list_lost(collisions: Sequence[Collision]) -> list[str]:
 def name_asset(source: Source, pair: str) -> str:
     """Return a name that pairs share if their bases are one asset after `aliases`."""
     return source.find_market(pair).fill_element("{base_lower}")
+
+
+def _shares_one_entry(source: Source) -> bool:
+    """Return whether the currencies are the fields of one entry, as in `["0", "{quote}"]`."""
+    index = source.find_index()
+    if index is None or "{" in "".join(source.path[:index]):
+        return False
+    return "base" in source.listed_halves and source.selected_halves == {"quote"}
 
 
 def _name_market(source: Source, pair: str) -> str:

@@ -78,12 +78,9 @@ def find_source_warnings(
     requested = list_requested_pairs(omit_edges(pairs), (), derived)
     sources = [source.reserve(requested) for source in sources]
     rates = list_requested_pairs(requested, sources, derived)[len(requested) :]
-    ambiguous: list[str] = []
-    unserved = set(unlisted)
-    for source in sources:
-        collisions = find_collisions(source, requested, rates)
-        ambiguous += warn_of_ambiguity(source, requested, rates, collisions)
-        unserved.update((source.name, pair) for pair in list_lost(collisions))
+    collisions = {source.name: find_collisions(source, requested, rates) for source in sources}
+    lost = {(name, pair) for name in collisions for pair in list_lost(collisions[name])}
+    unserved = lost.union(unlisted)
 
     def list_sources(pair: str) -> list[Source]:
         asked = _list_likely_sources(pair, sources, bounds.get(pair, UNBOUNDED), quoted)
@@ -91,6 +88,14 @@ def find_source_warnings(
 
     by_pair = {pair: list_sources(pair) for pair in sorted(requested)}
     by_rate = {rate: list_sources(rate) for rate in _list_rates(by_pair, derived)}
+    provided = [rate for rate in rates if _name_providers(rate, list_sources(rate))]
+    ambiguous = [
+        warning
+        for source in sources
+        for warning in warn_of_ambiguity(
+            source, requested, rates, collisions[source.name], provided
+        )
+    ]
     dependent = (
         *_find_shared_providers(sources),
         *_find_dependent_rates(by_rate),

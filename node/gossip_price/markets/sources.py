@@ -385,6 +385,13 @@ class Source:
         """Which of `base` and `quote` the path and the echoes name."""
         return _list_halves([*self.path, *(text for _, text in self.echoes)])
 
+    def find_index(self) -> int | None:
+        """Return the depth of the first path element that selects an entry by its position."""
+        for depth, element in enumerate(self.path):
+            if element == ONLY or element.removeprefix("-").isdigit():
+                return depth
+        return None
+
     @property
     def can_read_all_markets(self) -> bool:
         """Whether the path finds a pair's own entry even if the request does not list the pair.

@@ -113,8 +113,10 @@ def _list_secrets(url: str) -> set[str]:
 
 
 def _hide_truncated(word: Sequence[str], text: str) -> str:
+    beginning = re.compile(f"{word[0]}|{_PARTIAL_ESCAPE.pattern}", re.IGNORECASE)
     position = 0
-    while position < len(text):
+    while found := beginning.search(text, position):
+        position = found.start()
         if (end := _find_end(word, text, position)) > position:
             text = text[:position] + _HIDDEN + text[end:]
             position += len(_HIDDEN)

@@ -100,8 +100,9 @@ def test_source_that_no_pair_names_is_reported_with_the_pair_that_gets_it(path):
         assert review_sources(parse(pairs, source | changes)).ambiguous == []
 
 
-def test_api_in_one_currency_gets_the_exclusion_of_the_others():
-    source = ACME | {"url": "https://acme/{base}"}
+@pytest.mark.parametrize("aliases", [{}, {"EUR": "USD"}])
+def test_api_in_one_currency_gets_the_exclusion_of_the_others(aliases):
+    source = ACME | {"url": "https://acme/{base}", "aliases": aliases}
     pairs = ["BTC-USD", "ETH-USD", "ETH-EUR"]
     advice = read_advice(refuse(pairs, source))
     assert advice == {"exclude": ["*-EUR"]}

@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from gossip_price.adapters.sources.response import ParsedResponse
+from gossip_price.cli import run
 from gossip_price.markets.coverage import assign_pairs
 from gossip_price.markets.sources import Reading
 from gossip_price.pricing.plan import Plan
@@ -76,6 +77,7 @@ def test_different_markets_do_not_share_a_place(source, pairs, served):
         (API | {"path": ["0", "{quote}"]}, "ETH-USD ETH-EUR"),
         (BY_ID | {"echoes": [{"path": ["in"], "text": "{quote}"}]}, "ETH-USD ETH-EUR"),
         (RATES, "USD-JPY USD-EUR BTC-USD"),
+        (API | {"each": "{base}{quote}", "path": ["USD{quote}", "0"]}, "USD-JPY USD-EUR BTC-USD"),
     ],
 )
 def test_pairs_that_are_one_market_or_have_their_own_place_keep_their_quotes(source, pairs):
@@ -97,6 +99,24 @@ def test_conversion_rate_never_displaces_a_pair():
     assert list_served(spec, ["ACME-USD"]) == "ACME-USD"
 
 
+def test_conversion_rate_that_loses_its_only_source_is_reported():
+    exchange = {"name": "a", "url": "https://a/", "path": ["{pair}"], "quotes": {"EUR": "USD"}}
+    (warning,) = review_sources(parse(RATES, ["BTC-EUR"], [exchange])).ambiguous
+    assert warning.startswith("api gives no quote for USD-EUR")
+    corrected = parse(RATES | {"exclude": ["BTC-EUR"]}, ["BTC-EUR"], [exchange])
+    assert (list_served(corrected), review_sources(corrected).ambiguous) == ("USD-EUR", [])
+
+
+def test_command_warns_of_a_collision_with_a_pair_that_it_does_not_query(
+    monkeypatch, tmp_path, capsys
+):
+    path = tmp_path / "network.json"
+    path.write_text(json.dumps(make_manifest(BY_ID, ["ETH-USD", "ETH-BTC"], ())))
+    Exchanges(monkeypatch).reply = lambda _url: {"data": [{"id": "ETH", "price": 3000}]}
+    run(["sources", "-f", str(path), "--pairs", "ETH-BTC"])
+    assert "warning: api gives no quote for ETH-BTC, ETH-USD" in capsys.readouterr().out
+
+
 def test_pair_that_names_the_source_owns_its_place_before_its_first_epoch():
     assert list_served(parse(BY_ID, [name_api("ETH-USD"), "ETH-BTC"]), ["ETH-BTC"]) == ""
     replaced = parse(FIRST, [name_api("OLD-USD"), name_api("NEW-USD")])
@@ -108,7 +128,8 @@ def test_pair_that_names_the_source_owns_its_place_before_its_first_epoch():
     [
         (BY_ID, "BTC-USD ETH-USD ETH-BTC", ["BTC-USD ETH-USD", "ETH-BTC"]),
         (BY_ID | {"exclude": ["BTC-*"]}, "BTC-USD AAPL-USD SAP-EUR", ["AAPL-USD", "SAP-EUR"]),
-        (FIRST, "ACME-USD BETA-USD", ["ACME-USD BETA-USD"]),
+        (FIRST, "ACME-USD TOKEN-USD", ["ACME-USD TOKEN-USD", "ACME-USD"]),
+        (RATES, "EUR-USD TOKEN-USD", ["EUR-USD"]),
     ],
 )
 def test_each_correction_ends_the_warning(source, pairs, results):

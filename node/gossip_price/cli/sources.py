@@ -319,7 +319,11 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
     ambiguous, dependent, fragile = review(query.pairs)
     if query.others:
         # A node observes all pairs together, and may then lack a quote that this query has.
-        ambiguous = review([*query.pairs, *query.others]).ambiguous
+        together = review([*query.pairs, *query.others]).ambiguous
+        ambiguous = [
+            one if one in ambiguous else f"with all of the manifest's pairs, {one}"
+            for one in together
+        ]
     warnings = ambiguous + dependent + fragile
     warnings += (misfit.message for misfit in results.misfits.values())
     if late_pairs:

@@ -28,7 +28,13 @@ from gossip_price.spec.parse import (
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import format_time
-from gossip_price_operator.model.values import PRICE_MOVED, RULES_PENDING, Manifest, Plan
+from gossip_price_operator.model.values import (
+    PRICE_MOVED,
+    ROLLOUT_STOPPED,
+    RULES_PENDING,
+    Manifest,
+    Plan,
+)
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
 from gossip_price_operator.status.degraded import (
@@ -43,6 +49,7 @@ from gossip_price_operator.status.route import AWAITING_REPLICAS, ROUTE_READY
 from gossip_price_operator.status.storage import STORAGE_SUFFICIENT
 
 _MESSAGE_CHARS_MAX: Final = 1_000
+_SOURCES_AMBIGUOUS: Final = "SourcesAmbiguous"
 #: Conditions whose transitions produce events, each with its healthy status.
 _HEALTHY_STATUS: Final[Mapping[str, str]] = {
     "Ready": "True",
@@ -165,6 +172,13 @@ def _find_events(
     # An operator upgrade leaves the generation unchanged but starts a new epoch.
     if is_new_epoch or after.get("observedGeneration") != before.get("observedGeneration"):
         yield from _warn_about_spec(resource)
+    elif _is_stopped(after) and not _is_stopped(before):
+        # A new default image changes neither, and its nodes may drop an ambiguous source's quotes.
+        yield from (one for one in _warn_about_spec(resource) if one.reason == _SOURCES_AMBIGUOUS)
+
+
+def _is_stopped(status: Mapping[str, Any]) -> bool:
+    return any(item["reason"] == ROLLOUT_STOPPED for item in status.get("conditions") or ())
 
 
 def _find_condition_events(
@@ -278,7 +292,7 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
         since = f"{warning.path} {resource['metadata']['generation']}"
         yield _EventData("DeprecatedField", str(warning), since, at, is_warning=True)
     ambiguous, dependent, fragile = map(make_source_problems, review_sources(spec))
-    for reason, problems in (("SourcesAmbiguous", ambiguous), ("SourcesFragile", fragile)):
+    for reason, problems in ((_SOURCES_AMBIGUOUS, ambiguous), ("SourcesFragile", fragile)):
         for warning in problems:
             since = f"{warning} {resource['metadata']['generation']}"
             yield _EventData(reason, str(warning), since, at, is_warning=True)

@@ -114,7 +114,7 @@ def test_command_warns_of_a_collision_with_a_pair_that_it_does_not_query(
     path.write_text(json.dumps(make_manifest(BY_ID, ["ETH-USD", "ETH-BTC"], ())))
     Exchanges(monkeypatch).reply = lambda _url: {"data": [{"id": "ETH", "price": 3000}]}
     run(["sources", "-f", str(path), "--pairs", "ETH-BTC"])
-    assert "warning: api gives no quote for ETH-BTC, ETH-USD" in capsys.readouterr().out
+    assert "manifest's pairs, api gives no quote for ETH-BTC, ETH-USD" in capsys.readouterr().out
 
 
 def test_pair_that_names_the_source_owns_its_place_before_its_first_epoch():
@@ -165,6 +165,18 @@ async def test_node_and_operator_give_the_same_warning(monkeypatch, caplog):
     assert event["message"].endswith(logged)
     assert node.warnings == (logged,)
     assert [one.reason for one in seen] == ["wrong_pair"] * 2
+
+
+def test_operator_warns_when_an_upgrade_of_the_nodes_stops_without_an_edit():
+    resource = make_manifest(BY_ID, ["BTC-USD", "ETH-USD", "ETH-BTC"])
+    resource["metadata"] |= {"namespace": "n", "uid": "u", "resourceVersion": "1", "generation": 1}
+    stalled = {"type": "Stalled", "status": "True", "reason": "RolloutStopped", "message": "m"}
+    stalled |= {"observedGeneration": 1, "lastTransitionTime": "2027-01-01T00:00:00Z"}
+    running = {"observedGeneration": 1}
+    stopped = running | {"conditions": [stalled]}
+    reasons = [event["reason"] for event in make_events(resource, running, stopped)]
+    assert reasons == ["RolloutStopped", "SourcesAmbiguous"]
+    assert make_events(resource, stopped, stopped) == []
 
 
 @pytest.mark.parametrize(

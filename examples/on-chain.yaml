@@ -30,7 +30,7 @@ spec:
       - name: coingecko
       - name: coinmarketcap
       - name: ethereum
-        # For a key in the path: url: https://rpc.example.com/v2/{key} and urlKey: {env: RPC_KEY}
+        # If the URL contains an API key, write {key} in its place and set `urlKey`.
         url: https://rpc.example.com
         quotes: {USD: USDC} # ETH-USD is ETH-USDC times the other sources' USDC-USD
         chain: &contracts

@@ -398,11 +398,14 @@ class Source:
 
         The path must name what the list names. An index would select the largest market instead.
         """
+        if PAIRS not in self.url:
+            return True
         named: set[str] = set()
         for element in self.path:
+            # A placeholder counts only if every alternative has it, unlike in `id={base}|0`.
             alternatives = (_list_halves([one]) for one in element.split("|"))
             named |= set.intersection(*alternatives)
-        return PAIRS not in self.url or (bool(named) and self.listed_halves <= named)
+        return bool(named) and self.listed_halves <= named
 
     @cached_property
     def _names_both(self) -> bool:

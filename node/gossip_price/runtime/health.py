@@ -62,7 +62,8 @@ class NodeHealth:
                 "is restarted"
             }
         problems = {}
-        if not self._transport.get_peers():
+        needs_peers = not self._machine.is_sole_member(self._clock.now())
+        if needs_peers and not self._transport.get_peers():
             problems["peers"] = (
                 "not connected to any peer; see dial_failed in the log for each address and cause,"
                 " or add a bootstrap address to the network file if the node has none"

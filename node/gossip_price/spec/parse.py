@@ -290,7 +290,8 @@ def _find_quorum_problems(count: int, consensus: ConsensusPart) -> Iterable[Prob
             yield Problem(
                 "spec.nodes.count",
                 str(count),
-                f"at least {derived}, the default of consensus.minimumSigners",
+                f"at least {derived}, the default of consensus.minimumSigners; to run with fewer"
+                f" members, set that field to {count} (as an option, --minimum-signers {count})",
             )
     elif minimum > count:
         yield Problem(path, str(minimum), f"at most nodes.count ({count})")

@@ -12,7 +12,7 @@ from gossip_price.adapters.network_file import read_network
 from gossip_price.cli.network import next_epoch, show, update
 from gossip_price.cli.network.changes import find_repeated_members
 from gossip_price.cli.network.options import MEMBER_METAVAR, read_members, report_error, warn
-from gossip_price.cli.network.review import compute_fingerprint, list_risks
+from gossip_price.cli.network.review import NO_BOOTSTRAP, compute_fingerprint, list_risks
 from gossip_price.cli.parsers import add_command
 from gossip_price.cli.shared_options import add_data_option
 from gossip_price.config.manifest import read_resource
@@ -135,14 +135,8 @@ def _warn_of_shared(file: NetworkFile) -> None:
     if document.bands or document.protocol > PROTOCOL_VERSION:
         feature = "bands" if document.bands else "one-character symbols"
         warn([f"check that all members and pushers support {feature} (version 0.2.0 or later)"])
-    if not file.peers.bootstrap:
-        warn(
-            [
-                "the network file has no bootstrap address, so nodes cannot find each other;"
-                " set GP_BOOTSTRAPADDR on each node, or add one with `network next"
-                " --add-bootstrap`"
-            ]
-        )
+    if len(document.members) > 1 and not file.peers.bootstrap:
+        warn([NO_BOOTSTRAP])
 
 
 def _check_options(members: Sequence[Member], own: Sequence[str], nodes: str | None) -> None:

@@ -18,6 +18,7 @@ from gossip_price.cli.network.editing import lock_directory, replace_file
 from gossip_price.cli.network.manifest import find_manifest_target
 from gossip_price.cli.network.options import report_error, warn
 from gossip_price.cli.network.review import (
+    NO_BOOTSTRAP,
     compute_fingerprint,
     format_start,
     list_differences,
@@ -140,14 +141,17 @@ def _change(options: argparse.Namespace) -> int:
 
 def _take_first_step(network: NetworkFile, plan: Plan, peers: Peers) -> NetworkFile | None:
     """Return the file with any epoch and peers that are due now, or None if it is unchanged."""
-    updated = network
-    remaining = len(plan.steps)
+    epochs = network.epochs
     if plan.document is not None:
-        updated = replace(updated, epochs=EpochChain((*network.epochs, plan.document)).documents)
-        remaining -= 1
-    # Like the pairs, the peers change with the last step.
-    if remaining == 0:
-        updated = replace(updated, peers=peers)
+        epochs = EpochChain((*epochs, plan.document)).documents
+    elif plan.steps:
+        return None
+    if len(plan.steps) > 1:
+        # Joining members need the added addresses now, and leaving ones keep theirs until the end.
+        current = network.peers.bootstrap
+        added = (address for address in peers.bootstrap if address not in current)
+        peers = replace(peers, bootstrap=(*current, *added))
+    updated = replace(network, epochs=epochs, peers=peers)
     return None if updated == network else updated
 
 
@@ -184,6 +188,9 @@ def _warn_of_impact(network: NetworkFile, target: Target, peers: Peers) -> None:
     known = set(list_risks(network, target.origin))
     risks = list_risks(replace(network, peers=peers), target.document)
     warn(risk for risk in risks if risk not in known)
+    # `network new` gives this warning to every larger network.
+    if len(target.origin.members) == 1 < len(target.document.members) and not peers.bootstrap:
+        warn([NO_BOOTSTRAP])
 
 
 def _make_plan(

@@ -18,6 +18,10 @@ from gossip_price.parsing.durations import format_duration
 
 #: 160 bits, so that the author of two different files cannot make their fingerprints collide.
 FINGERPRINT_DIGITS: Final = 40
+NO_BOOTSTRAP: Final = (
+    "the network file has no bootstrap address, so nodes cannot find each other; set"
+    " GP_BOOTSTRAPADDR on each node, or add one with `network next --add-bootstrap`"
+)
 #: Each setting of an epoch: its attribute, its name in the file, and its format.
 _SETTINGS: Final[tuple[tuple[str, str, Callable[[int], str]], ...]] = (
     ("minimum_signers", "minimumSigners", str),
@@ -88,7 +92,9 @@ def list_risks(file: NetworkFile, wanted: Document) -> Iterator[str]:
     """Yield warnings about an epoch of `file`, or a planned one, that is valid but fragile."""
     count = len(wanted.members)
     threshold = wanted.minimum_signers
-    if threshold == count:
+    if count == 1:
+        yield "one member signs alone, so its key controls the price and prices stop without it"
+    elif threshold == count:
         yield f"all {count} members must sign, so prices stop while any of them is offline"
     elif count - threshold < wanted.faulty:
         yield (

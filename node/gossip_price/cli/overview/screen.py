@@ -92,7 +92,8 @@ def _show_head(overview: FetchedOverview, console: Console) -> None:
         text = f"unknown; {elsewhere} of {len(network.members)} members are in another epoch"
         lines.append(Text.assemble("quorum  ", (text, _BAD)))
     elif quorum.alive is not None and quorum.margin is not None:
-        style = _BAD if quorum.margin < 0 else _WARN if quorum.margin == 0 else _GOOD
+        is_tight = quorum.margin == 0 and len(network.members) > 1
+        style = _BAD if quorum.margin < 0 else _WARN if is_tight else _GOOD
         summary = (
             f"{quorum.alive} of {len(network.members)} members online{quorum.format_able()},"
             f" {quorum.needed} must sign"

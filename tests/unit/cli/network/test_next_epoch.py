@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import fcntl
+import itertools
 import json
 import os
 from pathlib import Path
@@ -25,6 +26,8 @@ from support.protocol.world import World
 FOUR = make_network(4).document
 PAST = make_network(4, start=15_000).document
 NEW, OTHER = make_network(2, seed="new").document.members
+#: The numbers of members at the start, of those that join and of those that leave.
+GROWTH = list(itertools.product((1, 3, 4, 7), (3, 6), (0, 1)))
 
 
 @pytest.fixture
@@ -383,6 +386,48 @@ def test_repeated_rotation_returns_to_the_threshold_and_then_changes_the_peers(
     network = read_network(file)
     assert [one.minimum_signers for one in network.epochs] == [3, 4, 3]
     assert network.peers == Peers(bootstrap=(address,), listeners=(NEW.peer_id,))
+
+
+@pytest.mark.parametrize(("before", "joining", "leaving"), GROWTH)
+def test_addresses_are_added_with_the_first_step_and_removed_with_the_last(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: int, joining: int, leaving: int
+) -> None:
+    first = make_network(before, start=15_000).document
+    joiners = make_network(joining, seed="new").document.members
+    old, new = (f"/dns4/{host}/tcp/8000/p2p/{NEW.peer_id}" for host in ("old", "new"))
+    file = tmp_path / "network.json"
+    write_network(file, NetworkFile((first,), Peers(bootstrap=(old,))))
+    change = [*add(*joiners), f"--add-bootstrap={new}", f"--remove-bootstrap={old}"]
+    change += [f"--remove={member.address}" for member in first.members[:leaving]]
+
+    monkeypatch.setattr("time.time", lambda: 20_000)
+    assert next_epoch(file, *change) == 1
+    assert read_network(file).peers.bootstrap == (old,), "a change that is held back writes nothing"
+    written = []
+    while old in read_network(file).peers.bootstrap:
+        monkeypatch.setattr("time.time", lambda: 20_000 + 10_000 * len(written))
+        assert next_epoch(file, *change, "--proven") == 0
+        written.append(read_network(file).peers.bootstrap)
+
+    network = read_network(file)
+    assert written == [(old, new)] * (len(network.epochs) - 2) + [(new,)]
+    assert set(network.epochs[-1].members) == {*first.members[leaving:], *joiners}
+
+
+def test_sole_member_is_warned_of_a_missing_bootstrap_address_when_it_grows(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["network", "new", f"--data={tmp_path}", *add(NEW)]) == 2
+    assert "--minimum-signers 1" in capsys.readouterr().err
+    assert run(["network", "new", f"--data={tmp_path}", *add(NEW), "--minimum-signers=1"]) == 0
+    (warning,) = capsys.readouterr().err.splitlines()
+    assert "its key controls the price" in warning
+
+    grow = (tmp_path / "network.json", *add(*FOUR.members[:3]), "--dry-run")
+    assert next_epoch(*grow) == 0
+    assert "no bootstrap address" in capsys.readouterr().err
+    assert next_epoch(*grow, f"--add-bootstrap=/dns4/a.example/tcp/8000/p2p/{NEW.peer_id}") == 0
+    assert "no bootstrap address" not in capsys.readouterr().err
 
 
 def test_finished_addition_shows_and_applies_only_what_is_new(

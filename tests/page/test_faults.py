@@ -1,4 +1,4 @@
-"""Each fault of one table shows in `gossip-price status`, on the dashboard and as an alert.
+"""Each fault of one table shows in `status`, on the dashboard, at the health URL and as an alert.
 
 The network is simulated. The node's routes, the command, the page and the alert rules are real.
 """
@@ -10,12 +10,13 @@ import re
 from contextlib import asynccontextmanager
 from typing import get_args
 
+import httpx
 import pytest
 from playwright.async_api import expect
 
 from gossip_price.api import AppServer, make_app
 from gossip_price.cli import run
-from gossip_price.cli.status import DEGRADED
+from gossip_price.cli.status import DEGRADED, HEALTHY
 from gossip_price.formats.responses.network import FaultKind
 from page.checks import expect_text
 from page.chromium import TIMEOUT_MS
@@ -47,6 +48,15 @@ async def serve(site):
         await server.aclose()
 
 
+async def ask_health(url):
+    """Return the health URL's response, after checking that HEAD gets the same status."""
+    async with httpx.AsyncClient(params={"_": "1798585675"}) as client:
+        response = await client.get(f"{url}/api/v1/health")
+        assert (await client.head(f"{url}/api/v1/health")).status_code == response.status_code
+    assert response.headers["cache-control"] == "no-store"
+    return response
+
+
 async def test_table_has_every_kind_of_fault():
     assert {case.kind for case in FAULTS.values()} == set(get_args(FaultKind)) - {"waiting"}
 
@@ -72,12 +82,30 @@ async def test_fault_shows_in_every_view(name, open_page, monkeypatch, capsys, t
         await expect(page.locator("#notices")).to_contain_text(pattern, timeout=TIMEOUT_MS)
         published = await (await page.request.get(f"{url}/api/v1/network")).json()
         await page.close()
+        health = await ask_health(url)
+    assert health.status_code == 503
+    assert health.json()["detail"] == "; ".join(one["text"] for one in published["faults"])
     assert len(published["faults"]) == len(reasons.splitlines())
     assert case.kind in {one["kind"] for one in published["faults"] if pattern.search(one["text"])}
     assert ".internal" not in str(published), "the names of the database and sources are private"
 
     alerts = label_alerts(case.alerts)
     check_queries(world, scraped, {FIRING: alerts, FIRED: alerts}, tmp_path)
+
+
+async def test_sole_member_is_healthy_in_every_view(open_page, monkeypatch, capsys, tmp_path):
+    world = start_world(monkeypatch, members=1, interval=60)
+    world.split(0)
+    world.run_minutes(LASTING_MINUTES)
+    async with serve(world.select(0).site) as url:
+        assert await asyncio.to_thread(run, ["status", "--url", url]) == HEALTHY
+        assert "1 of 1 members online" in capsys.readouterr().out
+        assert (await ask_health(url)).json() == {"health": "healthy"}
+        page = await open_page(url)
+        await expect_text(page, "body", "1 of 1 alive")
+        await expect(page.locator("#notices > *, .off")).to_have_count(0)
+        await page.close()
+    check_queries(world, [0], {FIRED: []}, tmp_path)
 
 
 async def test_first_price_shows_as_waiting_until_it_settles(open_page, monkeypatch):

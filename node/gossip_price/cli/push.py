@@ -117,7 +117,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--metrics",
         type=partial(parse_integer, "port", 0, 65535),
         metavar="PORT",
-        help="serve /metrics, /status, /livez and /readyz on this port (default: disabled)",
+        help="serve /metrics, /status, /livez, /readyz and, for uptime monitors, /readyz?alerts on"
+        " this port (default: disabled)",
     )
     parser.add_argument(
         "--log-format", choices=("text", "json"), default="text", help="log format (default: text)"

@@ -87,11 +87,8 @@ class PushMetrics(Collector):
         status = self._loop.status
         answers = pusher.on_chain
         balance = pusher.balance
-        now_s = pusher.wall_s()
         ages: dict[tuple[str, ...], float] = {
-            (pair,): max(now_s - answer.round, pusher.estimate_block_s() - answer.updated_at)
-            for pair, answer in answers.items()
-            if answer.round
+            (pair,): age_s for pair, age_s in pusher.measure_ages(answers).items()
         }
         unknown = {(pair,): math.nan for pair in answers or pusher.pairs}
         yield _AGE.show_all(unknown | ages)

@@ -185,6 +185,16 @@ class Pusher:
         """Return the time that a block would have now, even if the chain is idle or unreachable."""
         return self._mono_s() + self._block_offset_s
 
+    def measure_ages(self, answers: Mapping[str, Answer]) -> dict[str, float]:
+        """Return each stored price's age in seconds: the greater by its round and by block time."""
+        now_s = self.wall_s()
+        block_s = self.estimate_block_s()
+        return {
+            pair: max(now_s - answer.round, block_s - answer.updated_at)
+            for pair, answer in answers.items()
+            if answer.round
+        }
+
     def count_updates(self, balance: int) -> float:
         """Estimate how many updates `balance` (in wei) pays for at the maximum fee."""
         return self._funds.count_updates(balance)

@@ -1,7 +1,12 @@
-"""The pusher's HTTP routes: /metrics, /livez, /readyz and /status."""
+"""The pusher's HTTP routes: /metrics, /livez, /readyz and /status.
+
+The URL for uptime monitors is `/readyz?alerts`. A path of its own would be unsafe, because a pusher
+of any release responds to every other path with its metrics and status 200.
+"""
 
 from __future__ import annotations
 
+import io
 import json
 import socket
 import threading
@@ -9,9 +14,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from http.server import ThreadingHTTPServer
 from typing import Any
+from urllib.parse import parse_qs
 
 from prometheus_client import CollectorRegistry, MetricsHandler
 
+from gossip_price.pusher.alerts import find_alerts
 from gossip_price.pusher.loop import PushLoop
 from gossip_price.pusher.metrics import PushMetrics
 
@@ -30,6 +37,7 @@ def describe_status(loop: PushLoop) -> dict[str, Any]:
         "contractVersion": pusher.contract.version,
         "problems": describe(status.problems),
         "warnings": describe(status.warnings),
+        "alerts": describe(find_alerts(pusher, status)),
     }
 
 
@@ -58,18 +66,29 @@ def serve_status(loop: PushLoop, port: int) -> Iterator[int]:
         timeout = 10
 
         def do_GET(self) -> None:  # noqa: N802  # named by http.server
-            path = self.path.partition("?")[0]
+            path, _, query = self.path.partition("?")
+            path = path.rstrip("/")
             if path not in ("/status", "/livez", "/readyz"):
                 super().do_GET()
                 return
             status = describe_status(loop)
-            has_failed = {"/livez": loop.is_hung, "/readyz": bool(status["problems"])}.get(path)
+            is_monitor = "alerts" in parse_qs(query, keep_blank_values=True)
+            is_unready = bool(status["alerts" if is_monitor else "problems"])
+            has_failed = {"/livez": loop.is_hung, "/readyz": is_unready}.get(path)
             body = json.dumps(status).encode()
             self.send_response(503 if has_failed else 200)
             self.send_header("content-type", "application/json")
             self.send_header("content-length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
+
+        def do_HEAD(self) -> None:  # noqa: N802  # named by http.server
+            self.do_GET()
+
+        def end_headers(self) -> None:
+            super().end_headers()
+            if self.command == "HEAD":
+                self.wfile = io.BytesIO()  # Discards the body. A connection has one request.
 
     with _Server(("", port), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.1,), daemon=True).start()

@@ -1,4 +1,4 @@
-"""Applies the rules of `gossip-price status` to this node, for its dashboard and its metrics."""
+"""Applies the rules of `gossip-price status` to this node, for its routes and its metrics."""
 
 from __future__ import annotations
 

@@ -1,12 +1,14 @@
 """Definitions of the Prometheus alerts for `gossip-price push`.
 
-In these rules, the labels of `Scope.by` must identify one pusher.
+In these rules, the labels of `Scope.by` must identify one pusher. The pusher's health URL checks
+the same conditions, in `gossip_price/pusher/alerts.py`.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
+from gossip_price.spec.pusher_thresholds import UPDATES_LEFT_MIN
 from gossip_price_operator.resources.alerts import Alert, add_hold, while_active
 
 #: The problems that an outage of the network causes.
@@ -23,8 +25,8 @@ PUSHER_ALERTS: Final = add_hold(
     while_active("GossipPricePusherAbsent"),
     Alert(
         "GossipPricePusherPoor",
-        "The pusher's wallet can pay for fewer than 100 more updates.",
-        "min by ($by) (gossip_price_push_updates_left{$m}) < 100",
+        f"The pusher's wallet can pay for fewer than {UPDATES_LEFT_MIN} more updates.",
+        f"min by ($by) (gossip_price_push_updates_left{{$m}}) < {UPDATES_LEFT_MIN}",
         "5m",
         "warning",
         "The pusher's wallet can pay for only {{ $value }} more contract updates.",

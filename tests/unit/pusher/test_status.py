@@ -128,6 +128,7 @@ def test_routes(world: PushWorld) -> None:
             "contractVersion": 2,
             "problems": [],
             "warnings": [],
+            "alerts": [],
         }
         assert "gossip_price_push_balance_ether 1000.0" in client.get("/metrics").text
         seen = []

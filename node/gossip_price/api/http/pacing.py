@@ -49,7 +49,9 @@ EXPENSIVE_WAIT_S: Final = 25.0
 _SLOT_POLL_S: Final = 0.05
 _RETRY: Final = {"retry-after": "2"}
 #: These are never refused, and wait only if their own client polls them heavily.
-_MONITORING: Final = frozenset({"/livez", "/readyz", "/metrics", "/api/v1/status"})
+_MONITORING: Final = frozenset(
+    {"/livez", "/readyz", "/metrics", "/api/v1/status", "/api/v1/health"}
+)
 _SCOPE_KEY: Final = "gossip_price.paced_request"
 _PACING_KEY: Final = "gossip_price.pacing"
 _T = TypeVar("_T")

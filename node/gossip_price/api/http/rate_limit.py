@@ -33,8 +33,8 @@ CLIENTS_MAX: Final = 4_096
 #: Longer than any address. A proxy can forward arbitrary text in place of one.
 _HOST_CHARS_MAX: Final = 64
 _PREFIXES: Final = ("/api/v1/", "/hermes/", "/evidence/")
-#: The operator polls this route and needs a response even during a flood from its address.
-_EXEMPT: Final = frozenset({"/api/v1/status"})
+#: The operator and uptime monitors need a response even during a flood from their address.
+_EXEMPT: Final = frozenset({"/api/v1/status", "/api/v1/health"})
 
 
 class Limits(NamedTuple):

@@ -19,7 +19,7 @@ from gossip_price.api.openapi.prices import PAIR, PRICE_ENDPOINTS
 from gossip_price.api.routes import rounds, udf
 from gossip_price.formats import evidence
 from gossip_price.formats.responses.history import UdfError
-from gossip_price.formats.responses.network import Network
+from gossip_price.formats.responses.network import Network, NetworkHealth
 from gossip_price.formats.responses.problem import Problem
 from gossip_price.formats.responses.rounds import AllPairsRoundList, Event, RoundList
 from gossip_price.formats.responses.sources import SourceAnswers
@@ -156,6 +156,16 @@ ENDPOINTS: Final = (
         " receive messages from which, this node's connections, and how many more members can fail"
         " before prices stop.",
         Network,
+    ),
+    Endpoint(
+        "/api/v1/health",
+        "getHealth",
+        "Check whether the network needs attention",
+        "For uptime monitors. The status is 503 while this node sees a fault, and `detail` then"
+        " describes each one. Do not use it as a probe or for load balancing, because all nodes"
+        " fail it together. This endpoint ignores query parameters and is not rate limited.",
+        NetworkHealth,
+        problems=(503,),
     ),
     Endpoint(
         "/api/v1/status",

@@ -173,6 +173,12 @@ class NetworkFault(ResponseBody):
     text: Annotated[str, Meta(description="A description for people, whose wording may change.")]
 
 
+class NetworkHealth(ResponseBody):
+    """This node sees no fault."""
+
+    health: Literal["healthy"]
+
+
 class Network(ResponseBody):
     """The active epoch, its members and their connectivity, as seen by this node."""
 

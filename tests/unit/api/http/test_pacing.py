@@ -31,7 +31,7 @@ class Site:
         self.is_agreeing = False
         self.steps: Counter[str] = Counter()
         self.ended = 0
-        paths = ("/api/v1/work", "/api/v1/status", "/livez")
+        paths = ("/api/v1/work", "/api/v1/status", "/api/v1/health", "/livez")
         self.app = make_app(
             [Route(path, self._work) for path in paths],
             pacer=pacer.Pacer(lambda: self.is_agreeing, lambda: self.now_s),
@@ -100,10 +100,10 @@ async def test_heavy_load_waits_for_the_round_but_monitoring_does_not(site: Site
     site.is_agreeing = True
     await site.run_for(2 * STEP_S)
     before = site.steps["a"]
-    monitors = [site.get(0, path=path) for path in ("/livez", "/api/v1/status")]
+    monitors = [site.get(0, path=path) for path in ("/livez", "/api/v1/status", "/api/v1/health")]
     await site.run_for(0.5)
     assert site.steps["a"] == before
-    assert [one.result().status_code for one in monitors] == [200, 200]
+    assert [one.result().status_code for one in monitors] == [200, 200, 200]
     site.is_agreeing = False
     await site.run_until(reader.done)
     assert reader.result().text == "done"

@@ -141,7 +141,8 @@ async def test_generated_client_reads_every_json_route(
         for item in document["paths"].values():
             if "application/json" in item["get"]["responses"]["200"]["content"]:
                 name = re.sub("([A-Z])", r"_\1", item["get"]["operationId"]).lower()
-                found[name] = await call(name, 200, **needed.get(name, {}))
+                status = 503 if name == "get_health" else 200  # BTC-USD has no price.
+                found[name] = await call(name, status, **needed.get(name, {}))
         assert (await call("list_prices", 400, limit=0)).parameter == "limit"
         assert (await call("get_udf_symbol", 404, symbol="X")).errmsg
         assert (await call("list_rounds", 200, pair=PAIR)).pair == PAIR

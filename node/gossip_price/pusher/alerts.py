@@ -1,0 +1,39 @@
+"""What the pusher's Prometheus alerts report, for those who use an uptime monitor instead."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from gossip_price.parsing.durations import format_duration
+from gossip_price.pusher.poll import Pusher
+from gossip_price.pusher.status import Status, list_names
+from gossip_price.spec.pusher_thresholds import UPDATES_LEFT_MIN
+
+#: The warnings that have an alert. Every problem has one.
+_ALERTED_WARNINGS: Final = ("pair_removed", "contract_outdated")
+
+
+def find_alerts(pusher: Pusher, status: Status) -> dict[str, str]:
+    """Return the details, by reason, of each condition that has an alert.
+
+    The conditions and thresholds are those of deploy/rules-pusher.yaml, without its delays.
+    """
+    warnings = status.warnings
+    alerted = {reason: warnings[reason] for reason in _ALERTED_WARNINGS if reason in warnings}
+    alerts = status.problems | alerted
+
+    balance = pusher.balance
+    if balance is not None and (updates := pusher.count_updates(balance)) < UPDATES_LEFT_MIN:
+        alerts["low_funds"] = (
+            f"wallet {pusher.wallet.address} can pay for fewer than {UPDATES_LEFT_MIN} updates at"
+            f" --fee-max ({int(updates)} left); fund it, or lower the limit if the chain is cheaper"
+        )
+
+    age_max_s = pusher.compute_age_max()
+    ages_s = pusher.measure_ages(pusher.on_chain)
+    if old := [pair for pair, age_s in ages_s.items() if age_s > age_max_s]:
+        alerts["old_price"] = (
+            f"the contract's price of {list_names(old)} is older than {format_duration(age_max_s)};"
+            " the pusher's log says why it was not updated"
+        )
+    return alerts

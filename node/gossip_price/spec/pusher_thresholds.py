@@ -1,0 +1,6 @@
+"""Thresholds that the pusher's own health URL and its Prometheus alerts share."""
+
+from typing import Final
+
+#: A wallet is low on funds if it can pay for fewer updates than this at the fee limit.
+UPDATES_LEFT_MIN: Final = 100

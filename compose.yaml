@@ -6,6 +6,7 @@
 #   docker compose down                       # --volumes removes keys and prices as well
 #
 # For evaluation only: all keys share one volume, and the database passwords are in this file.
+# For a real server, see docs/guides/one-server.md.
 # GOSSIP_PRICE_INTERVAL sets the round interval, and GOSSIP_PRICE_SOURCES the price sources.
 name: gossip-price
 

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 import pytest
 
 from e2e import images
-from e2e.compose_file import ComposeProject, open_project, read_compose
-from e2e.programs import REMEDIES, ROOT, attempt, run
+from e2e.compose import ComposeProject, require_compose
+from e2e.programs import ROOT, run
 from e2e.waiting import eventually
 
 #: The process ID keeps concurrent runs on one Docker engine from removing each other's containers.
@@ -21,41 +21,47 @@ PROGRAMS = (*NODES, "bootstrap")
 FEED = "http://feed:8000/v2/exchange-rates?currency={base}"
 #: Same format as in a PriceNetwork. Compose substitutes the variable after parsing the YAML.
 SOURCES = [{"name": "feed", "url": FEED, "path": ["data", "rates", "{quote}"]}]
+#: Adds the simulated feed, and publishes no port, because it may be in use on this host.
+OVERRIDE = f"""
+services:
+  feed: {{image: "{IMAGE}", command: [feed, --host, 0.0.0.0, --port, "8000"]}}
+""" + "".join(f"  {service}: {{ports: !reset []}}\n" for service in PROGRAMS)
 
 
 @pytest.fixture(scope="module")
-def network() -> Iterator[ComposeProject]:
+def network(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ComposeProject]:
     """The running containers of compose.yaml, with a simulated feed instead of an exchange."""
-    result = attempt("docker", "version")
-    assert result.returncode == 0, f"Docker does not respond: {REMEDIES['docker']}"
+    require_compose()
     # Use a separate tag, because the cluster tests may have built their image from other sources.
     with images.building():
         run("make", "images", f"IMAGES={images.REPOSITORY}", "TAG=compose", deadline_s=1_200)
     variables = {
+        "COMPOSE_PROJECT_NAME": PROJECT,
         "GOSSIP_PRICE_IMAGE": IMAGE,
         "GOSSIP_PRICE_INTERVAL": "15s",
         "GOSSIP_PRICE_SOURCES": json.dumps(SOURCES),
         "POSTGRES_IMAGE": images.get_postgres(),
     }
-    with open_project(read_compose(ROOT / "compose.yaml", variables), PROJECT) as network:
-        network.up()
-        feed = ("feed", "--host", "0.0.0.0", "--port", "8000")  # noqa: S104  # inside a container
-        name = network.get_container("feed")
-        options = ("--network", PROJECT, "--network-alias", "feed", "--name", name, "--detach")
-        try:
-            run("docker", "run", *options, IMAGE, *feed)
-            yield network
-        finally:
-            attempt("docker", "rm", "--force", name)
+    override = tmp_path_factory.mktemp("compose") / "override.yaml"
+    override.write_text(OVERRIDE)
+    network = ComposeProject([ROOT / "compose.yaml", override], variables)
+    try:
+        network.run("up", "--detach", "--no-build")
+        yield network
+    finally:
+        network.remove()
+
+
+def run_once(network: ComposeProject, service: str, *arguments: str) -> str:
+    """Run a service in a new container, which must succeed, and return its output."""
+    return network.run("run", "--rm", "--no-deps", "-T", service, *arguments)
 
 
 def wait_stored(network: ComposeProject, more_than: int) -> int:
     """Wait until more than `more_than` prices are stored and verified, and return the count."""
 
     def poll() -> int | None:
-        code, output = network.run_once("verify", *VERIFY, "--json")
-        assert code == 0, output
-        rows = int(json.loads(output)["rows"])
+        rows = int(json.loads(run_once(network, "verify", *VERIFY, "--json"))["rows"])
         return rows if rows > more_than else None
 
     return eventually("another proven price is stored", poll, deadline_s=180, every_s=3)
@@ -72,17 +78,16 @@ def test_prices_are_stored_and_verify(network: ComposeProject) -> None:
     assert wait_stored(network, 0) >= 1
 
     def find_healthy() -> bool:
-        return all(network.is_healthy(service) for service in PROGRAMS)
+        states = (network.inspect(service)["State"] for service in PROGRAMS)
+        return all(state["Health"]["Status"] == "healthy" for state in states)
 
     eventually("every node is healthy", find_healthy)
-    code, output = network.run_once("verify")
-    assert code == 0, output
-    assert "all proven" in output
+    assert "all proven" in run_once(network, "verify")
 
 
 def test_containers_run_unprivileged_with_read_only_root(network: ComposeProject) -> None:
     for service in PROGRAMS:
-        (config,) = json.loads(run("docker", "inspect", network.get_container(service)))
+        config = network.inspect(service)
         assert config["Config"]["User"] == "65532:65532"
         assert config["HostConfig"]["ReadonlyRootfs"] is True
         assert config["HostConfig"]["CapDrop"] == ["ALL"]
@@ -99,12 +104,8 @@ def test_image_has_its_own_bytecode_for_the_standard_library(network, name: str)
 
 def test_setup_services_are_idempotent(network: ComposeProject) -> None:
     first = run("docker", "logs", network.get_container("network"))
-    code, output = network.run_once("network")
-    assert code == 0, output
-    assert output == first
-    code, output = network.run_once("migrate")
-    assert code == 0, output
-    assert "already" in output
+    assert run_once(network, "network") == first
+    assert "already" in run_once(network, "migrate")
 
 
 @pytest.mark.long

@@ -98,4 +98,5 @@ def test_no_command_has_a_secret_in_its_arguments() -> None:
     patterns = ("node/**/*.py", "operator/**/*.py", "scripts/*", "examples/*", "charts/**/*.txt")
     files = [file for pattern in patterns for file in ROOT.glob(pattern) if file.is_file()]
     files += [*PAGES, ROOT / "compose.yaml"]
+    files += [ROOT / "deploy" / "server" / name for name in ("compose.yaml", "manage")]
     assert [file for file in files if exposed.search(file.read_text())] == []

@@ -136,6 +136,7 @@ def poor_port():
         ("/readyz/?alerts", 503, "low_funds"),
         ("/readyz?_=1798585675&alerts=", 503, "low_funds"),
         ("/readyz?alerts&cache=no", 503, "low_funds"),
+        ("/readyz?alerts?t=1", 503, "low_funds"),
         ("/readyz", 200, '"problems": []'),
         ("/readyz/?_=1798585675", 200, '"problems": []'),
         ("/livez/?alerts", 200, '"problems": []'),

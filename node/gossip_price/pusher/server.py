@@ -72,7 +72,8 @@ def serve_status(loop: PushLoop, port: int) -> Iterator[int]:
                 super().do_GET()
                 return
             status = describe_status(loop)
-            is_monitor = "alerts" in parse_qs(query, keep_blank_values=True)
+            # A monitor may append its own parameters with a second question mark.
+            is_monitor = "alerts" in parse_qs(query.replace("?", "&"), keep_blank_values=True)
             is_unready = bool(status["alerts" if is_monitor else "problems"])
             has_failed = {"/livez": loop.is_hung, "/readyz": is_unready}.get(path)
             body = json.dumps(status).encode()

@@ -129,10 +129,15 @@ def list_members(view: View, document: Document) -> list[int]:
     return sorted(n for n, one in view.identities.items() if one.running_address in members)
 
 
-def check_peers(observed: Observed, responses: Mapping[int, NodeHealth]) -> Condition:
+def check_peers(
+    observed: Observed, document: Document | None, responses: Mapping[int, NodeHealth]
+) -> Condition:
     """Return PeersConnected from the responses of the desired nodes."""
     condition = make_condition_factory("PeersConnected")
     alone = [number for number, health in responses.items() if health.peers == 0]
+    is_sole_member = document is not None and len(document.members) == 1
+    if alone and is_sole_member and not any("peers" in one.problems for one in responses.values()):
+        return condition(Truth.TRUE, "SoleMember", "the network's only member needs no peer")
     if alone:
         detail = f"{format_nodes(alone)}: no connected peers"
         return condition(Truth.FALSE, "NodesAlone", detail).with_remedy(

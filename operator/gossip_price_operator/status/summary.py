@@ -357,7 +357,7 @@ def _compute_conditions(
         check_postgres(spec, observed, responses),
         check_bootstrap(spec, observed),
         check_nodes(view, spec, document),
-        check_peers(observed, responses),
+        check_peers(observed, document, responses),
         check_prices(view, document, responses, last_price, now),
         check_degraded(view, document, responses, now),
     ]

@@ -129,6 +129,21 @@ def test_unreachable_nodes_yield_unknown_rather_than_false() -> None:
     assert get_state(status, "Ready")[0] == "Unknown"
 
 
+@pytest.mark.parametrize(
+    ("problems", "expected"),
+    [({}, ("True", "SoleMember")), ({"peers": "not connected"}, ("False", "NodesAlone"))],
+)
+def test_a_sole_member_needs_a_peer_only_if_it_says_so(problems, expected) -> None:
+    desired = make_desired(make_inputs({"nodes": {"count": 1}, "consensus": {"minimumSigners": 1}}))
+    health = make_health(NOW, peers=0, ready=not problems, problems=problems)
+    observed = observe_running(desired, health={0: health})
+    plan = make_plan(desired, observed, NOW)
+    seen = View("eth", 1, START, desired.spec, observed, plan, identities=desired.inputs.nodes)
+    status = compute_status(seen, NOW)
+    assert get_state(status, "PeersConnected") == expected
+    assert get_state(status, "Ready")[0] == expected[0]
+
+
 def test_a_node_without_peers_is_named() -> None:
     observed = observe_running(DESIRED)
     alone = {**observed.health, 3: make_health(NOW, peers=0)}

@@ -74,7 +74,10 @@ services:
       - sh
       - -ec
       - |
-        [ -s /srv/passwords/admin ] || { echo "this server is not set up; see ./manage --help" >&2; exit 1; }
+        if [ ! -s /srv/passwords/admin ]; then
+          echo "there are no passwords; run ./manage init, or ./manage adopt to join a network" >&2
+          exit 1
+        fi
         POSTGRES_PASSWORD=$$(cat /srv/passwords/admin)
         export POSTGRES_PASSWORD
         exec docker-entrypoint.sh postgres
@@ -156,11 +159,15 @@ services:
       - owner:/srv/owner
       - passwords:/srv/passwords
 
-# `docker compose down --volumes` deletes all of these, including the keys.
 volumes:
+  # These three cannot be recreated, so `docker compose down --volumes` must not delete them. That
+  # makes them external, and ./manage creates them.
   member:     # the member's keys, and the node's database URL
+    {external: true, name: "${COMPOSE_PROJECT_NAME}_member"}
   network:    # the network file
+    {external: true, name: "${COMPOSE_PROJECT_NAME}_network"}
   wallet:     # the wallet's key, the chain's RPC URL and the deployment record
+    {external: true, name: "${COMPOSE_PROJECT_NAME}_wallet"}
   journal:
   owner:      # the database URL for migrations
   passwords:  # the passwords of the database's roles

@@ -115,11 +115,12 @@ class Server:
         _copy_checkout(self.clone)
         self.ports = like.ports if like else [next(outside.ports) for _ in range(3)]
         self.node_url, self.pusher_url = (f"http://127.0.0.1:{port}" for port in self.ports[:2])
-        variables = {
-            "COMPOSE_PROJECT_NAME": f"gossip-price-{name}-{os.getpid()}-{self.ports[0]}",
-            "POSTGRES_IMAGE": images.get_postgres(),
-        }
-        self.compose = ComposeProject([self.directory / "compose.yaml"], variables)
+        project = (
+            like.compose.name if like else f"gossip-price-{name}-{os.getpid()}-{self.ports[0]}"
+        )
+        variables = {"POSTGRES_IMAGE": images.get_postgres()}
+        files = [self.directory / "compose.yaml"]
+        self.compose = ComposeProject(files, variables | {"COMPOSE_PROJECT_NAME": project})
         cast = next(find_anvil().parents[2].glob("cast-linux-*/bin"))
         self.variables = variables | {
             "HOME": str(self.home),
@@ -132,11 +133,12 @@ class Server:
         self.wallet = like.wallet if like else ""
         self.trusted_hash = like.trusted_hash if like else ""
 
-    def choose_ports(self) -> None:
-        """Replace the default ports, which may be in use on this host."""
+    def avoid_defaults(self) -> None:
+        """Replace the default ports and project name, which may be in use on this host."""
         names = ("HTTP_ADDRESS", "PUSHER_ADDRESS", "PEER_ADDRESS")
         lines = (f"{name}=127.0.0.1:{port}\n" for name, port in zip(names, self.ports, strict=True))
-        (self.directory / ".env").write_text("".join(lines))
+        project = f"COMPOSE_PROJECT_NAME={self.compose.name}\n"
+        (self.directory / ".env").write_text(project + "".join(lines))
 
     def attempt(self, block: str, typed: str = "") -> tuple[int, str]:
         """Run commands with the input `typed`, and return their exit code and output."""
@@ -159,12 +161,14 @@ class Server:
 
     def set_up(self) -> None:
         """Follow the guide from the manifest to a feed with a price."""
-        self.choose_ports()
+        self.avoid_defaults()
         (self.home / "manifest.yaml").write_text(self.outside.read_manifest())
         created = self.follow("Set up the server", "trusted hash")
         self.trusted_hash = find_value("trusted hash", created)
         self.wait_for_status("\nhealthy")
-        wallet = self.follow("Deploy the feed", "address", typed=f"{self.outside.rpc}\n")
+        wallet = self.follow(
+            "Deploy the feed", "chain ID", "address", typed=f"{self.outside.rpc}\n"
+        )
         self.wallet = find_value("address", wallet)
         self.outside.fund(self.wallet, FUNDS)
         deployed = self.follow("Deploy the feed", "PriceNetwork", "8 decimals", number=1)
@@ -208,6 +212,8 @@ class Server:
 
     def destroy(self) -> None:
         self.compose.remove()
+        volumes = (f"{self.compose.name}_{name}" for name in ("member", "network", "wallet"))
+        run("docker", "volume", "rm", "--force", *volumes)
         attempt("docker", "image", "rm", "--no-prune", f"{self.compose.name}-node")
 
 
@@ -215,7 +221,7 @@ class Server:
 def open_server(
     name: str, parent: Path, outside: Outside, like: Server | None = None
 ) -> Iterator[Server]:
-    """Yield an empty server. One that replaces the server `like` has its ports and its feed."""
+    """Yield an empty server. One that replaces the server `like` has its settings and its feed."""
     server = Server(name, parent, outside, like)
     try:
         yield server

@@ -5,6 +5,7 @@ Docker, Compose, Postgres and anvil are real. `one_server.py` says what is repla
 
 from __future__ import annotations
 
+import io
 import itertools
 import json
 import os
@@ -92,6 +93,20 @@ def read_archive(path):
     with tarfile.open(path) as archive:
         files = (one for one in archive if one.isfile())
         return {one.name.removeprefix("./"): archive.extractfile(one).read() for one in files}
+
+
+def write_archive(path, files):
+    with tarfile.open(path, "w:gz") as archive:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(name)
+            entry.size = len(content)
+            archive.addfile(entry, io.BytesIO(content))
+
+
+def refuse(server, command, message, typed=""):
+    code, output = server.attempt(command, typed)
+    assert code != 0, output
+    assert message in output
 
 
 def read_passwords(server):
@@ -212,44 +227,47 @@ def test_repeated_commands_replace_nothing(server):
     assert (read_archive(server.back_up()), read_passwords(server)) == before
 
 
-def test_files_of_another_network_are_refused(server, outside, tmp_path):
+def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tmp_path):
     saved = read_archive(backup := server.back_up())
     with open_server("other", tmp_path, outside) as other:
-        other.choose_ports()
+        other.avoid_defaults()
         entry = other.run("./manage keys 2>/dev/null")
         assert set(json.loads(entry)) == {"address", "peerId"}
         joining = read_archive(other.back_up())
         assert set(joining) == {"member/signing.key", "member/identity.key", ".env"}
 
-        shutil.copy(server.directory / ".env", other.directory)
-        code, output = other.attempt(f"./manage restore {backup}")
-        assert code == 1
-        assert re.search(r"nothing was restored: .*member/\w+\.key", output)
-        assert read_archive(other.back_up()) == joining | {".env": saved[".env"]}
+        other_keys = tmp_path / "other-keys.tar.gz"
+        write_archive(other_keys, saved | {"member/signing.key": joining["member/signing.key"]})
+        refuse(server, f"./manage restore {other_keys}", "has a member/signing.key that differs")
+        truncated = tmp_path / "truncated.tar.gz"
+        truncated.write_bytes(backup.read_bytes()[:-4])
+        refuse(other, f"./manage restore {truncated}", "nothing was restored: cannot read")
+
+        # A second clone with the same project name would take over the first one's containers.
+        refuse(other, f"./manage restore {backup}", f"belongs to {server.directory}")
+        init = f"COMPOSE_PROJECT_NAME={server.compose.name} ./manage init"
+        refuse(other, init, f"belongs to {server.directory}")
+        assert read_archive(other.back_up()) == joining
 
     run(find_script("gossip-price"), "network", "new", f"--data={tmp_path / 'foreign'}")
-    code, output = server.attempt(f"./manage adopt {tmp_path}/foreign/network.json", typed="y\n")
-    assert code == 1
-    assert "it belongs to another network" in output
+    foreign = tmp_path / "foreign" / "network.json"
+    refuse(server, f"./manage adopt {foreign}", "it belongs to another network", typed="y\n")
+    refuse(server, "./manage wallet", "the URL was not saved", typed=f"{outside.api}\n")
 
     proposed = tmp_path / "proposed.json"
     proposed.write_bytes(saved["network/network.json"])
     change = "--max-deviation=2%", "--proven"
     run(find_script("gossip-price"), "network", "next", str(proposed), *change)
-    code, output = server.attempt(f"./manage adopt {proposed}")
-    assert code == 1
-    assert "maxDeviation 1% -> 2%" in output
+    refuse(server, f"./manage adopt {proposed}", "maxDeviation 1% -> 2%")
     assert read_archive(server.back_up()) == saved
 
 
 def test_deploy_never_shares_the_wallet_and_a_failure_restarts_the_pusher(server):
     server.wait_until_monitored()
-    code, output = server.attempt("docker compose run --rm deploy")
-    assert code == 1
-    assert "the wallet is in use" in output
-
-    code, output = server.attempt("./manage deploy --feed NONE-USD")
-    assert code == 2, output
+    refuse(server, "docker compose run --rm deploy", "the wallet is in use")
+    refuse(server, "PUSH_OPTIONS=--mistake ./manage deploy", "the pusher does not start")
+    server.run("./manage deploy")
+    refuse(server, "./manage deploy --feed NONE-USD", "NONE-USD")
     server.wait_until_monitored()
 
 
@@ -298,9 +316,16 @@ def test_feed_continues_after_crashes_and_after_starts_in_any_order(own_server):
     server.run("docker compose down; docker compose up --detach")
     server.wait_for_update(time.time())
 
+    saved = read_archive(server.back_up())
+    server.run("docker compose down --volumes; ./manage init")
+    server.wait_for_update(time.time())
+    server.wait_until_monitored()
+    assert read_archive(server.back_up()) == saved
+
 
 @pytest.mark.long
 def test_feed_continues_on_an_empty_server_from_the_backup_alone(own_server, outside, tmp_path):
+    outdated = own_server.back_up()
     # More epochs than a heartbeat has handovers for, none of which is in the backup.
     for number in range(2, 9):
         change = f"--max-deviation {number}% --lead 1s --proven"
@@ -311,7 +336,14 @@ def test_feed_continues_on_an_empty_server_from_the_backup_alone(own_server, out
     own_server.destroy()
 
     with open_server("spare", tmp_path, outside, like=own_server) as spare:
-        shutil.copy(backup, spare.home / "backup.tar")
+        shutil.copy(outdated, spare.home / "backup.tar.gz")
+        spare.follow("Restore")
+        alerts = f"curl -s '{spare.pusher_url}/readyz?alerts'"
+        eventually("the pusher objects", lambda: "wrong_network" in spare.attempt(alerts)[1])
+        refuse(spare, f"./manage restore {backup}", "Erase a server")
+        spare.run(read_block("Erase a server", edits={"gossip-price-server": spare.compose.name}))
+
+        shutil.copy(backup, spare.home / "backup.tar.gz")
         spare.follow("Restore")
         spare.wait_for_update(time.time())
         spare.wait_until_monitored()
@@ -342,7 +374,7 @@ def test_feed_keeps_its_address_while_the_network_grows_to_four(own_server, outs
         joiners = [stack.enter_context(open_server(name, tmp_path, outside)) for name in names]
         prepare_for_peers(acme)
         for name, joiner in zip(names, joiners, strict=True):
-            joiner.choose_ports()
+            joiner.avoid_defaults()
             prepare_for_peers(joiner)
             shutil.copy(joiner.home / f"{name}.json", acme.home)
             shutil.copy(acme.directory / "config" / "manifest.yaml", joiner.home)

@@ -107,6 +107,7 @@ def refuse(server, command, message, typed=""):
     code, output = server.attempt(command, typed)
     assert code != 0, output
     assert message in output
+    return output
 
 
 def read_passwords(server):
@@ -252,7 +253,9 @@ def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tm
     run(find_script("gossip-price"), "network", "new", f"--data={tmp_path / 'foreign'}")
     foreign = tmp_path / "foreign" / "network.json"
     refuse(server, f"./manage adopt {foreign}", "it belongs to another network", typed="y\n")
-    refuse(server, "./manage wallet", "the URL was not saved", typed=f"{outside.api}\n")
+    output = refuse(server, "./manage wallet", "was not saved", typed=f"{outside.api}/5ec2e7\n")
+    assert "eth_chainId: malformed response" in output
+    assert "5ec2e7" not in output
 
     proposed = tmp_path / "proposed.json"
     proposed.write_bytes(saved["network/network.json"])
@@ -341,7 +344,7 @@ def test_feed_continues_on_an_empty_server_from_the_backup_alone(own_server, out
         alerts = f"curl -s '{spare.pusher_url}/readyz?alerts'"
         eventually("the pusher objects", lambda: "wrong_network" in spare.attempt(alerts)[1])
         refuse(spare, f"./manage restore {backup}", "Erase a server")
-        spare.run(read_block("Erase a server", edits={"gossip-price-server": spare.compose.name}))
+        spare.follow("Erase a server")
 
         shutil.copy(backup, spare.home / "backup.tar.gz")
         spare.follow("Restore")

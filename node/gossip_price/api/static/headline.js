@@ -70,7 +70,7 @@ export function drawHeadline(state) {
     if (isRefused) return [];
     const { byMember } = analyzeObservations(observed, epoch?.maxDeviation ?? 10_000, price);
     const count = [...byMember.values()].filter((one) => one.price !== null).length;
-    const median = count === 0 ? "" : `Median of ${count} observations. `;
+    const median = count < 2 ? "" : `Median of ${count} observations. `;
     return [
       make(
         "p",

@@ -15,7 +15,9 @@ export function drawMatrix({ network }) {
   const known = new Map(matrix.members.map((address) => [address, findMember(network, address)]));
   const labels = [...known.values()].map(({ name, state }) => [name, state]);
   const reports = matrix.rows.filter((row) => row.heard.some((count) => count !== null)).length;
-  setText(find("matrix-aside"), `${reports} of ${matrix.members.length} reporting`);
+  const size = matrix.members.length;
+  // A sole member has no peer to report on.
+  setText(find("matrix-aside"), size === 1 ? "" : `${reports} of ${size} reporting`);
   drawIfChanged(find("matrix"), [matrix, labels, isolated, deaf], () => [
     drawTable(matrix, known, isolated, deaf),
   ]);

@@ -315,7 +315,8 @@ def _format_price(price: StatusPrice, overview: Overview) -> Text:
     return Text.assemble(
         f"  {clean(price.pair)}  ",
         (clean(price.price), "bold"),
-        f"  {price.signers} signers, round of {_format_time(_from_unix(price.round))}",
+        f"  {price.signers} signer{'' if price.signers == 1 else 's'},"
+        f" round of {_format_time(_from_unix(price.round))}",
         (f", {age_s} s ago", _BAD if is_old else ""),
         (", no price in the latest round" if is_unpriced else "", _WARN),
     )

@@ -22,7 +22,15 @@ import httpx
 import pytest
 
 from e2e import measured
-from e2e.one_server import FUNDS, GUIDE, find_value, open_outside, open_server, read_block
+from e2e.one_server import (
+    FUNDS,
+    GUIDE,
+    find_value,
+    get_status,
+    open_outside,
+    open_server,
+    read_block,
+)
 from e2e.programs import find_script, run
 from e2e.waiting import eventually
 from support import manual
@@ -164,9 +172,7 @@ def test_cron_line_stops_pinging_while_the_node_or_the_wallet_needs_attention(se
     eventually("a healthy server pings", pings)
     server.outside.fund(server.wallet, FUNDS // 10)
     server.compose.run("restart", "pusher")  # An idle pusher rarely reads its balance.
-    eventually(
-        "the pusher is ready", lambda: server.attempt(f"curl -f {server.pusher_url}/readyz")[0] == 0
-    )
+    eventually("the pusher is ready", lambda: get_status(f"{server.pusher_url}/readyz") == 200)
     assert "low_funds" in httpx.get(f"{server.pusher_url}/readyz?alerts").text
     assert not pings()
     server.outside.fund(server.wallet, FUNDS)
@@ -267,6 +273,9 @@ def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tm
 
 def test_deploy_never_shares_the_wallet_and_a_failure_restarts_the_pusher(server):
     server.wait_until_monitored()
+    started = server.compose.inspect("pusher")["State"]["StartedAt"]
+    assert "--feed" in server.run("./manage deploy --help")
+    assert server.compose.inspect("pusher")["State"]["StartedAt"] == started
     refuse(server, "docker compose run --rm deploy", "the wallet is in use")
     refuse(server, "PUSH_OPTIONS=--mistake ./manage deploy", "the pusher does not start")
     server.run("./manage deploy")
@@ -312,7 +321,7 @@ def test_feed_continues_after_crashes_and_after_starts_in_any_order(own_server):
         run("docker", "kill", *containers)
         for container in order:
             run("docker", "start", container)
-            time.sleep(3)  # Widens the gap in which the later ones are missing.
+            time.sleep(3)  # Lets it run without the later ones. No assertion depends on this.
         server.wait_for_update(time.time())
         server.wait_until_monitored()
 
@@ -329,7 +338,7 @@ def test_feed_continues_after_crashes_and_after_starts_in_any_order(own_server):
 @pytest.mark.long
 def test_feed_continues_on_an_empty_server_from_the_backup_alone(own_server, outside, tmp_path):
     outdated = own_server.back_up()
-    # More epochs than a heartbeat has handovers for, none of which is in the backup.
+    # A backup has no handovers, so the restored node must sign all seven again.
     for number in range(2, 9):
         change = f"--max-deviation {number}% --lead 1s --proven"
         own_server.run(f"docker compose run --rm cli network next network.json {change}")

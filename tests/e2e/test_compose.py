@@ -54,7 +54,11 @@ def network(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ComposeProject
 
 def run_once(network: ComposeProject, service: str, *arguments: str) -> str:
     """Run a service in a new container, which must succeed, and return its output."""
-    return network.run("run", "--rm", "--no-deps", "-T", service, *arguments)
+    done = network.attempt(
+        "--progress=quiet", "run", "--rm", "--no-deps", "-T", service, *arguments
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout + done.stderr
 
 
 def wait_stored(network: ComposeProject, more_than: int) -> int:

@@ -135,10 +135,12 @@ def check_peers(
     """Return PeersConnected from the responses of the desired nodes."""
     condition = make_condition_factory("PeersConnected")
     alone = [number for number, health in responses.items() if health.peers == 0]
-    is_sole_member = document is not None and len(document.members) == 1
-    if alone and is_sole_member and not any("peers" in one.problems for one in responses.values()):
-        return condition(Truth.TRUE, "SoleMember", "the network's only member needs no peer")
     if alone:
+        has_one_member = document is not None and len(document.members) == 1
+        # A sole member asks for peers if others are announced, or if it is older than 0.7.0.
+        wants_peers = any("peers" in responses[number].problems for number in alone)
+        if has_one_member and not wants_peers:
+            return condition(Truth.TRUE, "SoleMember", "the network's only member needs no peer")
         detail = f"{format_nodes(alone)}: no connected peers"
         return condition(Truth.FALSE, "NodesAlone", detail).with_remedy(
             "check the BootstrapReady condition, that NetworkPolicies allow port 8000 and, if"
